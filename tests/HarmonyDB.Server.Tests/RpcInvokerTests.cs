@@ -25,7 +25,7 @@ public sealed class RpcInvokerTests
             methods, _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, requirement, default,
             NullLogger.Instance);
         var call = new Call();
-        await invoker.AnswerAsync(call, Path);
+        await invoker.RespondAsync(call, Path);
         Assert.Equal(GrpcStatus.Ok, call.End);
 
         // Other listeners are notified after it.
@@ -44,7 +44,7 @@ public sealed class RpcInvokerTests
             NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>() };
         call.Message.SetResult(new PutRequest());
-        await invoker.AnswerAsync(call, method.Path);
+        await invoker.RespondAsync(call, method.Path);
         Assert.True(requirement.IsOfLasting);
     }
 
@@ -60,7 +60,7 @@ public sealed class RpcInvokerTests
             new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), stopping.Token,
             NullLogger.Instance);
         var call = new Call();
-        var answer = invoker.AnswerAsync(call, Path);
+        var answer = invoker.RespondAsync(call, Path);
         Assert.False(answer.IsCompleted);
         await stopping.CancelAsync();
         await answer.WaitAsync(TimeSpan.FromSeconds(30));
@@ -82,7 +82,7 @@ public sealed class RpcInvokerTests
             new CancellationToken(canceled: true), NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>(), Timeout = "10m" };
         call.Message.SetResult(new PutRequest());
-        await invoker.AnswerAsync(call, method.Path).WaitAsync(TimeSpan.FromSeconds(30));
+        await invoker.RespondAsync(call, method.Path).WaitAsync(TimeSpan.FromSeconds(30));
         Assert.Equal(GrpcStatusCode.DeadlineExceeded, call.End!.Value.Code);
     }
 
@@ -97,7 +97,7 @@ public sealed class RpcInvokerTests
             new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default,
             log.CreateLogger(""));
         var call = new Call { Failure = new IOException("The request stream was aborted.") };
-        await invoker.AnswerAsync(call, Path);
+        await invoker.RespondAsync(call, Path);
         Assert.Equal(GrpcStatusCode.Cancelled, call.End!.Value.Code);
         Assert.Empty(log.Lines);
     }
@@ -113,7 +113,7 @@ public sealed class RpcInvokerTests
             new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default,
             NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>() };
-        var ended = invoker.AnswerAsync(call, method.Path);
+        var ended = invoker.RespondAsync(call, method.Path);
         Assert.False(_pacer.IsToWait(), "Its message is not here yet.");
         call.Message.SetResult(new PutRequest());
         Assert.True(_pacer.IsToWait());

@@ -19,7 +19,7 @@ internal sealed class ReadSet
     /// <summary>Records the version of a key, or that it is missing.</summary>
     public void Add(byte[] key, KeyValue? found)
     {
-        if (!_keys.ContainsKey(key) && HasRoom())
+        if (!_keys.ContainsKey(key) && HasCapacity())
         {
             _keys.Add(key, found);
         }
@@ -28,7 +28,7 @@ internal sealed class ReadSet
     /// <summary>Records a scan, by a function that returns the range it has covered so far.</summary>
     public void Add(Func<KeyRange> covered)
     {
-        if (HasRoom())
+        if (HasCapacity())
         {
             _ranges.Add(covered);
         }
@@ -56,7 +56,7 @@ internal sealed class ReadSet
         return guards;
     }
 
-    private bool HasRoom()
+    private bool HasCapacity()
     {
         IsOverLimit |= _keys.Count + _ranges.Count == MaxGuards;
         return !IsOverLimit;

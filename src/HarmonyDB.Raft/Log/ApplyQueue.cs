@@ -18,15 +18,15 @@ internal sealed class ApplyQueue(RaftOptions options, RaftLog log, LogIndex appl
 
     private LogIndex Target => LogIndex.Min(log.Commit, log.DurableIndex);
 
-    private bool HasRoom => HandedOut < Target && _outstanding.Bytes < options.MaximumApplyingBytes;
+    private bool HasCapacity => HandedOut < Target && _outstanding.Bytes < options.MaximumApplyingBytes;
 
     private bool NextIsInMemory => HandedOut.Next >= log.TailFirstIndex;
 
     /// <summary>Whether entries can be handed out now.</summary>
-    public bool HasEntries => HasRoom && (NextIsInMemory || _readBack.Count > 0);
+    public bool HasEntries => HasCapacity && (NextIsInMemory || _readBack.Count > 0);
 
     /// <summary>Whether entries have to be read back first.</summary>
-    public bool NeedsRead => HasRoom && !HasEntries && _pendingRead is null;
+    public bool NeedsRead => HasCapacity && !HasEntries && _pendingRead is null;
 
     /// <summary>The next entries to apply.</summary>
     public IReadOnlyList<Entry> Take()

@@ -12,11 +12,11 @@ internal sealed class ClearTextRefusal
     private const int FrameHeaderBytes = 9;
     private const int BytesBeforeRequestMax = 4096;
 
-    private static readonly byte[] Http1Answer = Encoding.ASCII.GetBytes(
+    private static readonly byte[] Http1Response = Encoding.ASCII.GetBytes(
         $"HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: {Reason.Length + 12}\r\n"
         + $"Connection: close\r\n\r\n{{\"error\":\"{Reason}\"}}");
 
-    private static readonly byte[] Http2Answer = CreateHttp2Answer();
+    private static readonly byte[] Http2Response = CreateHttp2Response();
 
     // An empty SETTINGS frame, with which each side has to begin (RFC 9113, section 3.4).
     private static readonly byte[] Http2Opening = [0, 0, 0, 4, 0, 0, 0, 0, 0];
@@ -46,10 +46,10 @@ internal sealed class ClearTextRefusal
 
                 // A client that gets the rejection before its first request does not report the reason.
                 await ReadUntilAsync(connection, HasRequest);
-                await RefuseAsync(connection, Http2Answer);
+                await RefuseAsync(connection, Http2Response);
                 break;
             case not null:
-                await RefuseAsync(connection, Http1Answer);
+                await RefuseAsync(connection, Http1Response);
                 break;
         }
     }
@@ -58,9 +58,9 @@ internal sealed class ClearTextRefusal
     /// Responds, and keeps reading until the peer closes. Closing with unread data would reset the connection, and the
     /// response could be lost.
     /// </summary>
-    private static async Task RefuseAsync(ConnectionContext connection, byte[] answer)
+    private static async Task RefuseAsync(ConnectionContext connection, byte[] response)
     {
-        await connection.Transport.Output.WriteAsync(answer);
+        await connection.Transport.Output.WriteAsync(response);
         await ReadUntilAsync(connection, isEnough: null);
     }
 
@@ -115,15 +115,15 @@ internal sealed class ClearTextRefusal
     }
 
     // GOAWAY with the error INADEQUATE_SECURITY and the reason (RFC 9113, section 6.8).
-    private static byte[] CreateHttp2Answer()
+    private static byte[] CreateHttp2Response()
     {
         const int GoAwayBytes = 8;
         const byte GoAway = 7, InadequateSecurity = 12;
-        var answer = new byte[FrameHeaderBytes + GoAwayBytes + Reason.Length];
-        BinaryPrimitives.WriteUInt16BigEndian(answer.AsSpan(1), (ushort)(GoAwayBytes + Reason.Length));
-        answer[3] = GoAway;
-        answer[FrameHeaderBytes + 7] = InadequateSecurity;
-        Encoding.ASCII.GetBytes(Reason, answer.AsSpan(FrameHeaderBytes + GoAwayBytes));
-        return answer;
+        var response = new byte[FrameHeaderBytes + GoAwayBytes + Reason.Length];
+        BinaryPrimitives.WriteUInt16BigEndian(response.AsSpan(1), (ushort)(GoAwayBytes + Reason.Length));
+        response[3] = GoAway;
+        response[FrameHeaderBytes + 7] = InadequateSecurity;
+        Encoding.ASCII.GetBytes(Reason, response.AsSpan(FrameHeaderBytes + GoAwayBytes));
+        return response;
     }
 }

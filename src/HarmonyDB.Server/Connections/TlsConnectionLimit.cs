@@ -98,9 +98,9 @@ internal sealed partial class TlsConnectionLimit
     {
         lock (_gate)
         {
-            var hasRoom = _clients < _connectionsMax;
-            _clients += hasRoom ? 1 : 0;
-            return hasRoom;
+            var hasCapacity = _clients < _connectionsMax;
+            _clients += hasCapacity ? 1 : 0;
+            return hasCapacity;
         }
     }
 

@@ -35,6 +35,6 @@ internal sealed class GrpcDispatcher
     {
         http.Response.ContentType = ContentType;
         var call = new GrpcCall(http, _invoker.MessageBytesMax, _invoker.Arriving, _invoker.Metrics);
-        return _invoker.AnswerAsync(call, http.Request.Path.Value ?? "");
+        return _invoker.RespondAsync(call, http.Request.Path.Value ?? "");
     }
 }

@@ -70,7 +70,7 @@ internal sealed class JsonGateway
         }
 
         await (isPost
-            ? _invoker.AnswerAsync(new JsonCall(http, isStreaming, BodyBytesMax, _invoker.Arriving), method)
+            ? _invoker.RespondAsync(new JsonCall(http, isStreaming, BodyBytesMax, _invoker.Arriving), method)
             : WebSocketCall.ServeAsync(http, _invoker, method, BodyBytesMax));
     }
 

@@ -37,7 +37,7 @@ internal sealed class WebSocketCall : JsonCall
         Task receiving = call.ReceiveAsync(gone);
         try
         {
-            await invoker.AnswerAsync(call, method);
+            await invoker.RespondAsync(call, method);
         }
         finally
         {

@@ -74,7 +74,7 @@ internal sealed partial class RpcInvoker
     /// <summary>Runs a call to its end. Every outcome becomes a status.</summary>
     /// <param name="call">The call.</param>
     /// <param name="path">The method.</param>
-    public async Task AnswerAsync(RpcCall call, string path)
+    public async Task RespondAsync(RpcCall call, string path)
     {
         // Each message has its own limit. The limit on bodies would end long-lived calls.
         if (call.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } bodySize)

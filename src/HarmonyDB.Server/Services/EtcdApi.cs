@@ -14,7 +14,7 @@ namespace HarmonyDB.Server.Services;
 internal static class EtcdApi
 {
     /// <param name="database">What is served.</param>
-    /// <param name="answers">The memory budget for the responses to reads.</param>
+    /// <param name="responses">The memory budget for the responses to reads.</param>
     /// <param name="sendTimeout">
     /// How long a caller may read nothing of such a response, a snapshot or a large revision before the call is
     /// aborted.
@@ -24,7 +24,7 @@ internal static class EtcdApi
     /// <param name="tls">The port's TLS; null for clear text.</param>
     public static RpcMethodTable CreateMethods(
         IHarmonyDb database,
-        AnswerBudget answers,
+        AnswerBudget responses,
         TimeSpan sendTimeout,
         int maxWatches = int.MaxValue,
         ServerAuthSettings? auth = null,
@@ -46,7 +46,7 @@ internal static class EtcdApi
 
         var locks = new LockService(database, turns);
         var elections = new ElectionService(database, turns);
-        var kv = new KvService(database, answers, sendTimeout);
+        var kv = new KvService(database, responses, sendTimeout);
         var lease = new LeaseService(database);
         var watch = new WatchService(database, sendTimeout, maxWatches);
         var cluster = new ClusterService(database, trusted, access.ConfirmLogin, peerScheme);
@@ -61,7 +61,7 @@ internal static class EtcdApi
             [
                 .. new HealthService(trusted).Methods,
                 new ReadMethod<Etcd.RangeRequest, RangeResponse>(
-                    EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
+                    EtcdMethods.Range, Etcd.RangeRequest.Parser, responses, sendTimeout, kv.RangeAsync, KvPieces.Of),
                 new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(
                     RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
                 new UnaryMethod<Etcd.PutRequest, PutResult, PutResponse>(
@@ -69,7 +69,7 @@ internal static class EtcdApi
                 new UnaryMethod<Etcd.DeleteRangeRequest, DeleteRangeResponse>(
                     DeleteRange, Etcd.DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
                 new ReadMethod<Etcd.TxnRequest, TxnResponse>(
-                    Txn, Etcd.TxnRequest.Parser, answers, sendTimeout, kv.TxnAsync, KvPieces.Of),
+                    Txn, Etcd.TxnRequest.Parser, responses, sendTimeout, kv.TxnAsync, KvPieces.Of),
                 new UnaryMethod<CompactionRequest, CompactionResponse>(
                     Compact, CompactionRequest.Parser, kv.CompactAsync),
                 new UnaryMethod<LeaseGrantRequest, LeaseGrantResponse>(
@@ -79,9 +79,9 @@ internal static class EtcdApi
                 new StreamingMethod<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
                     LeaseKeepAlive, LeaseKeepAliveRequest.Parser, lease.KeepAliveAsync),
                 new ReadMethod<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
-                    LeaseTimeToLive, LeaseTimeToLiveRequest.Parser, answers, sendTimeout, lease.TimeToLiveAsync),
+                    LeaseTimeToLive, LeaseTimeToLiveRequest.Parser, responses, sendTimeout, lease.TimeToLiveAsync),
                 new ReadMethod<LeaseLeasesRequest, LeaseLeasesResponse>(
-                    LeaseLeases, LeaseLeasesRequest.Parser, answers, sendTimeout, lease.LeasesAsync),
+                    LeaseLeases, LeaseLeasesRequest.Parser, responses, sendTimeout, lease.LeasesAsync),
                 new StreamingMethod<Etcd.WatchRequest, Etcd.WatchResponse>(
                     Watch, Etcd.WatchRequest.Parser, watch.WatchAsync),
                 new UnaryMethod<MemberListRequest, MemberListResponse>(

@@ -12,18 +12,18 @@ internal sealed class KvService
     private const int PageKeysMax = 1_000;
 
     private readonly Db.IHarmonyDb _database;
-    private readonly Db.AnswerBudget _answers;
+    private readonly Db.AnswerBudget _responses;
     private readonly TimeSpan _sendTimeout;
 
     /// <param name="database">What it serves.</param>
-    /// <param name="answers">The memory budget for streamed responses.</param>
+    /// <param name="responses">The memory budget for streamed responses.</param>
     /// <param name="sendTimeout">
     /// How long a caller may read nothing of a streamed response before the call is aborted.
     /// </param>
-    public KvService(Db.IHarmonyDb database, Db.AnswerBudget answers, TimeSpan sendTimeout)
+    public KvService(Db.IHarmonyDb database, Db.AnswerBudget responses, TimeSpan sendTimeout)
     {
         _database = database;
-        _answers = answers;
+        _responses = responses;
         _sendTimeout = sendTimeout;
     }
 
@@ -50,7 +50,7 @@ internal sealed class KvService
                 "RangeStream", "min_mod_revision, max_mod_revision, min_create_revision or max_create_revision");
         }
 
-        using var share = _answers.Begin();
+        using var share = _responses.Begin();
         if (read.CountOnly)
         {
             await WriteAsync(stream, await RangeAsync(request, share, stream.Cancellation));

@@ -91,7 +91,7 @@ internal sealed class LeaseService
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stream.Cancellation);
         var renewals = Channel.CreateBounded<Task<LeaseKeepAliveResponse>>(RenewalsMax);
-        var answering = AnswerAsync(renewals.Reader, stream, stop);
+        var answering = RespondAsync(renewals.Reader, stream, stop);
         try
         {
             while (await stream.ReadAsync(stop.Token) is { } request)
@@ -115,7 +115,7 @@ internal sealed class LeaseService
         await answering;
     }
 
-    private static async Task AnswerAsync(
+    private static async Task RespondAsync(
         ChannelReader<Task<LeaseKeepAliveResponse>> renewals,
         RpcStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream,
         CancellationTokenSource stop)

@@ -14,7 +14,7 @@ namespace HarmonyDB.Server.Services;
 /// </remarks>
 /// <param name="path">The path of the method.</param>
 /// <param name="parser">Reads the request.</param>
-/// <param name="answers">The budget for all responses.</param>
+/// <param name="responses">The budget for all responses.</param>
 /// <param name="sendTimeout">How long a caller may read nothing of a response before the call is aborted.</param>
 /// <param name="handler">Executes the request. It must have no effect if its share is too small.</param>
 /// <param name="toPieces">
@@ -23,7 +23,7 @@ namespace HarmonyDB.Server.Services;
 internal sealed class ReadMethod<TRequest, TResponse>(
     string path,
     MessageParser<TRequest> parser,
-    AnswerBudget answers,
+    AnswerBudget responses,
     TimeSpan sendTimeout,
     Func<TRequest, AnswerShare, CancellationToken, Task<TResponse>> handler,
     Func<TResponse, Queue<IEnumerable<KeyValue>>, PiecewiseMessage>? toPieces = null) : RpcMethod(path)
@@ -36,14 +36,14 @@ internal sealed class ReadMethod<TRequest, TResponse>(
     // A deferred range holds a page or one large value, and its encoding.
     private const long MaxDeferredBytes = 4 << 20;
 
-    private long MaxInMemoryBytes => answers.BytesMaximum / (toPieces is null ? 1 : 8);
+    private long MaxInMemoryBytes => responses.BytesMaximum / (toPieces is null ? 1 : 8);
 
     private long DeferredBytes => Math.Min(MaxDeferredBytes, MaxInMemoryBytes);
 
     public override async Task InvokeAsync(RpcCall call)
     {
         var request = await call.ReadOnlyMessageAsync(parser);
-        using var share = answers.Begin(copies: toPieces is null ? 2 : 1);
+        using var share = responses.Begin(copies: toPieces is null ? 2 : 1);
         share.MaxBytes = MaxInMemoryBytes;
         TResponse? response = null;
         while (response is null)
@@ -57,7 +57,7 @@ internal sealed class ReadMethod<TRequest, TResponse>(
             }
             catch (TooManyRequestsException) when (share.WantedBytes > 0)
             {
-                await WaitForRoomAsync(share, call.Cancellation);
+                await WaitForCapacityAsync(share, call.Cancellation);
             }
         }
 
@@ -76,20 +76,20 @@ internal sealed class ReadMethod<TRequest, TResponse>(
         }
     }
 
-    private async Task WaitForRoomAsync(AnswerShare share, CancellationToken cancellationToken)
+    private async Task WaitForCapacityAsync(AnswerShare share, CancellationToken cancellationToken)
     {
         var bytes = share.WantedBytes;
         if (bytes > share.MaxBytes)
         {
-            if (share.MaxBytes == answers.BytesMaximum)
+            if (share.MaxBytes == responses.BytesMaximum)
             {
                 throw new GrpcStatusException(
                     GrpcStatusCode.ResourceExhausted,
-                    $"grpc: trying to send message larger than max ({bytes} vs. {answers.BytesMaximum}); "
+                    $"grpc: trying to send message larger than max ({bytes} vs. {responses.BytesMaximum}); "
                         + "read less at a time, or raise harmony.server.max-answer-bytes");
             }
 
-            (share.DeferredRanges, share.MaxBytes, bytes) = ([], answers.BytesMaximum, DeferredBytes);
+            (share.DeferredRanges, share.MaxBytes, bytes) = ([], responses.BytesMaximum, DeferredBytes);
         }
 
         await share.ReserveAsync(bytes, cancellationToken);

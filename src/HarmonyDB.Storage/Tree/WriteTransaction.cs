@@ -248,7 +248,7 @@ public sealed class WriteTransaction : IDisposable
         try
         {
             WriteTreeRecords();
-            _pages.ReleaseSetAside();
+            _pages.ReleaseReserved();
             _store.WriteBack();
             Snapshot state = _store.CreateSnapshot(_base, _treeOfTrees, Mark);
             if (durability == Durability.Flushed)

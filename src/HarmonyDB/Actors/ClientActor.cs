@@ -100,11 +100,13 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         });
         Receive<Gathered>(_ => SendBatches());
         Receive<LeaderKnown>(ChangeLeader);
-        Receive<AnswerBatchEffect>(answer => Complete(answer.BatchId, answer.Outcome, answer.Results, answer.Times));
-        Receive<AnswerReadEffect>(AnswerReads);
+        Receive<CompleteBatchEffect>(
+            response => Complete(response.BatchId, response.Outcome, response.Results, response.Times));
+        Receive<CompleteReadEffect>(CompleteReads);
         Receive<ForwardedBatch>(TakeForwarded);
         Receive<ProposeInTerm>(TakeOwn);
-        Receive<ForwardedBatchAnswer>(answer => Complete(answer.BatchId, answer.Outcome, answer.Results, null));
+        Receive<ForwardedBatchResponse>(
+            response => Complete(response.BatchId, response.Outcome, response.Results, null));
         Receive<ClockTick>(_ => Tick());
     }
 
@@ -240,12 +242,12 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void AnswerReads(AnswerReadEffect answer)
+    private void CompleteReads(CompleteReadEffect response)
     {
         TimeSpan now = _clock();
-        if (_reads.Complete(answer.RequestId, answer.Confirmed) is { } oldest)
+        if (_reads.Complete(response.RequestId, response.Confirmed) is { } oldest)
         {
-            _slow.Confirmed(oldest.ArrivedAt, oldest.AskedAt, answer.IndexKnownAt, now);
+            _slow.Confirmed(oldest.ArrivedAt, oldest.AskedAt, response.IndexKnownAt, now);
         }
 
         if (_reads.TryAsk(now, out ulong requestId))
@@ -258,13 +260,13 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     {
         if (_leader is not { IsSelf: true } leader || forwarded.ClusterId != _clusterId() || _wasFoundCorrupt())
         {
-            Sender.Tell(new ForwardedBatchAnswer(forwarded.BatchId, BatchOutcome.NotTaken, []));
+            Sender.Tell(new ForwardedBatchResponse(forwarded.BatchId, BatchOutcome.NotTaken, []));
             return;
         }
 
         if (!IsValid(forwarded.Payload))
         {
-            Sender.Tell(new ForwardedBatchAnswer(forwarded.BatchId, BatchOutcome.Invalid, []));
+            Sender.Tell(new ForwardedBatchResponse(forwarded.BatchId, BatchOutcome.Invalid, []));
             return;
         }
 
@@ -272,7 +274,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             Sender, forwarded.BatchId, forwarded.Payload.Length, _clock(), _limits.RequestTimeout, leader,
             out ulong batchId))
         {
-            Sender.Tell(new ForwardedBatchAnswer(forwarded.BatchId, BatchOutcome.Overloaded, []));
+            Sender.Tell(new ForwardedBatchResponse(forwarded.BatchId, BatchOutcome.Overloaded, []));
             return;
         }
 
@@ -294,7 +296,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
         else
         {
-            Sender.Tell(new ForwardedBatchAnswer(own.BatchId, BatchOutcome.NotTaken, []));
+            Sender.Tell(new ForwardedBatchResponse(own.BatchId, BatchOutcome.NotTaken, []));
         }
     }
 
@@ -307,7 +309,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
         else
         {
-            Self.Tell(new AnswerBatchEffect(batch.BatchId, BatchOutcome.DiskFull, []));
+            Self.Tell(new CompleteBatchEffect(batch.BatchId, BatchOutcome.DiskFull, []));
         }
     }
 

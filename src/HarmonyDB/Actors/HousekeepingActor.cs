@@ -59,9 +59,9 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
                 // Clients hold all of the store's readers. Retry at the next tick.
             }
         });
-        Receive<ForwardedBatchAnswer>(_upkeep.Settled);
+        Receive<ForwardedBatchResponse>(_upkeep.Settled);
         Receive<HashesReported>(Compare);
-        Receive<CommandAnswer>(_ =>
+        Receive<CommandResponse>(_ =>
         {
             // Nothing to retry: the next check brings another report, and alarms are sent again.
         });
@@ -177,7 +177,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         }
 
         var alarm = new Command { Alarm = OwnAlarms.Change(self, AlarmKind.Corrupt, isRaised: true) };
-        _client.Ask<CommandAnswer>(new SubmitCommand(alarm, AlarmTimeout), 2 * AlarmTimeout)
+        _client.Ask<CommandResponse>(new SubmitCommand(alarm, AlarmTimeout), 2 * AlarmTimeout)
             .PipeTo(Self, success: _ => failed, failure: _ => failed);
     }
 }

@@ -55,27 +55,27 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
     /// Takes a batch's outcome. An unfinished sweep continues at once, one entry at a time, so that clients' entries
     /// come in between.
     /// </summary>
-    public void Settled(ForwardedBatchAnswer answer)
+    public void Settled(ForwardedBatchResponse response)
     {
-        if (answer.BatchId != _lastProposal)
+        if (response.BatchId != _lastProposal)
         {
             return;
         }
 
         _isProposing = false;
-        if (answer.Outcome != BatchOutcome.Applied)
+        if (response.Outcome != BatchOutcome.Applied)
         {
             // The hash check is due again, even if nothing more is written.
             _checked = null;
         }
 
         var next = new CommandBatch();
-        if (answer.Results.Any(r => r.SweepUnfinished))
+        if (response.Results.Any(r => r.SweepUnfinished))
         {
             next.Commands.Add(new Command { Compact = new CompactCommand { SweepOnly = true } });
         }
 
-        if (answer.Results.Any(r => r.Stream?.Outcome == StreamResult.Types.Outcome.Unfinished))
+        if (response.Results.Any(r => r.Stream?.Outcome == StreamResult.Types.Outcome.Unfinished))
         {
             next.Commands.Add(StreamUpkeep.Sweep);
         }

@@ -62,12 +62,12 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
             ScheduleSend();
         });
         On<Gathered>(_ => SendRequests());
-        On<LeaseAnswers>(Complete);
+        On<LeaseResponses>(Complete);
         On<LeaseQuestions>(TakeForwarded);
         On<LeaderKnown>(ChangeLeader);
         On<LeasesChanged>(Changed);
-        On<ReadAnswer>(Proved);
-        On<ForwardedBatchAnswer>(Settled);
+        On<ReadResponse>(Proved);
+        On<ForwardedBatchResponse>(Settled);
         On<PrepareTransfer>(prepare =>
         {
             _lessor.CheckpointAll(Now);
@@ -94,7 +94,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     {
         handle(received);
         Prove();
-        SendAnswers();
+        SendResponses();
         ReleaseTransfers();
         KeepTime();
     });
@@ -114,42 +114,42 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         _isMarkerQueued = false;
         TimeSpan now = Now;
         while (_leader is { } leader && (leader.IsSelf || leader.Address is not null)
-            && _pending.Take(now) is { Count: > 0 } questions)
+            && _pending.Take(now) is { Count: > 0 } requests)
         {
             if (!leader.IsSelf)
             {
-                _settings.PeerLocator(leader.Address!).Tell(new LeaseQuestions(_settings.ClusterId(), questions), Self);
+                _settings.PeerLocator(leader.Address!).Tell(new LeaseQuestions(_settings.ClusterId(), requests), Self);
                 continue;
             }
 
-            foreach (LeaseQuestion question in questions)
+            foreach (LeaseQuestion request in requests)
             {
-                _requests.Ask(Self, question, now);
+                _requests.Ask(Self, request, now);
             }
         }
     }
 
-    private void TakeForwarded(LeaseQuestions questions)
+    private void TakeForwarded(LeaseQuestions requests)
     {
-        if (!Leads || questions.ClusterId != _settings.ClusterId())
+        if (!Leads || requests.ClusterId != _settings.ClusterId())
         {
-            Sender.Tell(new LeaseAnswers(
-                [.. questions.Questions.Select(q => new LeaseAnswer(q.Id, LeaseOutcome.NotLeader, 0, default))]));
+            Sender.Tell(new LeaseResponses(
+                [.. requests.Questions.Select(q => new LeaseResponse(q.Id, LeaseOutcome.NotLeader, 0, default))]));
             return;
         }
 
         TimeSpan now = Now;
-        foreach (LeaseQuestion question in questions.Questions)
+        foreach (LeaseQuestion request in requests.Questions)
         {
-            _requests.Ask(Sender, question, now);
+            _requests.Ask(Sender, request, now);
         }
     }
 
-    private void Complete(LeaseAnswers answers)
+    private void Complete(LeaseResponses responses)
     {
-        foreach (LeaseAnswer answer in answers.Answers)
+        foreach (LeaseResponse response in responses.Answers)
         {
-            _pending.Complete(answer);
+            _pending.Complete(response);
         }
     }
 
@@ -205,7 +205,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
 
     // A leader learns that it lost its term before it can learn of another leader's confirmation. So if the term is
     // unchanged since the request, the quorum confirmed this leadership.
-    private void Proved(ReadAnswer answer)
+    private void Proved(ReadResponse response)
     {
         Term proved = _proving;
         _proving = default;
@@ -216,7 +216,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         }
 
         TimeSpan now = Now;
-        if (answer.Failure is not null || _settings.WasFoundCorrupt() || !(_lessor.IsPromoted || TryPromote(now)))
+        if (response.Failure is not null || _settings.WasFoundCorrupt() || !(_lessor.IsPromoted || TryPromote(now)))
         {
             _proveFrom = now + TickInterval;
             _requests.NotProved();
@@ -247,19 +247,19 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     }
 
     // A proposal that was not rejected is in this leader's log: it will be applied, or the leadership ends.
-    private void Settled(ForwardedBatchAnswer answer)
+    private void Settled(ForwardedBatchResponse response)
     {
-        if (_lessor.IsPromoted && answer.BatchId == _lastProposal)
+        if (_lessor.IsPromoted && response.BatchId == _lastProposal)
         {
             // No lease is revoked while an alarm or a full disk forbids it. The proposal is retried periodically.
-            bool isUnknown = answer.Outcome == BatchOutcome.Unknown;
-            if (isUnknown || answer.Outcome == BatchOutcome.DiskFull
-                || answer.Results.Any(r => r.Refusal == CommandRefusal.Corrupt))
+            bool isUnknown = response.Outcome == BatchOutcome.Unknown;
+            if (isUnknown || response.Outcome == BatchOutcome.DiskFull
+                || response.Results.Any(r => r.Refusal == CommandRefusal.Corrupt))
             {
                 _lessor.PostponeRevokes(Now + ForbiddenRetryInterval, mayStillBeRevoked: isUnknown);
             }
 
-            _requests.Settled(answer.Outcome is BatchOutcome.Applied or BatchOutcome.Unknown, Now);
+            _requests.Settled(response.Outcome is BatchOutcome.Applied or BatchOutcome.Unknown, Now);
         }
     }
 
@@ -270,17 +270,17 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         SendRequests();
     }
 
-    private void SendAnswers()
+    private void SendResponses()
     {
-        foreach ((IActorRef requester, LeaseAnswers answers) in _requests.TakeAnswers())
+        foreach ((IActorRef requester, LeaseResponses responses) in _requests.TakeResponses())
         {
             if (requester.Equals(Self))
             {
-                Complete(answers);
+                Complete(responses);
             }
             else
             {
-                requester.Tell(answers, Self);
+                requester.Tell(responses, Self);
             }
         }
     }

@@ -42,10 +42,10 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         Receive<SubmitChange>(submit => Add(new Pending(submit, Sender, null, 0, _clock() + submit.Timeout)));
         Receive<SubmitTransfer>(submit => Add(new Pending(submit, Sender, null, 0, _clock() + submit.Timeout)));
         Receive<ForwardedChange>(TakeForwarded);
-        Receive<AnswerChangeEffect>(
-            answer => Complete(answer.ChangeId, new ChangeAnswer(answer.Outcome, answer.Member, answer.Configuration)));
-        Receive<ForwardedChangeAnswer>(
-            answer => Complete(answer.ChangeId, new ChangeAnswer(answer.Outcome, answer.Member, answer.Configuration)));
+        Receive<CompleteChangeEffect>(response =>
+            Complete(response.ChangeId, new ChangeResponse(response.Outcome, response.Member, response.Configuration)));
+        Receive<ForwardedChangeResponse>(response =>
+            Complete(response.ChangeId, new ChangeResponse(response.Outcome, response.Member, response.Configuration)));
         Receive<LeaderKnown>(leader =>
         {
             (_leader, _raft) = (leader, Sender);
@@ -67,7 +67,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         foreach (Pending pending in _pending.Values)
         {
-            Answer(pending, new ChangeAnswer(
+            Respond(pending, new ChangeResponse(
                 pending.SentTo is null ? ChangeOutcome.NotTaken : ChangeOutcome.Unknown, default, null));
         }
     }
@@ -76,7 +76,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         if (_pending.Count >= PendingMaximum)
         {
-            Answer(pending, new ChangeAnswer(ChangeOutcome.Busy, default, null));
+            Respond(pending, new ChangeResponse(ChangeOutcome.Busy, default, null));
             return;
         }
 
@@ -89,7 +89,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         if (forwarded.ClusterId != _clusterId() || _leader is not { IsSelf: true })
         {
-            Sender.Tell(new ForwardedChangeAnswer(forwarded.ChangeId, ChangeOutcome.NotTaken, default, null));
+            Sender.Tell(new ForwardedChangeResponse(forwarded.ChangeId, ChangeOutcome.NotTaken, default, null));
             return;
         }
 
@@ -129,7 +129,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
                 break;
             case SubmitTransfer:
                 _pending.Remove(id);
-                Answer(pending, new ChangeAnswer(ChangeOutcome.NotTaken, default, null));
+                Respond(pending, new ChangeResponse(ChangeOutcome.NotTaken, default, null));
                 return;
             case SubmitChange { Change: TransferLeadership transfer } when leader.IsSelf:
                 _raft.Tell(new PrepareTransfer(new ProposeTransfer(id, transfer.Member)));
@@ -145,26 +145,26 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         _pending[id] = pending with { SentTo = leader };
     }
 
-    private void Complete(ulong id, ChangeAnswer answer)
+    private void Complete(ulong id, ChangeResponse response)
     {
         if (!_pending.TryGetValue(id, out Pending? pending))
         {
             return;
         }
 
-        bool again = answer.Outcome is ChangeOutcome.Busy or ChangeOutcome.NotTaken
+        bool again = response.Outcome is ChangeOutcome.Busy or ChangeOutcome.NotTaken
             && pending.Origin is null
             && _clock() < pending.Deadline
-            && !(pending.Request is SubmitTransfer && answer.Outcome == ChangeOutcome.NotTaken);
+            && !(pending.Request is SubmitTransfer && response.Outcome == ChangeOutcome.NotTaken);
         if (again)
         {
             // Nothing happened, so the next tick sends it again.
-            _pending[id] = pending with { SentTo = null, LastOutcome = answer.Outcome };
+            _pending[id] = pending with { SentTo = null, LastOutcome = response.Outcome };
         }
         else
         {
             _pending.Remove(id);
-            Answer(pending, answer);
+            Respond(pending, response);
         }
     }
 
@@ -176,7 +176,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
             if (pending.Origin is null && now >= pending.Deadline)
             {
                 _pending.Remove(id);
-                Answer(pending, new ChangeAnswer(
+                Respond(pending, new ChangeResponse(
                     pending.SentTo is null ? pending.LastOutcome : ChangeOutcome.Unknown, default, null));
             }
             else
@@ -193,16 +193,16 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private static TimeSpan Earlier(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    private static void Answer(Pending pending, ChangeAnswer answer)
+    private static void Respond(Pending pending, ChangeResponse response)
     {
         if (pending.Origin is not null)
         {
-            pending.Origin.Tell(
-                new ForwardedChangeAnswer(pending.OriginId, answer.Outcome, answer.Member, answer.Configuration));
+            pending.Origin.Tell(new ForwardedChangeResponse(
+                pending.OriginId, response.Outcome, response.Member, response.Configuration));
         }
         else
         {
-            pending.Requester.Tell(answer);
+            pending.Requester.Tell(response);
         }
     }
 

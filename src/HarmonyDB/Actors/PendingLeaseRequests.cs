@@ -49,17 +49,17 @@ internal sealed class PendingLeaseRequests
     /// <summary>The next requests for the leader; none if all are in flight.</summary>
     public List<LeaseQuestion> Take(TimeSpan now)
     {
-        var questions = new List<LeaseQuestion>();
-        while (questions.Count < LeaseQuestions.Maximum && _unsent.TryDequeue(out ulong id))
+        var requests = new List<LeaseQuestion>();
+        while (requests.Count < LeaseQuestions.Maximum && _unsent.TryDequeue(out ulong id))
         {
             if (_pending.TryGetValue(id, out Pending? pending))
             {
                 pending.SentAt = now;
-                questions.Add(new LeaseQuestion(id, pending.Lease, pending.Renews));
+                requests.Add(new LeaseQuestion(id, pending.Lease, pending.Renews));
             }
         }
 
-        return questions;
+        return requests;
     }
 
     /// <summary>The leader has changed, so all requests must be resent.</summary>
@@ -72,22 +72,22 @@ internal sealed class PendingLeaseRequests
     }
 
     /// <summary>Processes a response from the presumed leader. A response to a completed request is ignored.</summary>
-    public void Complete(LeaseAnswer answer)
+    public void Complete(LeaseResponse response)
     {
         // If the node does not lead, retry after the usual delay, unless another leader becomes known first.
-        if (answer.Outcome == LeaseOutcome.NotLeader || !_pending.Remove(answer.Id, out Pending? pending))
+        if (response.Outcome == LeaseOutcome.NotLeader || !_pending.Remove(response.Id, out Pending? pending))
         {
             return;
         }
 
-        if (answer.Outcome == LeaseOutcome.Overloaded)
+        if (response.Outcome == LeaseOutcome.Overloaded)
         {
             Fail(pending.Requester, new TooManyRequestsException(
                 "Too many lease requests are waiting for the leader already."));
         }
         else
         {
-            pending.Requester.Tell(new LeaseReply(answer, null));
+            pending.Requester.Tell(new LeaseReply(response, null));
         }
     }
 

@@ -136,7 +136,7 @@ internal sealed class RaftActor : ReceiveActor
         On<LogTruncated>(truncated => _replica.LogTruncated(truncated.FirstIndex));
         On<StoreCheckpointed>(checkpointed => _replica.StoreCheckpointed(checkpointed.OlderDurable));
         On<SnapshotChunk>(FromPeer);
-        On<SnapshotAnswer>(FromPeer);
+        On<SnapshotAck>(FromPeer);
         On<SnapshotOpened>(opened => _replica.SnapshotOpened(opened.TransferId, opened.Index, opened.TotalBytes));
         On<SnapshotRead>(read => _replica.SnapshotRead(read.TransferId, read.Data, read.IsEnd));
         On<SnapshotWritten>(written => _replica.SnapshotWritten(written.Bytes));
@@ -157,13 +157,13 @@ internal sealed class RaftActor : ReceiveActor
     }
 
     private void RejectReads() =>
-        Receive<AskReadIndex>(ask => _parts.Client.Tell(new AnswerReadEffect(ask.RequestId, Confirmed: false)));
+        Receive<AskReadIndex>(ask => _parts.Client.Tell(new CompleteReadEffect(ask.RequestId, Confirmed: false)));
 
     // Requests are returned to their senders for the next leader. Leftover messages of an ended leadership are dropped.
     private void RejectLeaderWork()
     {
         Receive<ProposeBatch>(
-            batch => _parts.Client.Tell(new AnswerBatchEffect(batch.BatchId, BatchOutcome.NotTaken, [])));
+            batch => _parts.Client.Tell(new CompleteBatchEffect(batch.BatchId, BatchOutcome.NotTaken, [])));
         Receive<ProposeChange>(change => RejectChange(change.ChangeId, MemberId.None));
         Receive<PrepareTransfer>(prepare => RejectChange(prepare.Transfer.ChangeId, prepare.Transfer.Target));
         Receive<ProposeTransfer>(transfer => RejectChange(transfer.ChangeId, transfer.Target));
@@ -171,7 +171,7 @@ internal sealed class RaftActor : ReceiveActor
     }
 
     private void RejectChange(ulong changeId, MemberId member) =>
-        _parts.Members.Tell(new AnswerChangeEffect(changeId, ChangeOutcome.NotTaken, member, null));
+        _parts.Members.Tell(new CompleteChangeEffect(changeId, ChangeOutcome.NotTaken, member, null));
 
     private void Ignore<TMessage>() => Receive<TMessage>(_ => { });
 
@@ -281,10 +281,10 @@ internal sealed class RaftActor : ReceiveActor
             case WriteSnapshotEffect or ResumeSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
                 _parts.Snapshots.Tell(effect);
                 break;
-            case AnswerBatchEffect or AnswerReadEffect:
+            case CompleteBatchEffect or CompleteReadEffect:
                 _parts.Client.Tell(effect);
                 break;
-            case AnswerChangeEffect:
+            case CompleteChangeEffect:
                 _parts.Members.Tell(effect);
                 break;
             case NoticeEffect notice:

@@ -31,13 +31,13 @@ public static class HarmonyConfig
             "HarmonyDB.Messages.Hello, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.HelloResponse, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedBatch, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.ForwardedBatchAnswer, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.ForwardedBatchResponse, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.SnapshotChunk, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.SnapshotAnswer, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.SnapshotAck, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedChange, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.ForwardedChangeAnswer, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.ForwardedChangeResponse, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.LeaseQuestions, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.LeaseAnswers, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.LeaseResponses, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ClientFrames, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.MemberFrames, HarmonyDB" = harmony-peers
           }

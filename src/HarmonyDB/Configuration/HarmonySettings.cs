@@ -249,7 +249,7 @@ public sealed partial record HarmonySettings
         Discovery = Discovery.IsOn ? new DiscoveryOptions(Discovery.ExpectedMembers, Discovery.ReplaceAfter) : null,
         SnapshotPinTimeout = SnapshotPinTimeout,
         RejoinTimeout = RecoveryQuorumTimeout,
-        AnswersByLease = Raft.LeaseReads == LeaseReadMode.On,
+        ReadsByLease = Raft.LeaseReads == LeaseReadMode.On,
     };
 
     // The names that Akka.NET accepts for an ActorSystem.

@@ -21,7 +21,7 @@ internal sealed class EntryApplier
 
     private readonly KeyspaceStateMachine _keyspace;
     private readonly Action? _beforeCompaction;
-    private readonly Queue<(Entry Entry, bool IsAnswerAwaited)> _waiting = new();
+    private readonly Queue<(Entry Entry, bool IsResultAwaited)> _waiting = new();
 
     /// <summary>Creates an applier over a keyspace, which the caller still owns.</summary>
     /// <param name="keyspace">The keyspace.</param>
@@ -48,7 +48,7 @@ internal sealed class EntryApplier
     {
         for (int i = 0; i < apply.Entries.Count; i++)
         {
-            _waiting.Enqueue((apply.Entries[i], apply.AreAnswersAwaited));
+            _waiting.Enqueue((apply.Entries[i], apply.AreResultsAwaited));
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class EntryApplier
         var applied = new List<AppliedEntry>(_waiting.Count);
         bytes = 0;
         using ApplyBatch batch = _keyspace.BeginApply();
-        foreach ((Entry entry, bool isAnswerAwaited) in _waiting)
+        foreach ((Entry entry, bool isResultAwaited) in _waiting)
         {
             if (bytes + batch.AnswerBytes >= TransactionBytesMaximum)
             {
@@ -72,7 +72,7 @@ internal sealed class EntryApplier
 
             int changesBefore = batch.LeaseChanges.Count;
             int reportsBefore = batch.HashReports.Count;
-            batch.AreAnswersAwaited = isAnswerAwaited;
+            batch.AreResultsAwaited = isResultAwaited;
             if (!TryApply(batch, entry, out IReadOnlyList<CommandResult> results))
             {
                 break;

@@ -26,7 +26,7 @@ internal static class IdentityFile
 
     /// <summary>Reads it; null when there is none.</summary>
     /// <exception cref="DataFolderException">It is corrupt, or of another format.</exception>
-    public static FolderIdentity? Read(Disk disk, string directory)
+    public static StoredIdentity? Read(Disk disk, string directory)
     {
         string path = Path.Combine(directory, FileName);
         if (!disk.FileExists(path))
@@ -47,7 +47,7 @@ internal static class IdentityFile
         if (!isOther && (file.LengthBytes != LengthBytes || count != LengthBytes || !bytes.StartsWith(Magic)
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumOffset..]) != Checksum(bytes[..ChecksumOffset])))
         {
-            throw new DataFolderException($"'{path}' is corrupt. {FolderChecks.RemedyForLoss}");
+            throw new DataFolderException($"'{path}' is corrupt. {DirectoryChecks.RemedyForLoss}");
         }
 
         if (format != FormatVersion)
@@ -67,7 +67,7 @@ internal static class IdentityFile
             ClusterId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]),
             MemberId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]));
         int nameLength = BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]);
-        return new FolderIdentity(
+        return new StoredIdentity(
             Encoding.UTF8.GetString(bytes.Slice(48, Math.Clamp(nameLength, 0, NameBytesMaximum))),
             new Guid(bytes.Slice(16, 16), bigEndian: true),
             isReplacing ? 0 : ids.ClusterId,
@@ -86,12 +86,13 @@ internal static class IdentityFile
         }
         catch (IOException e)
         {
-            throw new DataFolderException($"'{file.Path}' cannot be read: {e.Message} {FolderChecks.RemedyForLoss}", e);
+            throw new DataFolderException(
+                $"'{file.Path}' cannot be read: {e.Message} {DirectoryChecks.RemedyForLoss}", e);
         }
     }
 
     /// <summary>Writes it, durably and atomically: new file, flush, rename, directory flush (W9).</summary>
-    public static void Write(Disk disk, string directory, FolderIdentity identity)
+    public static void Write(Disk disk, string directory, StoredIdentity identity)
     {
         string path = Path.Combine(directory, FileName);
         string temporary = path + ".new";
@@ -101,7 +102,7 @@ internal static class IdentityFile
     }
 
     /// <summary>Writes and flushes a file of this kind; its name is not durable yet.</summary>
-    public static void WriteTo(Disk disk, string path, FolderIdentity identity)
+    public static void WriteTo(Disk disk, string path, StoredIdentity identity)
     {
         Span<byte> bytes = stackalloc byte[LengthBytes];
         bytes.Clear();
@@ -144,7 +145,7 @@ internal static class IdentityFile
 /// <param name="IsRemoved">
 /// Whether the member has learned of its removal. The directory then belongs to no member.
 /// </param>
-internal sealed record FolderIdentity(
+internal sealed record StoredIdentity(
     string Name, Guid BirthId, ulong ClusterId, ulong MemberId, bool IsRemoved = false)
 {
     /// <summary>

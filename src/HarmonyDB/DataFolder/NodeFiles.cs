@@ -33,7 +33,7 @@ internal sealed class NodeFiles : IDisposable
         Disk disk,
         string directory,
         (IDisposable Folder, IDisposable Store) locks,
-        FolderIdentity identity,
+        StoredIdentity identity,
         SegmentedLog log,
         OpenStore open,
         StoreOptions storeOptions,
@@ -53,7 +53,7 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>The directory's identity when it was opened.</summary>
-    public FolderIdentity Identity { get; private set; }
+    public StoredIdentity Identity { get; private set; }
 
     /// <summary>The log.</summary>
     public SegmentedLog Log { get; }
@@ -119,19 +119,19 @@ internal sealed class NodeFiles : IDisposable
         SpaceReserve? reserve = null;
         try
         {
-            FolderChecks.RefuseFile(disk, directory);
+            DirectoryChecks.RefuseFile(disk, directory);
             disk.CreateDirectory(directory);
-            FolderChecks.CheckAccess(disk, directory, tell);
+            DirectoryChecks.CheckAccess(disk, directory, tell);
             string lockPath = Path.Combine(directory, "lock");
             @lock = disk.Lock(lockPath);
-            FolderChecks.RefuseUnreliableFileSystem(disk, directory, lockPath);
-            FolderIdentity identity = OpenIdentity(settings, disk, directory, newBirthId);
-            FolderChecks.RefuseRemoved(identity, settings);
+            DirectoryChecks.RefuseUnreliableFileSystem(disk, directory, lockPath);
+            StoredIdentity identity = OpenIdentity(settings, disk, directory, newBirthId);
+            DirectoryChecks.RefuseRemoved(identity, settings);
 
             // The lock has the name that tools look for, but the directory holds it: a snapshot that replaces the store
             // must not wait for readers.
             storeLock = disk.Lock(StorePath(directory) + ".lock");
-            var recovery = new FolderRecovery(settings, disk, newBirthId, tell);
+            var recovery = new StartupRecovery(settings, disk, newBirthId, tell);
             (log, OpenStore open) = recovery.Open(ref identity);
             store = open.Store;
             if (identity.ClusterId != 0 && open.Keyspace.AppliedIndex == 0)
@@ -269,7 +269,7 @@ internal sealed class NodeFiles : IDisposable
             throw new DataFolderException(
                 $"'{_directory}' belongs to cluster {Identity.ClusterId:x16}, but its log is empty: part of the "
                     + "directory was lost. "
-                + FolderChecks.RemedyForLoss);
+                + DirectoryChecks.RemedyForLoss);
         }
 
         if (configuration is not null && Identity.ClusterId == 0)
@@ -284,7 +284,7 @@ internal sealed class NodeFiles : IDisposable
 
         if (configuration is not null)
         {
-            FolderChecks.RefuseForeignIdentity(Identity, configuration, _directory);
+            DirectoryChecks.RefuseForeignIdentity(Identity, configuration, _directory);
         }
 
         if (Log.LastIndex < Keyspace.AppliedIndex)
@@ -292,7 +292,7 @@ internal sealed class NodeFiles : IDisposable
             throw new DataFolderException(
                 $"The store in '{_directory}' has applied entry {Keyspace.AppliedIndex}, but the log ends at "
                     + $"{Log.LastIndex}: part of the directory was lost. "
-                + FolderChecks.RemedyForLoss);
+                + DirectoryChecks.RemedyForLoss);
         }
 
         LogHardState hard = Log.HardState;
@@ -303,7 +303,7 @@ internal sealed class NodeFiles : IDisposable
             throw new DataFolderException(
                 $"The log in '{_directory}' says that entry {hard.Commit} is committed, but ends at {Log.LastIndex}: "
                     + "part of the directory was lost. "
-                + FolderChecks.RemedyForLoss);
+                + DirectoryChecks.RemedyForLoss);
         }
 
         return new ReplicaRestore(
@@ -341,7 +341,7 @@ internal sealed class NodeFiles : IDisposable
             CatchUp.Set();
         }
 
-        FolderIdentity identity =
+        StoredIdentity identity =
             Identity with { ClusterId = clusterId, MemberId = memberId, IsRemoved = isRemoved, Replaces = default };
         IdentityFile.Write(_disk, _directory, identity);
         Identity = identity;
@@ -428,10 +428,10 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>The log's directory within a data directory.</summary>
     internal static string LogPath(string directory) => Path.Combine(directory, "log");
 
-    private static FolderIdentity OpenIdentity(
+    private static StoredIdentity OpenIdentity(
         HarmonySettings settings, Disk disk, string directory, Func<Guid> newBirthId)
     {
-        FolderIdentity? identity = IdentityFile.Read(disk, directory);
+        StoredIdentity? identity = IdentityFile.Read(disk, directory);
         if (identity is null && disk.FileExists(SnapshotFile.UnfinishedPath(directory)))
         {
             throw new DataFolderException($"A snapshot restore to '{directory}' was interrupted. Empty the directory, "
@@ -446,14 +446,14 @@ internal sealed class NodeFiles : IDisposable
             {
                 throw new DataFolderException(
                     $"'{directory}' has a store or a log but no identity: part of the directory was lost. "
-                    + FolderChecks.RemedyForLoss);
+                    + DirectoryChecks.RemedyForLoss);
             }
 
-            identity = new FolderIdentity(settings.Name, newBirthId(), 0, 0);
+            identity = new StoredIdentity(settings.Name, newBirthId(), 0, 0);
             IdentityFile.Write(disk, directory, identity);
         }
 
-        FolderChecks.RefuseOtherName(identity, settings);
+        DirectoryChecks.RefuseOtherName(identity, settings);
         return identity;
     }
 

@@ -56,11 +56,11 @@ internal sealed class ApplyBatch : IDisposable
     /// <inheritdoc cref="CommandApplier.HashReports"/>
     public List<StateHashReport> HashReports => _commands.HashReports;
 
-    /// <inheritdoc cref="CommandApplier.AreAnswersAwaited"/>
-    public bool AreAnswersAwaited
+    /// <inheritdoc cref="CommandApplier.AreResultsAwaited"/>
+    public bool AreResultsAwaited
     {
-        get => _commands.AreAnswersAwaited;
-        set => _commands.AreAnswersAwaited = value;
+        get => _commands.AreResultsAwaited;
+        set => _commands.AreResultsAwaited = value;
     }
 
     /// <inheritdoc cref="CommandApplier.AnswerBytes"/>

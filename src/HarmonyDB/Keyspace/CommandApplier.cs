@@ -31,7 +31,7 @@ internal sealed class CommandApplier(
     /// Whether a caller waits for the results of the next entries. If not, the results omit what commands replaced or
     /// read, and it is read only where the state depends on it.
     /// </summary>
-    public bool AreAnswersAwaited { get; set; } = true;
+    public bool AreResultsAwaited { get; set; } = true;
 
     /// <summary>The memory of the results so far in bytes, beyond the fixed size of each.</summary>
     public long AnswerBytes { get; private set; }
@@ -50,19 +50,19 @@ internal sealed class CommandApplier(
             return null;
         }
 
-        var answers = AreAnswersAwaited ? new CommandResult[count] : [];
+        var responses = AreResultsAwaited ? new CommandResult[count] : [];
         var unawaited = new CommandResult();
         for (var i = 0; PutFastPath.TryTake(ref entry, out var put); i++)
         {
-            var answer = ApplyPut(put, index, AreAnswersAwaited ? new CommandResult() : unawaited);
-            if (AreAnswersAwaited)
+            var response = ApplyPut(put, index, AreResultsAwaited ? new CommandResult() : unawaited);
+            if (AreResultsAwaited)
             {
-                answers[i] = answer;
+                responses[i] = response;
             }
         }
 
         EndEntry(index, count);
-        return answers;
+        return responses;
     }
 
     /// <summary>Applies the commands of an entry.</summary>
@@ -71,12 +71,12 @@ internal sealed class CommandApplier(
     {
         _revisionBeforeEntry = writer.Revision;
         var results = new CommandResult[commands.Count];
-        var room = AreAnswersAwaited ? KeyspaceLayout.AnswerBytesMax : 0;
+        var room = AreResultsAwaited ? KeyspaceLayout.MaxResultBytes : 0;
         for (var i = 0; i < results.Length; i++)
         {
-            // A session stores its results, so they must not depend on AreAnswersAwaited or on other commands.
-            var own = AreAnswersAwaited ? Math.Max(room, KeyspaceLayout.SmallAnswerBytes) : 0;
-            writer.Answer.Begin(commands[i].Session is null ? own : KeyspaceLayout.AnswerBytesMax);
+            // A session stores its results, so they must not depend on AreResultsAwaited or on other commands.
+            var own = AreResultsAwaited ? Math.Max(room, KeyspaceLayout.SmallAnswerBytes) : 0;
+            writer.Answer.Begin(commands[i].Session is null ? own : KeyspaceLayout.MaxResultBytes);
             var result = commands[i].Session is { } request
                 ? ApplyOnce(commands[i], SessionSequence.Of(request), index)
                 : ApplyCommand(commands[i], index);
@@ -143,14 +143,14 @@ internal sealed class CommandApplier(
     // A request of a session is applied once, and a repeat gets the first result (R54).
     private CommandResult ApplyOnce(Command command, SessionSequence request, ulong index)
     {
-        if (Recall(request, index) is { } answer)
+        if (Recall(request, index) is { } response)
         {
-            if (answer.Previous.Count > 0 || answer.Txn is not null)
+            if (response.Previous.Count > 0 || response.Txn is not null)
             {
-                writer.Answer.TryTake(answer.CalculateSize());
+                writer.Answer.TryTake(response.CalculateSize());
             }
 
-            return answer;
+            return response;
         }
 
         var result = ApplyCommand(command, index);
@@ -160,13 +160,13 @@ internal sealed class CommandApplier(
 
     private CommandResult? Recall(SessionSequence request, ulong index)
     {
-        var answer = writer.Sessions.Recall(request, index);
-        if (answer is { Revision: 0 })
+        var response = writer.Sessions.Recall(request, index);
+        if (response is { Revision: 0 })
         {
-            answer.Revision = writer.Revision;
+            response.Revision = writer.Revision;
         }
 
-        return answer;
+        return response;
     }
 
     private CommandResult Refused(AuthRefusal refusal) =>

@@ -20,8 +20,8 @@ internal sealed class ResultBudget
     public long Bytes => _isLeftOut ? 0 : _bytes;
 
     /// <summary>A result without the values that the command replaced or read.</summary>
-    public static CommandResult LeaveOut(CommandResult answer) =>
-        new() { Revision = answer.Revision, Deleted = answer.Deleted, PreviousLeftOut = true };
+    public static CommandResult LeaveOut(CommandResult response) =>
+        new() { Revision = response.Revision, Deleted = response.Deleted, PreviousLeftOut = true };
 
     /// <summary>The next command begins.</summary>
     /// <param name="bytesMaximum">The result's maximum size. With 0 it holds no replaced or read values.</param>
@@ -62,6 +62,6 @@ internal sealed class ResultBudget
     }
 
     /// <summary>The result, reduced if it exceeded the budget.</summary>
-    /// <param name="answer">The command's full result.</param>
-    public CommandResult Fit(CommandResult answer) => _isLeftOut ? LeaveOut(answer) : answer;
+    /// <param name="response">The command's full result.</param>
+    public CommandResult Fit(CommandResult response) => _isLeftOut ? LeaveOut(response) : response;
 }

@@ -17,7 +17,7 @@ internal sealed class LeaseRequests<TRequester>
     private readonly Queue<(TRequester Requester, LeaseQuestion Question)> _waiting = new();
     private readonly HashSet<(TRequester Requester, ulong Id)> _waitingIds = [];
     private readonly List<(TRequester Requester, LeaseQuestion Question)> _renewing = [];
-    private readonly Dictionary<TRequester, List<LeaseAnswer>> _answers = [];
+    private readonly Dictionary<TRequester, List<LeaseResponse>> _responses = [];
     private int _underProof;
 
     /// <summary>Starts with no requests.</summary>
@@ -36,15 +36,15 @@ internal sealed class LeaseRequests<TRequester>
     public bool NeedsProof => _waiting.Count > _underProof;
 
     /// <summary>Queues a request.</summary>
-    public void Ask(TRequester requester, LeaseQuestion question, TimeSpan now)
+    public void Ask(TRequester requester, LeaseQuestion request, TimeSpan now)
     {
-        if (question.Renews)
+        if (request.Renews)
         {
             // Defer the expiry even if the queue is full: the holder is alive.
-            _lessor.Defer(question.Lease, now);
+            _lessor.Defer(request.Lease, now);
         }
 
-        if (_waitingIds.Contains((requester, question.Id)))
+        if (_waitingIds.Contains((requester, request.Id)))
         {
             // A retry of a request whose proof is slow.
             return;
@@ -52,12 +52,12 @@ internal sealed class LeaseRequests<TRequester>
 
         if (_waiting.Count >= _maxRequests)
         {
-            Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.Overloaded, 0, default));
+            Respond(requester, new LeaseResponse(request.Id, LeaseOutcome.Overloaded, 0, default));
             return;
         }
 
-        _waiting.Enqueue((requester, question));
-        _waitingIds.Add((requester, question.Id));
+        _waiting.Enqueue((requester, request));
+        _waitingIds.Add((requester, request.Id));
     }
 
     /// <summary>A proof of leadership begins. It covers all requests so far.</summary>
@@ -68,30 +68,30 @@ internal sealed class LeaseRequests<TRequester>
     {
         for (; _underProof > 0; _underProof--)
         {
-            (TRequester requester, LeaseQuestion question) = _waiting.Dequeue();
-            _waitingIds.Remove((requester, question.Id));
-            RenewalStatus status = question.Renews ? _lessor.Renew(question.Lease, now) : RenewalStatus.Renewed;
+            (TRequester requester, LeaseQuestion request) = _waiting.Dequeue();
+            _waitingIds.Remove((requester, request.Id));
+            RenewalStatus status = request.Renews ? _lessor.Renew(request.Lease, now) : RenewalStatus.Renewed;
             if (status == RenewalStatus.Waits)
             {
-                AwaitState(requester, question);
+                AwaitState(requester, request);
             }
             else if (status == RenewalStatus.NotFound)
             {
                 // Its revocation may be in flight. The lease is still known, but must not appear renewed.
-                AnswerNotFound(requester, question);
+                RespondNotFound(requester, request);
             }
             else
             {
-                Answer(requester, question, now);
+                Respond(requester, request, now);
             }
         }
 
         // The remaining requests wait for the next proof. The next proposal must not expire their leases.
-        foreach ((_, LeaseQuestion question) in _waiting)
+        foreach ((_, LeaseQuestion request) in _waiting)
         {
-            if (question.Renews)
+            if (request.Renews)
             {
-                _lessor.Defer(question.Lease, now);
+                _lessor.Defer(request.Lease, now);
             }
         }
     }
@@ -105,7 +105,7 @@ internal sealed class LeaseRequests<TRequester>
         _lessor.Apply(change, now);
         if (_lessor.IsRenewed(change.Id) || change.Kind == LeaseChangeKind.Revoked)
         {
-            AnswerRenewals(lease => lease == change.Id, now);
+            CompleteRenewals(lease => lease == change.Id, now);
         }
     }
 
@@ -116,15 +116,15 @@ internal sealed class LeaseRequests<TRequester>
     public void Settled(bool isTaken, TimeSpan now)
     {
         _lessor.Settled(isTaken, now);
-        AnswerRenewals(_lessor.IsRenewed, now);
+        CompleteRenewals(_lessor.IsRenewed, now);
     }
 
     /// <summary>Leadership is lost. The requesters must retry with the next leader.</summary>
     public void LeadershipLost()
     {
-        foreach ((TRequester requester, LeaseQuestion question) in _waiting.Concat(_renewing))
+        foreach ((TRequester requester, LeaseQuestion request) in _waiting.Concat(_renewing))
         {
-            Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.NotLeader, 0, default));
+            Respond(requester, new LeaseResponse(request.Id, LeaseOutcome.NotLeader, 0, default));
         }
 
         _waiting.Clear();
@@ -136,70 +136,71 @@ internal sealed class LeaseRequests<TRequester>
     /// <summary>
     /// Returns the responses since the last call, by requester, in messages small enough for any frame (A1).
     /// </summary>
-    public IReadOnlyList<(TRequester Requester, LeaseAnswers Answers)> TakeAnswers()
+    public IReadOnlyList<(TRequester Requester, LeaseResponses Answers)> TakeResponses()
     {
-        if (_answers.Count == 0)
+        if (_responses.Count == 0)
         {
             return [];
         }
 
-        (TRequester, LeaseAnswers)[] answers =
+        (TRequester, LeaseResponses)[] responses =
         [
-            .. _answers.SelectMany(
-                a => a.Value.Chunk(LeaseAnswers.Maximum), (a, part) => (a.Key, new LeaseAnswers(part))),
+            .. _responses.SelectMany(
+                a => a.Value.Chunk(LeaseResponses.Maximum), (a, part) => (a.Key, new LeaseResponses(part))),
         ];
-        _answers.Clear();
-        return answers;
+        _responses.Clear();
+        return responses;
     }
 
     // While nothing can be written, this list only grows, though most of its requests have timed out. Drop the older
     // half; a requester that still waits retries.
-    private void AwaitState(TRequester requester, LeaseQuestion question)
+    private void AwaitState(TRequester requester, LeaseQuestion request)
     {
         if (_renewing.Count >= _maxRequests)
         {
             _renewing.RemoveRange(0, (_maxRequests + 1) / 2);
         }
 
-        _renewing.Add((requester, question));
+        _renewing.Add((requester, request));
     }
 
-    private void AnswerRenewals(Func<long, bool> isOver, TimeSpan now)
+    private void CompleteRenewals(Func<long, bool> isOver, TimeSpan now)
     {
         for (int i = _renewing.Count - 1; i >= 0; i--)
         {
-            (TRequester requester, LeaseQuestion question) = _renewing[i];
-            if (isOver(question.Lease))
+            (TRequester requester, LeaseQuestion request) = _renewing[i];
+            if (isOver(request.Lease))
             {
                 _renewing.RemoveAt(i);
-                Answer(requester, question, now);
+                Respond(requester, request, now);
             }
         }
     }
 
-    private void Answer(TRequester requester, LeaseQuestion question, TimeSpan now)
+    private void Respond(TRequester requester, LeaseQuestion request, TimeSpan now)
     {
-        if (_lessor.TryGet(question.Lease, now, out TimeSpan timeToLive, out TimeSpan remaining))
+        if (_lessor.TryGet(request.Lease, now, out TimeSpan timeToLive, out TimeSpan remaining))
         {
-            Answer(
-                requester, new LeaseAnswer(question.Id, LeaseOutcome.Found, (long)timeToLive.TotalSeconds, remaining));
+            Respond(
+                requester,
+                new LeaseResponse(request.Id, LeaseOutcome.Found, (long)timeToLive.TotalSeconds, remaining));
         }
         else
         {
-            AnswerNotFound(requester, question);
+            RespondNotFound(requester, request);
         }
     }
 
-    private void AnswerNotFound(TRequester requester, LeaseQuestion question) =>
-        Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.NotFound, 0, default));
+    private void RespondNotFound(TRequester requester, LeaseQuestion request) =>
+        Respond(requester, new LeaseResponse(request.Id, LeaseOutcome.NotFound, 0, default));
 
-    private void Answer(TRequester requester, LeaseAnswer answer)
+    private void Respond(TRequester requester, LeaseResponse response)
     {
-        if (!_answers.TryGetValue(requester, out List<LeaseAnswer>? answers))
+        if (!_responses.TryGetValue(requester, out List<LeaseResponse>? responses))
         {
-            _answers.Add(requester, answers = []);
+            _responses.Add(requester, responses = []);
         }
 
-        answers.Add(answer);
+        responses.Add(response);
     }
 }

@@ -4,16 +4,16 @@ namespace HarmonyDB.Messages;
 internal static class LeaseCodec
 {
     /// <summary>Encodes requests.</summary>
-    public static LeaseQuestionsMessage ToWire(LeaseQuestions questions)
+    public static LeaseQuestionsMessage ToWire(LeaseQuestions requests)
     {
-        var wire = new LeaseQuestionsMessage { ClusterId = questions.ClusterId };
-        foreach (LeaseQuestion question in questions.Questions)
+        var wire = new LeaseQuestionsMessage { ClusterId = requests.ClusterId };
+        foreach (LeaseQuestion request in requests.Questions)
         {
             wire.Questions.Add(new LeaseQuestionMessage
             {
-                QuestionId = question.Id,
-                Lease = question.Lease,
-                Renews = question.Renews,
+                QuestionId = request.Id,
+                Lease = request.Lease,
+                Renews = request.Renews,
             });
         }
 
@@ -25,17 +25,17 @@ internal static class LeaseCodec
         new(wire.ClusterId, [.. wire.Questions.Select(q => new LeaseQuestion(q.QuestionId, q.Lease, q.Renews))]);
 
     /// <summary>Encodes responses.</summary>
-    public static LeaseAnswersMessage ToWire(LeaseAnswers answers)
+    public static LeaseAnswersMessage ToWire(LeaseResponses responses)
     {
         var wire = new LeaseAnswersMessage();
-        foreach (LeaseAnswer answer in answers.Answers)
+        foreach (LeaseResponse response in responses.Answers)
         {
             wire.Answers.Add(new LeaseAnswerMessage
             {
-                QuestionId = answer.Id,
-                Outcome = (LeaseAnswerMessage.Types.Outcome)answer.Outcome,
-                TimeToLive = answer.TimeToLive,
-                RemainingMilliseconds = answer.Remaining.Ticks / TimeSpan.TicksPerMillisecond,
+                QuestionId = response.Id,
+                Outcome = (LeaseAnswerMessage.Types.Outcome)response.Outcome,
+                TimeToLive = response.TimeToLive,
+                RemainingMilliseconds = response.Remaining.Ticks / TimeSpan.TicksPerMillisecond,
             });
         }
 
@@ -44,9 +44,9 @@ internal static class LeaseCodec
 
     /// <summary>Decodes responses. An unknown outcome is inconclusive, so the request is retried.</summary>
     /// <exception cref="MalformedMessageException">A time is out of range for a lease.</exception>
-    public static LeaseAnswers FromWire(LeaseAnswersMessage wire) => new([.. wire.Answers.Select(FromWire)]);
+    public static LeaseResponses FromWire(LeaseAnswersMessage wire) => new([.. wire.Answers.Select(FromWire)]);
 
-    private static LeaseAnswer FromWire(LeaseAnswerMessage wire)
+    private static LeaseResponse FromWire(LeaseAnswerMessage wire)
     {
         // Somewhat more than the longest time to live: a failover adds to it.
         const long SecondsMaximum = 10_000_000_000;
@@ -56,7 +56,7 @@ internal static class LeaseCodec
                 $"A lease has {wire.RemainingMilliseconds} ms left of {wire.TimeToLive} s.");
         }
 
-        return new LeaseAnswer(
+        return new LeaseResponse(
             wire.QuestionId,
             Enum.IsDefined(wire.Outcome) ? (LeaseOutcome)wire.Outcome : LeaseOutcome.NotLeader,
             wire.TimeToLive,

@@ -71,17 +71,17 @@ internal static class MemberChangeCodec
     }
 
     /// <summary>Encodes a response.</summary>
-    public static ForwardedChangeAnswerMessage ToWire(ForwardedChangeAnswer answer) => new()
+    public static ForwardedChangeAnswerMessage ToWire(ForwardedChangeResponse response) => new()
     {
-        ChangeId = answer.ChangeId,
-        Outcome = (uint)answer.Outcome,
-        MemberId = answer.Member.Value,
-        Configuration = answer.Configuration?.ToMessage(),
+        ChangeId = response.ChangeId,
+        Outcome = (uint)response.Outcome,
+        MemberId = response.Member.Value,
+        Configuration = response.Configuration?.ToMessage(),
     };
 
     /// <summary>Decodes a response. An outcome that this version does not know counts as unknown.</summary>
     /// <exception cref="MalformedMessageException">Its configuration breaks a rule.</exception>
-    public static ForwardedChangeAnswer FromWire(ForwardedChangeAnswerMessage wire) => new(
+    public static ForwardedChangeResponse FromWire(ForwardedChangeAnswerMessage wire) => new(
         wire.ChangeId,
         wire.Outcome <= int.MaxValue && Enum.IsDefined((ChangeOutcome)wire.Outcome)
             ? (ChangeOutcome)wire.Outcome

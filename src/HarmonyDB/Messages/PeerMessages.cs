@@ -94,7 +94,7 @@ internal sealed record ForwardedBatch(ulong ClusterId, ulong BatchId, ReadOnlyMe
 }
 
 /// <summary>The outcome of a <see cref="ForwardedBatch"/>.</summary>
-internal sealed record ForwardedBatchAnswer(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results)
+internal sealed record ForwardedBatchResponse(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results)
     : IPeerMessage;
 
 /// <summary>The outcome of a batch of commands.</summary>
@@ -136,7 +136,7 @@ internal sealed record LeaseQuestions(ulong ClusterId, IReadOnlyList<LeaseQuesti
 internal readonly record struct LeaseQuestion(ulong Id, long Lease, bool Renews);
 
 /// <summary>The responses to <see cref="LeaseQuestions"/>.</summary>
-internal sealed record LeaseAnswers(IReadOnlyList<LeaseAnswer> Answers) : IPeerMessage
+internal sealed record LeaseResponses(IReadOnlyList<LeaseResponse> Answers) : IPeerMessage
 {
     /// <summary>The most responses in one message: about 40 KiB, which fits the smallest frame.</summary>
     public const int Maximum = 1024;
@@ -147,7 +147,7 @@ internal sealed record LeaseAnswers(IReadOnlyList<LeaseAnswer> Answers) : IPeerM
 /// <param name="Outcome">The outcome.</param>
 /// <param name="TimeToLive">The granted time to live, in seconds.</param>
 /// <param name="Remaining">The remaining time, to the millisecond.</param>
-internal readonly record struct LeaseAnswer(ulong Id, LeaseOutcome Outcome, long TimeToLive, TimeSpan Remaining);
+internal readonly record struct LeaseResponse(ulong Id, LeaseOutcome Outcome, long TimeToLive, TimeSpan Remaining);
 
 /// <summary>The outcome of a lease request.</summary>
 internal enum LeaseOutcome
@@ -192,7 +192,7 @@ internal sealed record SnapshotChunk(
 }
 
 /// <summary>The response to a <see cref="SnapshotChunk"/>.</summary>
-internal sealed record SnapshotAnswer(
+internal sealed record SnapshotAck(
     ulong ClusterId, MemberId From, MemberId To, ulong TransferId, long ReceivedBytes, SnapshotStatus Status)
     : IPeerMessage
 {
@@ -223,5 +223,5 @@ internal enum SnapshotStatus
 internal sealed record ForwardedChange(ulong ClusterId, ulong ChangeId, MemberChange Change) : IPeerMessage;
 
 /// <summary>The outcome of a <see cref="ForwardedChange"/>, with the resulting members if it succeeded.</summary>
-internal sealed record ForwardedChangeAnswer(
+internal sealed record ForwardedChangeResponse(
     ulong ChangeId, ChangeOutcome Outcome, MemberId Member, ClusterConfiguration? Configuration) : IPeerMessage;

@@ -17,22 +17,22 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     private const string HelloManifest = "greet1";
     private const string HelloResponseManifest = "greet-answer1";
     private const string ForwardedManifest = "forward1";
-    private const string ForwardedAnswerManifest = "forward-answer1";
+    private const string ForwardedResponseManifest = "forward-answer1";
     private const string SnapshotChunkManifest = "snapshot1";
-    private const string SnapshotAnswerManifest = "snapshot-answer1";
+    private const string SnapshotAckManifest = "snapshot-answer1";
     private const string ForwardedChangeManifest = "change1";
-    private const string ForwardedChangeAnswerManifest = "change-answer1";
+    private const string ForwardedChangeResponseManifest = "change-answer1";
     private const string LeaseQuestionsManifest = "lease1";
-    private const string LeaseAnswersManifest = "lease-answer1";
+    private const string LeaseResponsesManifest = "lease-answer1";
     private const string ClientFramesManifest = "calls1";
     private const string MemberFramesManifest = "responses1";
 
     /// <summary>All peer message types.</summary>
     internal static IReadOnlyList<Type> Types { get; } =
     [
-        typeof(PeerFrame), typeof(Hello), typeof(HelloResponse), typeof(ForwardedBatch), typeof(ForwardedBatchAnswer),
-        typeof(SnapshotChunk), typeof(SnapshotAnswer), typeof(ForwardedChange), typeof(ForwardedChangeAnswer),
-        typeof(LeaseQuestions), typeof(LeaseAnswers),
+        typeof(PeerFrame), typeof(Hello), typeof(HelloResponse), typeof(ForwardedBatch), typeof(ForwardedBatchResponse),
+        typeof(SnapshotChunk), typeof(SnapshotAck), typeof(ForwardedChange), typeof(ForwardedChangeResponse),
+        typeof(LeaseQuestions), typeof(LeaseResponses),
         typeof(ClientFrames), typeof(MemberFrames),
     ];
 
@@ -52,13 +52,13 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         Hello => HelloManifest,
         HelloResponse => HelloResponseManifest,
         ForwardedBatch => ForwardedManifest,
-        ForwardedBatchAnswer => ForwardedAnswerManifest,
+        ForwardedBatchResponse => ForwardedResponseManifest,
         SnapshotChunk => SnapshotChunkManifest,
-        SnapshotAnswer => SnapshotAnswerManifest,
+        SnapshotAck => SnapshotAckManifest,
         ForwardedChange => ForwardedChangeManifest,
-        ForwardedChangeAnswer => ForwardedChangeAnswerManifest,
+        ForwardedChangeResponse => ForwardedChangeResponseManifest,
         LeaseQuestions => LeaseQuestionsManifest,
-        LeaseAnswers => LeaseAnswersManifest,
+        LeaseResponses => LeaseResponsesManifest,
         ClientFrames => ClientFramesManifest,
         MemberFrames => MemberFramesManifest,
         _ => throw new ArgumentException($"{o.GetType().Name} is not a peer message.", nameof(o)),
@@ -95,18 +95,18 @@ public sealed class PeerSerializer : SerializerWithStringManifest
             Payload = UnsafeByteOperations.UnsafeWrap(batch.Payload),
             After = batch.After,
         },
-        ForwardedBatchAnswer answer => new ForwardedBatchAnswerMessage
+        ForwardedBatchResponse answer => new ForwardedBatchAnswerMessage
         {
             BatchId = answer.BatchId,
             Outcome = (ForwardedBatchAnswerMessage.Types.Outcome)answer.Outcome,
             Results = { answer.Results },
         },
         SnapshotChunk chunk => SnapshotCodec.ToWire(chunk),
-        SnapshotAnswer answer => SnapshotCodec.ToWire(answer),
+        SnapshotAck answer => SnapshotCodec.ToWire(answer),
         ForwardedChange change => MemberChangeCodec.ToWire(change),
-        ForwardedChangeAnswer answer => MemberChangeCodec.ToWire(answer),
+        ForwardedChangeResponse answer => MemberChangeCodec.ToWire(answer),
         LeaseQuestions questions => LeaseCodec.ToWire(questions),
-        LeaseAnswers answers => LeaseCodec.ToWire(answers),
+        LeaseResponses answers => LeaseCodec.ToWire(answers),
         ClientFrames or MemberFrames => (IMessage)obj,
         _ => throw new ArgumentException($"{obj.GetType().Name} is not a peer message.", nameof(obj)),
     });
@@ -117,14 +117,14 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         HelloManifest => FromWire(WireParser.Parse(HelloMessage.Parser, bytes)),
         HelloResponseManifest => FromWire(WireParser.Parse(HelloResponseMessage.Parser, bytes)),
         ForwardedManifest => FromWire(WireParser.Parse(ForwardedBatchMessage.Parser, bytes)),
-        ForwardedAnswerManifest => FromWire(WireParser.Parse(ForwardedBatchAnswerMessage.Parser, bytes)),
+        ForwardedResponseManifest => FromWire(WireParser.Parse(ForwardedBatchAnswerMessage.Parser, bytes)),
         SnapshotChunkManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotChunkMessage.Parser, bytes)),
-        SnapshotAnswerManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotAnswerMessage.Parser, bytes)),
+        SnapshotAckManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotAnswerMessage.Parser, bytes)),
         ForwardedChangeManifest => MemberChangeCodec.FromWire(WireParser.Parse(ForwardedChangeMessage.Parser, bytes)),
-        ForwardedChangeAnswerManifest =>
+        ForwardedChangeResponseManifest =>
             MemberChangeCodec.FromWire(WireParser.Parse(ForwardedChangeAnswerMessage.Parser, bytes)),
         LeaseQuestionsManifest => LeaseCodec.FromWire(WireParser.Parse(LeaseQuestionsMessage.Parser, bytes)),
-        LeaseAnswersManifest => LeaseCodec.FromWire(WireParser.Parse(LeaseAnswersMessage.Parser, bytes)),
+        LeaseResponsesManifest => LeaseCodec.FromWire(WireParser.Parse(LeaseAnswersMessage.Parser, bytes)),
         ClientFramesManifest => WireParser.Parse(ClientFrames.Parser, bytes),
         MemberFramesManifest => WireParser.Parse(MemberFrames.Parser, bytes),
         _ =>
@@ -218,7 +218,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     private static ForwardedBatch FromWire(ForwardedBatchMessage wire) =>
         new(wire.ClusterId, wire.BatchId, wire.Payload.Memory) { After = wire.After };
 
-    private static ForwardedBatchAnswer FromWire(ForwardedBatchAnswerMessage wire) => new(
+    private static ForwardedBatchResponse FromWire(ForwardedBatchAnswerMessage wire) => new(
         wire.BatchId,
         Enum.IsDefined(wire.Outcome) ? (BatchOutcome)wire.Outcome : BatchOutcome.Unknown,
         wire.Results);

@@ -29,8 +29,8 @@ internal sealed class PeerTraffic
     {
         if (!_bytes.TryGetValue(peer, out StrongBox<long>? total))
         {
-            bool hasRoom = !peer.IsNone && _peers < MaxPeers && Interlocked.Increment(ref _peers) <= MaxPeers;
-            total = hasRoom ? _bytes.GetOrAdd(peer, new StrongBox<long>()) : _other;
+            bool hasCapacity = !peer.IsNone && _peers < MaxPeers && Interlocked.Increment(ref _peers) <= MaxPeers;
+            total = hasCapacity ? _bytes.GetOrAdd(peer, new StrongBox<long>()) : _other;
         }
 
         Interlocked.Add(ref total.Value, bytes);

@@ -50,23 +50,23 @@ internal static class SnapshotCodec
     };
 
     /// <summary>Encodes a response.</summary>
-    public static SnapshotAnswerMessage ToWire(SnapshotAnswer answer) => new()
+    public static SnapshotAnswerMessage ToWire(SnapshotAck response) => new()
     {
-        ClusterId = answer.ClusterId,
-        From = answer.From.Value,
-        To = answer.To.Value,
-        TransferId = answer.TransferId,
-        ReceivedBytes = (ulong)answer.ReceivedBytes,
-        Status = (SnapshotAnswerMessage.Types.Status)answer.Status,
-        WindowBytes = answer.WindowBytes,
-        IsGap = answer.IsGap,
-        IsVerifying = answer.IsVerifying,
+        ClusterId = response.ClusterId,
+        From = response.From.Value,
+        To = response.To.Value,
+        TransferId = response.TransferId,
+        ReceivedBytes = (ulong)response.ReceivedBytes,
+        Status = (SnapshotAnswerMessage.Types.Status)response.Status,
+        WindowBytes = response.WindowBytes,
+        IsGap = response.IsGap,
+        IsVerifying = response.IsVerifying,
     };
 
     /// <summary>Decodes a response.</summary>
     /// <exception cref="MalformedMessageException">Its status is unknown to this version.</exception>
-    public static SnapshotAnswer FromWire(SnapshotAnswerMessage wire) => Enum.IsDefined(wire.Status)
-        ? new SnapshotAnswer(
+    public static SnapshotAck FromWire(SnapshotAnswerMessage wire) => Enum.IsDefined(wire.Status)
+        ? new SnapshotAck(
             wire.ClusterId, new MemberId(wire.From), new MemberId(wire.To), wire.TransferId,
             Length(wire.ReceivedBytes), (SnapshotStatus)wire.Status)
         {

@@ -80,7 +80,7 @@ internal sealed class GracefulLeave(LocalNode node)
             NodeIncarnation incarnation = node.Incarnation;
             NodeActors actors = await incarnation.ActorsAsync(timeout, CancellationToken.None).ConfigureAwait(false);
             await actors.Parts.Members
-                .Ask<ChangeAnswer>(new SubmitTransfer(MemberId.None, timeout), 2 * timeout, incarnation.Ended)
+                .Ask<ChangeResponse>(new SubmitTransfer(MemberId.None, timeout), 2 * timeout, incarnation.Ended)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (e is AskTimeoutException or OperationCanceledException or HarmonyException)

@@ -10,7 +10,7 @@ namespace HarmonyDB.Node;
 /// <summary>Renews and inspects leases. Granting and revoking are writes.</summary>
 internal sealed class LeaseAdministration
 {
-    private static readonly TimeSpan AnswerSlack = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ResponseSlack = TimeSpan.FromSeconds(2);
 
     private readonly LocalNode _node;
     private readonly RequestOptions _options;
@@ -32,14 +32,14 @@ internal sealed class LeaseAdministration
     {
         // Read the header first, as etcd does: the lease must not appear alive at a revision that revoked it.
         ResponseHeader header = Here();
-        LeaseAnswer answer = await AskAsync(id, renews: true, cancellationToken).ConfigureAwait(false);
-        return new LeaseResult(header, id, TimeSpan.FromSeconds(answer.TimeToLive));
+        LeaseResponse response = await AskAsync(id, renews: true, cancellationToken).ConfigureAwait(false);
+        return new LeaseResult(header, id, TimeSpan.FromSeconds(response.TimeToLive));
     }
 
     /// <summary>A lease's remaining time.</summary>
     public async Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken)
     {
-        LeaseAnswer answer = await AskAsync(request.Id, renews: false, cancellationToken).ConfigureAwait(false);
+        LeaseResponse response = await AskAsync(request.Id, renews: false, cancellationToken).ConfigureAwait(false);
         IReadOnlyList<ReadOnlyMemory<byte>> keys = [];
         if (request.Keys)
         {
@@ -54,7 +54,7 @@ internal sealed class LeaseAdministration
         }
 
         return new TimeToLiveResult(
-            Here(), request.Id, answer.Remaining, TimeSpan.FromSeconds(answer.TimeToLive), keys);
+            Here(), request.Id, response.Remaining, TimeSpan.FromSeconds(response.TimeToLive), keys);
     }
 
     /// <summary>All leases.</summary>
@@ -72,7 +72,7 @@ internal sealed class LeaseAdministration
 
     private ResponseHeader Here() => _node.Header(_node.Files.Keyspace.Revision);
 
-    private async Task<LeaseAnswer> AskAsync(long id, bool renews, CancellationToken cancellationToken)
+    private async Task<LeaseResponse> AskAsync(long id, bool renews, CancellationToken cancellationToken)
     {
         if (_guard is not null)
         {
@@ -88,7 +88,7 @@ internal sealed class LeaseAdministration
         {
             reply = await actors.Parts.Leases
                 .Ask<LeaseReply>(
-                    new AskLease(id, renews, _options.Timeout), _options.Timeout + AnswerSlack, either.Token)
+                    new AskLease(id, renews, _options.Timeout), _options.Timeout + ResponseSlack, either.Token)
                 .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

@@ -12,7 +12,7 @@ namespace HarmonyDB.Node;
 /// </summary>
 internal sealed class MemberAdministration
 {
-    private static readonly TimeSpan AnswerSlack = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ResponseSlack = TimeSpan.FromSeconds(2);
 
     private readonly LocalNode _node;
     private readonly TimeSpan _timeout;
@@ -67,15 +67,15 @@ internal sealed class MemberAdministration
         // Use the files of the incarnation that got the request. The next one's may not be open yet, and the change has
         // happened.
         NodeIncarnation incarnation = _node.Incarnation;
-        ChangeAnswer answer = await AskAsync(
+        ChangeResponse response = await AskAsync(
             incarnation, timeout => new SubmitChange(change, timeout), cancellationToken)
             .ConfigureAwait(false);
-        return answer.Outcome == ChangeOutcome.Done
+        return response.Outcome == ChangeOutcome.Done
             ? new MemberChangeResult(
                 _node.Header(incarnation.Files.Keyspace.Revision),
-                answer.Member.Value,
-                [.. (answer.Configuration?.Members ?? []).Select(ToMember)])
-            : throw Failure(answer, change);
+                response.Member.Value,
+                [.. (response.Configuration?.Members ?? []).Select(ToMember)])
+            : throw Failure(response, change);
     }
 
     /// <inheritdoc cref="IHarmonyDb.FinalizeUpgradeAsync"/>
@@ -95,12 +95,12 @@ internal sealed class MemberAdministration
                 $"The cluster stays at version {version}. Upgrade these members first: {string.Join(", ", members)}.");
         }
 
-        ChangeAnswer answer = await AskAsync(
+        ChangeResponse response = await AskAsync(
             _node.Incarnation, timeout => new SubmitChange(new FinalizeUpgrade(), timeout), cancellationToken)
             .ConfigureAwait(false);
-        return answer is { Outcome: ChangeOutcome.Done, Configuration: { } done }
+        return response is { Outcome: ChangeOutcome.Done, Configuration: { } done }
             ? done.Version
-            : throw Failure(answer, null);
+            : throw Failure(response, null);
     }
 
     /// <inheritdoc cref="HarmonyDb.TransferLeadershipAsync"/>
@@ -120,38 +120,40 @@ internal sealed class MemberAdministration
                 "This node is the only voter, so no other can lead. Add a member first.");
         }
 
-        ChangeAnswer answer = await AskAsync(
+        ChangeResponse response = await AskAsync(
             _node.Incarnation, timeout => new SubmitTransfer(new MemberId(memberId), timeout), cancellationToken)
             .ConfigureAwait(false);
-        if (answer.Outcome != ChangeOutcome.Done)
+        if (response.Outcome != ChangeOutcome.Done)
         {
-            throw answer.Outcome switch
+            throw response.Outcome switch
             {
                 ChangeOutcome.NotTaken => new MembershipException(MembershipRefusal.NotLeader,
                     "This node is not the leader, and only the leader can transfer leadership. Send the request to "
                     + "the leader."),
                 ChangeOutcome.Busy => new MembershipException(MembershipRefusal.TransferTimedOut,
                     "The member did not catch up in time; this node remains the leader."),
-                _ => Failure(answer, null),
+                _ => Failure(response, null),
             };
         }
     }
 
-    private static HarmonyException Failure(ChangeAnswer answer, MemberChange? change) => answer.Outcome switch
+    private static HarmonyException Failure(ChangeResponse response, MemberChange? change) => response.Outcome switch
     {
         ChangeOutcome.NotTaken => new RequestTimeoutException(
             "No leader accepted the change before the deadline. Nothing was changed."),
         ChangeOutcome.Busy => new MembershipException(MembershipRefusal.Busy,
             "Another membership change is in progress. Nothing was changed; try again in a moment."),
         ChangeOutcome.NotFound => new MembershipException(
-            MembershipRefusal.NotFound, $"There is no member {answer.Member}; see: harmony member list."),
+            MembershipRefusal.NotFound, $"There is no member {response.Member}; see: harmony member list."),
         ChangeOutcome.AddressTaken => new MembershipException(
             MembershipRefusal.AddressTaken, $"Another member has this address already: {change}."),
         ChangeOutcome.NotLearner => new MembershipException(MembershipRefusal.NotLearner,
-            $"Member {answer.Member} is already a voter; only a learner can be promoted."),
-        ChangeOutcome.NotCaughtUp => new MembershipException(
-            MembershipRefusal.NotCaughtUp, $"Member {answer.Member} has not caught up with the leader yet, or its node "
-                + "was never started. Try again when it has."),
+            $"Member {response.Member} is already a voter; only a learner can be promoted."),
+        ChangeOutcome.NotCaughtUp =>
+            new MembershipException(
+                MembershipRefusal.NotCaughtUp,
+                $"Member {response.Member} has not caught up with the leader yet, or its node "
+                    + "was never started. Try again when it has."),
         ChangeOutcome.TooFewVoters => new MembershipException(
             MembershipRefusal.TooFewVoters, "Too few of the remaining voters are up to form a quorum. Bring one back, "
                 + "or add and promote one, first."),
@@ -161,22 +163,22 @@ internal sealed class MemberAdministration
         ChangeOutcome.TooManyMembers => new MembershipException(MembershipRefusal.TooManyMembers,
             "The cluster has the maximum number of members. Remove one first."),
         ChangeOutcome.BadTransferTarget => new MembershipException(MembershipRefusal.BadTransferTarget,
-            $"Member {answer.Member} cannot lead: it is not a voter of this cluster."),
+            $"Member {response.Member} cannot lead: it is not a voter of this cluster."),
         ChangeOutcome.TransferTimedOut => new MembershipException(MembershipRefusal.TransferTimedOut,
             "The member did not take over in time; this node remains the leader."),
         _ => new OutcomeUnknownException("The leader failed or did not respond after it received the change: it may "
             + "or may not have happened. List the members to find out."),
     };
 
-    private async Task<ChangeAnswer> AskAsync(
-        NodeIncarnation incarnation, Func<TimeSpan, object> question, CancellationToken cancellationToken)
+    private async Task<ChangeResponse> AskAsync(
+        NodeIncarnation incarnation, Func<TimeSpan, object> request, CancellationToken cancellationToken)
     {
         NodeActors actors = await incarnation.ActorsAsync(_timeout, cancellationToken).ConfigureAwait(false);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
         try
         {
-            return await actors.Parts.Members.Ask<ChangeAnswer>(
-                question(_timeout), _timeout + AnswerSlack, either.Token)
+            return await actors.Parts.Members.Ask<ChangeResponse>(
+                request(_timeout), _timeout + ResponseSlack, either.Token)
                 .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

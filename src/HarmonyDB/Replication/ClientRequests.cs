@@ -54,14 +54,14 @@ internal sealed class ClientRequests
                     _order.Pass(place);
                 }
 
-                _emit(new AnswerBatchEffect(batchId, BatchOutcome.Overloaded, []));
+                _emit(new CompleteBatchEffect(batchId, BatchOutcome.Overloaded, []));
                 break;
             case ProposeStatus.TooLarge:
                 // The sender has higher limits than this node. The commands may fit one at a time.
-                _emit(new AnswerBatchEffect(batchId, BatchOutcome.Invalid, []));
+                _emit(new CompleteBatchEffect(batchId, BatchOutcome.Invalid, []));
                 break;
             default:
-                _emit(new AnswerBatchEffect(batchId, BatchOutcome.NotTaken, []));
+                _emit(new CompleteBatchEffect(batchId, BatchOutcome.NotTaken, []));
                 break;
         }
     }
@@ -81,7 +81,7 @@ internal sealed class ClientRequests
     {
         if (status != ReadIndexStatus.Accepted)
         {
-            _emit(new AnswerReadEffect(requestId, false));
+            _emit(new CompleteReadEffect(requestId, false));
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class ClientRequests
             {
                 // The store is stalled, and the client has retried since. The response to the retry also covers the
                 // older reads.
-                _emit(new AnswerReadEffect(_reads[0].State.RequestId, false));
+                _emit(new CompleteReadEffect(_reads[0].State.RequestId, false));
                 _reads.RemoveAt(0);
             }
 
@@ -103,7 +103,7 @@ internal sealed class ClientRequests
 
         for (int i = 0; i < ready.ReadFailures.Count; i++)
         {
-            _emit(new AnswerReadEffect(ready.ReadFailures[i], false));
+            _emit(new CompleteReadEffect(ready.ReadFailures[i], false));
         }
     }
 
@@ -115,24 +115,24 @@ internal sealed class ClientRequests
             if (_batches.Remove(entry.Index, out (Term Term, ulong BatchId, TimeSpan ProposedAt) batch))
             {
                 _emit(batch.Term == entry.Term
-                    ? new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, entry.Results)
+                    ? new CompleteBatchEffect(batch.BatchId, BatchOutcome.Applied, entry.Results)
                     {
                         Times = new BatchTimes(
                             batch.ProposedAt, _durable.TakeThrough(entry.Index), _committed.TakeThrough(entry.Index)),
                     }
-                    : new AnswerBatchEffect(batch.BatchId, BatchOutcome.Unknown, []));
+                    : new CompleteBatchEffect(batch.BatchId, BatchOutcome.Unknown, []));
             }
         }
     }
 
     /// <summary>Releases the reads whose index is applied.</summary>
-    public void AnswerReads(LogIndex applied)
+    public void CompleteReads(LogIndex applied)
     {
         for (int i = _reads.Count - 1; i >= 0; i--)
         {
             if (_reads[i].State.Index <= applied)
             {
-                _emit(new AnswerReadEffect(_reads[i].State.RequestId, true) { IndexKnownAt = _reads[i].KnownAt });
+                _emit(new CompleteReadEffect(_reads[i].State.RequestId, true) { IndexKnownAt = _reads[i].KnownAt });
                 _reads.RemoveAt(i);
             }
         }
@@ -146,7 +146,7 @@ internal sealed class ClientRequests
         {
             if (_reads[i].State.Index > commit)
             {
-                _emit(new AnswerReadEffect(_reads[i].State.RequestId, false));
+                _emit(new CompleteReadEffect(_reads[i].State.RequestId, false));
                 _reads.RemoveAt(i);
             }
         }
@@ -160,7 +160,7 @@ internal sealed class ClientRequests
     {
         foreach ((Term _, ulong batchId, TimeSpan _) in _batches.Values)
         {
-            _emit(new AnswerBatchEffect(batchId, BatchOutcome.Unknown, []));
+            _emit(new CompleteBatchEffect(batchId, BatchOutcome.Unknown, []));
         }
 
         _batches.Clear();

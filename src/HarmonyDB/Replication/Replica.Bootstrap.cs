@@ -37,7 +37,7 @@ internal sealed partial class Replica
     {
         _versions.Heard(hello.Sender, Configuration, _now);
         CheckRestore(hello.Sender);
-        Answer(hello);
+        Respond(hello);
         ClientUrlPublisher.Heard(hello.Sender, _node, Configuration);
     }
 
@@ -61,13 +61,13 @@ internal sealed partial class Replica
         }
     }
 
-    private void Adopt(HelloResponse answer)
+    private void Adopt(HelloResponse response)
     {
-        _adopted = answer;
-        _effects.Add(InitialMembership.Append(answer));
+        _adopted = response;
+        _effects.Add(InitialMembership.Append(response));
     }
 
-    private void Answer(Hello hello)
+    private void Respond(Hello hello)
     {
         _rejoin?.Heard(hello.Sender);
         // Send only a committed configuration: an uncommitted member id may be reassigned to another directory.
@@ -115,12 +115,12 @@ internal sealed partial class Replica
     private string OtherLeader() =>
         _node is { Role: not Role.Leader } node ? Configuration?.Find(node.Leader)?.RaftAddress ?? "" : "";
 
-    private void TakeAnswer(HelloResponse answer)
+    private void TakeResponse(HelloResponse response)
     {
-        _versions.Heard(answer.Sender, Configuration, _now);
-        _rejoin?.Heard(answer);
-        CheckRestore(answer.Sender);
-        BootstrapVerdict verdict = _bootstrap.Take(answer, _identity, Configuration);
+        _versions.Heard(response.Sender, Configuration, _now);
+        _rejoin?.Heard(response);
+        CheckRestore(response.Sender);
+        BootstrapVerdict verdict = _bootstrap.Take(response, _identity, Configuration);
         Warn(verdict.Warning);
 
         // A known removal is recorded first, and then stops the node.
@@ -130,7 +130,7 @@ internal sealed partial class Replica
         }
         else if (verdict.Adopts && _node is null && _adopted is null)
         {
-            Adopt(answer);
+            Adopt(response);
         }
         else if (_node is null)
         {

@@ -283,8 +283,8 @@ internal sealed partial class Replica
                 && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
                 _receiving.Take(chunk, _node, _now);
                 break;
-            case SnapshotAnswer answer when _node is not null && Admits(answer.ClusterId, answer.From, answer.To, from):
-                _sending.Answered(answer, _node, _now);
+            case SnapshotAck ack when _node is not null && Admits(ack.ClusterId, ack.From, ack.To, from):
+                _sending.Acknowledged(ack, _node, _now);
                 break;
             case Hello hello when _discovery is not null:
                 DiscoverFrom(hello);
@@ -296,7 +296,7 @@ internal sealed partial class Replica
                 TakeHello(hello);
                 break;
             case HelloResponse response:
-                TakeAnswer(response);
+                TakeResponse(response);
                 break;
         }
 
@@ -315,7 +315,8 @@ internal sealed partial class Replica
         {
             // During a leadership transfer, the next leader can accept the batch.
             bool handsOver = !leader.TransferTarget.IsNone || AwaitsFollowers(leader);
-            _effects.Add(new AnswerBatchEffect(batchId, handsOver ? BatchOutcome.NotTaken : BatchOutcome.DiskFull, []));
+            _effects.Add(
+                new CompleteBatchEffect(batchId, handsOver ? BatchOutcome.NotTaken : BatchOutcome.DiskFull, []));
         }
         else
         {
@@ -333,11 +334,13 @@ internal sealed partial class Replica
     {
         _now = now;
         _clients.Accept(
-            requestId, _options.AnswersByLease ? _node?.ReadIndex(requestId, now) : _node?.ReadIndex(requestId));
+            requestId, _options.ReadsByLease ? _node?.ReadIndex(requestId, now) : _node?.ReadIndex(requestId));
         Pump();
     }
 
-    /// <summary>Event: a membership change is requested. The response is an <see cref="AnswerChangeEffect"/>.</summary>
+    /// <summary>
+    /// Event: a membership change is requested. The response is a <see cref="CompleteChangeEffect"/>.
+    /// </summary>
     public void ProposeChange(ulong changeId, MemberChange change)
     {
         int commonVersion = Configuration is { } current ? _versions.CommonVersion(_identity, current) : 0;
@@ -346,8 +349,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Event: a leadership transfer is requested, to a given member or to any. The response is an
-    /// <see cref="AnswerChangeEffect"/>.
+    /// Event: a leadership transfer is requested, to a given member or to any. The response is a
+    /// <see cref="CompleteChangeEffect"/>.
     /// </summary>
     /// <returns>Whether the transfer has started. If not, the response gives the reason.</returns>
     public bool TransferLeadership(ulong changeId, MemberId target)
@@ -493,7 +496,7 @@ internal sealed partial class Replica
 
             if (ready.CommittedEntries.Count > 0)
             {
-                _effects.Add(new ApplyEffect(ready.CommittedEntries) { AreAnswersAwaited = _clients.AnyBatch });
+                _effects.Add(new ApplyEffect(ready.CommittedEntries) { AreResultsAwaited = _clients.AnyBatch });
             }
 
             _sending.Begin(ready.SnapshotsToSend, _node, _now);
@@ -512,7 +515,7 @@ internal sealed partial class Replica
         }
 
         _clients.Observe(_node, _now);
-        _clients.AnswerReads(_node.Applied);
+        _clients.CompleteReads(_node.Applied);
         _changes.Settle(_node, Configuration);
         _versions.Settle(_node, Configuration);
         _receiving.Settle(_node, _writes.IsInstalling, _now);

@@ -25,7 +25,7 @@ internal sealed record SendEffect(string Address, IPeerMessage Message) : Replic
 internal sealed record ApplyEffect(IReadOnlyList<Entry> Entries) : ReplicaEffect
 {
     /// <summary>Whether this node has batches in flight. If not, no caller needs the results.</summary>
-    public bool AreAnswersAwaited { get; init; }
+    public bool AreResultsAwaited { get; init; }
 }
 
 /// <summary>Read a range of the log. Report <see cref="Replica.LogRangeRead"/>.</summary>
@@ -97,11 +97,11 @@ internal sealed record CheckSnapshotEffect(LogIndex Index, Term Term) : ReplicaE
 internal sealed record DiscardSnapshotEffect : ReplicaEffect;
 
 /// <summary>Report the outcome of a membership change or leadership transfer to its caller.</summary>
-internal sealed record AnswerChangeEffect(
+internal sealed record CompleteChangeEffect(
     ulong ChangeId, ChangeOutcome Outcome, MemberId Member, ClusterConfiguration? Configuration) : ReplicaEffect;
 
 /// <summary>Report the outcome of a batch to the client side.</summary>
-internal sealed record AnswerBatchEffect(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results)
+internal sealed record CompleteBatchEffect(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results)
     : ReplicaEffect
 {
     /// <summary>When it passed each stage. Set only for an applied batch.</summary>
@@ -117,7 +117,7 @@ internal readonly record struct BatchTimes(TimeSpan Proposed, TimeSpan Durable, 
 /// <summary>
 /// Report to the client side whether the reads that arrived before this request started may proceed on this node.
 /// </summary>
-internal sealed record AnswerReadEffect(ulong RequestId, bool Confirmed) : ReplicaEffect
+internal sealed record CompleteReadEffect(ulong RequestId, bool Confirmed) : ReplicaEffect
 {
     /// <summary>
     /// For a confirmed read: when the read index became known, on the monotonic clock. The remaining time was spent

@@ -26,7 +26,7 @@ internal sealed record ReplicaOptions(
     /// Whether a leader with a lease serves ReadIndex requests from it. Otherwise it asks a quorum, and only reads that
     /// check the lease directly use it.
     /// </summary>
-    public bool AnswersByLease { get; init; } = true;
+    public bool ReadsByLease { get; init; } = true;
 
     /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
     public bool AutoUpgrade { get; init; } = true;

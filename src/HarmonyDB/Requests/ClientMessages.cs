@@ -11,7 +11,7 @@ namespace HarmonyDB.Requests;
 /// <param name="Bytes">The size of its command; 0 for a read.</param>
 internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : INoSerializationVerificationNeeded;
 
-/// <summary>Commit and apply a command. The response is a <see cref="CommandAnswer"/>.</summary>
+/// <summary>Commit and apply a command. The response is a <see cref="CommandResponse"/>.</summary>
 internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
     : ClientRequest(Timeout, Command.CalculateSize())
 {
@@ -23,14 +23,14 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
 }
 
 /// <summary>The result of a command, or why there is none.</summary>
-internal sealed record CommandAnswer(CommandResult? Result, HarmonyException? Failure)
+internal sealed record CommandResponse(CommandResult? Result, HarmonyException? Failure)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Respond with a <see cref="ReadAnswer"/> once all that is committed by now is applied here.</summary>
+/// <summary>Respond with a <see cref="ReadResponse"/> once all that is committed by now is applied here.</summary>
 internal sealed record SubmitRead(TimeSpan Timeout) : ClientRequest(Timeout, 0);
 
 /// <summary>The read may proceed, unless there is a failure.</summary>
-internal sealed record ReadAnswer(HarmonyException? Failure) : INoSerializationVerificationNeeded;
+internal sealed record ReadResponse(HarmonyException? Failure) : INoSerializationVerificationNeeded;
 
 /// <summary>From <c>RaftActor</c>: the leader, or the lack of one, has changed.</summary>
 internal sealed record LeaderKnown(bool IsSelf, string? Address, Term Term) : INoSerializationVerificationNeeded;

@@ -26,7 +26,7 @@ internal sealed class ClientSession
     public ulong AnsweredThrough { get; private set; }
 
     /// <summary>Whether it can accept another request.</summary>
-    public bool HasRoom => Id != 0 && _lastSequence - AnsweredThrough < WindowMaximum;
+    public bool HasCapacity => Id != 0 && _lastSequence - AnsweredThrough < WindowMaximum;
 
     /// <summary>Switches to a newly registered session, or to none.</summary>
     /// <param name="id">Its id; 0 for none.</param>

@@ -42,7 +42,7 @@ internal sealed record InflightBatch(
     public bool IsRepeated { get; set; }
 
     /// <summary>Whether its response is no longer needed, because its commands were resent and are complete.</summary>
-    public bool IsAnsweredElsewhere => IsRepeated && Commands.All(c => c.IsDone);
+    public bool IsCompletedElsewhere => IsRepeated && Commands.All(c => c.IsDone);
 
     /// <summary>The first deadline of a client's command after this time.</summary>
     public static TimeSpan NextAfter(IReadOnlyList<PendingCommand> commands, TimeSpan time)

@@ -38,7 +38,7 @@ internal sealed class PendingReads
     {
         if (_waiting.Count >= _requestsMaximum)
         {
-            requester.Tell(new ReadAnswer(new TooManyRequestsException(
+            requester.Tell(new ReadResponse(new TooManyRequestsException(
                 $"{_requestsMaximum} reads are waiting on this node already (harmony.limits.max-pending-requests).")));
         }
         else
@@ -78,13 +78,13 @@ internal sealed class PendingReads
         bool known = false;
         ulong through = 0;
         TimeSpan askedAt = default;
-        while (_asked.TryPeek(out (ulong RequestId, ulong Through, TimeSpan At) question)
-            && question.RequestId <= requestId)
+        while (_asked.TryPeek(out (ulong RequestId, ulong Through, TimeSpan At) request)
+            && request.RequestId <= requestId)
         {
             // Earlier requests cover only reads that this one covers too.
             _asked.Dequeue();
             known = true;
-            (through, askedAt) = (question.Through, question.At);
+            (through, askedAt) = (request.Through, request.At);
         }
 
         if (!known)
@@ -100,7 +100,7 @@ internal sealed class PendingReads
         {
             _waiting.Dequeue();
             oldest ??= (read.ArrivedAt, askedAt);
-            read.Requester.Tell(new ReadAnswer(null));
+            read.Requester.Tell(new ReadResponse(null));
         }
 
         return oldest;
@@ -122,7 +122,7 @@ internal sealed class PendingReads
             if (read.Deadline <= now)
             {
                 oldest ??= read.ArrivedAt;
-                read.Requester.Tell(new ReadAnswer(
+                read.Requester.Tell(new ReadResponse(
                     new RequestTimeoutException("No leader could confirm the read before its deadline.")));
             }
             else
@@ -140,7 +140,7 @@ internal sealed class PendingReads
         while (_waiting.TryDequeue(
             out (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read))
         {
-            read.Requester.Tell(new ReadAnswer(new NodeStoppedException("The node is stopping.")));
+            read.Requester.Tell(new ReadResponse(new NodeStoppedException("The node is stopping.")));
         }
     }
 }

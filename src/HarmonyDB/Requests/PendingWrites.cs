@@ -214,7 +214,7 @@ internal sealed class PendingWrites
         Expire(_waiting, now);
         Expire(_waitingForSession, now);
         ulong[] late =
-            [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsAnsweredElsewhere).Select(b => b.Key)];
+            [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsCompletedElsewhere).Select(b => b.Key)];
         foreach (ulong batchId in late)
         {
             Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
@@ -270,7 +270,7 @@ internal sealed class PendingWrites
         _order.End(batchId);
         if (batch.Proposer is not null)
         {
-            batch.Proposer.Tell(new ForwardedBatchAnswer(
+            batch.Proposer.Tell(new ForwardedBatchResponse(
                 batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
         }
         else if (outcome == BatchOutcome.NotTaken
@@ -388,7 +388,7 @@ internal sealed class PendingWrites
             }
             else
             {
-                Answer(command, WriteOutcomes.Applied(result));
+                Respond(command, WriteOutcomes.Applied(result));
             }
         }
 
@@ -408,7 +408,7 @@ internal sealed class PendingWrites
                 continue;
             }
 
-            if (!command.UsesSession || command.Command.Session is not null || _session.HasRoom)
+            if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
             {
                 return true;
             }
@@ -444,7 +444,7 @@ internal sealed class PendingWrites
             return;
         }
 
-        if (!_session.HasRoom)
+        if (!_session.HasCapacity)
         {
             Register();
             return;
@@ -524,7 +524,7 @@ internal sealed class PendingWrites
         if (!command.IsRegistration)
         {
             Failed?.Invoke(command);
-            Answer(command, new CommandAnswer(null, failure));
+            Respond(command, new CommandResponse(null, failure));
             return;
         }
 
@@ -543,7 +543,7 @@ internal sealed class PendingWrites
         }
     }
 
-    private void Answer(PendingCommand command, CommandAnswer answer)
+    private void Respond(PendingCommand command, CommandResponse response)
     {
         if (command.IsDone)
         {
@@ -556,7 +556,7 @@ internal sealed class PendingWrites
             _session.Answered(session.Sequence);
         }
 
-        command.Requester!.Tell(answer);
+        command.Requester!.Tell(response);
     }
 
     private ulong Track(InflightBatch batch)

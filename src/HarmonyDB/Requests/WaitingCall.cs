@@ -91,8 +91,10 @@ internal sealed class WaitingCall(
     }
 
     /// <inheritdoc/>
-    protected override void TellInternal(object message, IActorRef sender) => Respond(
-        message is CommandAnswer answer ? answer.Result ?? (object?)answer.Failure : ((ReadAnswer)message).Failure);
+    protected override void TellInternal(object message, IActorRef sender) =>
+        Respond(message is CommandResponse response
+            ? response.Result ?? (object?)response.Failure
+            : ((ReadResponse)message).Failure);
 
     /// <inheritdoc/>
     object? IValueTaskSource<object?>.GetResult(short token)

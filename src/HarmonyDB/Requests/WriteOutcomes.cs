@@ -29,8 +29,8 @@ internal static class WriteOutcomes
         + "Retry later or use another node.");
 
     /// <summary>The write was applied. The values that it replaced or read may be omitted.</summary>
-    public static CommandAnswer Applied(CommandResult result) =>
-        result.PreviousLeftOut ? new CommandAnswer(null, LeftOut(result)) : new CommandAnswer(result, null);
+    public static CommandResponse Applied(CommandResult result) =>
+        result.PreviousLeftOut ? new CommandResponse(null, LeftOut(result)) : new CommandResponse(result, null);
 
     /// <summary>A batch was not applied.</summary>
     public static HarmonyException Failure(BatchOutcome outcome, Command command) => outcome switch

@@ -101,7 +101,7 @@ internal sealed class ClusterChecks
     /// A data directory records its member, and a member keeps it permanently. Another directory would not know how the
     /// member has voted (R9).
     /// </summary>
-    public void Identified(SimulatedNode node, FolderIdentity identity)
+    public void Identified(SimulatedNode node, StoredIdentity identity)
     {
         if (identity.MemberId != 0 && !_folders.TryAdd(identity.MemberId, identity.BirthId))
         {

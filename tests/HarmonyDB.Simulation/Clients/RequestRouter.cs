@@ -101,7 +101,7 @@ internal sealed class RequestRouter
     }
 
     /// <summary>The replica says what became of a batch.</summary>
-    public void Answer(AnswerBatchEffect answer)
+    public void Answer(CompleteBatchEffect answer)
     {
         if (!_proposed.Remove(answer.BatchId, out ClientOperation[]? batch))
         {
@@ -147,7 +147,7 @@ internal sealed class RequestRouter
     }
 
     /// <summary>The replica says whether reads may proceed.</summary>
-    public void Answer(AnswerReadEffect answer)
+    public void Answer(CompleteReadEffect answer)
     {
         if (!_asked.Remove(answer.RequestId, out List<ClientOperation>? reads))
         {

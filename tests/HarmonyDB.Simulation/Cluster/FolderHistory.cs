@@ -41,7 +41,7 @@ internal sealed class FolderHistory(bool isFounder, bool isAlone)
     public bool MayBeRefused => RemovalAsked || (IsBlank && (_wasLost || Joins));
 
     /// <summary>The data directory was opened, or now records its member.</summary>
-    public void Identified(FolderIdentity identity)
+    public void Identified(StoredIdentity identity)
     {
         BirthId = identity.BirthId;
         MemberId = identity.MemberId;

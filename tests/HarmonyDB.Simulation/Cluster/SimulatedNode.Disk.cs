@@ -106,7 +106,7 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>Its data directory records its member.</summary>
-    internal void Identified(FolderIdentity identity)
+    internal void Identified(StoredIdentity identity)
     {
         _folder.Identified(identity);
         _simulation.Checks.Identified(this, identity);

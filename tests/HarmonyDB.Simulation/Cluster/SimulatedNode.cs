@@ -317,13 +317,13 @@ internal sealed partial class SimulatedNode : IDisposable
                 case WriteSnapshotEffect or ResumeSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
                     _snapshots!.Add(effect);
                     break;
-                case AnswerChangeEffect answer:
+                case CompleteChangeEffect answer:
                     _simulation.Operators.Answered(this, answer);
                     break;
-                case AnswerBatchEffect answer:
+                case CompleteBatchEffect answer:
                     _door!.Answer(answer);
                     break;
-                case AnswerReadEffect answer:
+                case CompleteReadEffect answer:
                     _door!.Answer(answer);
                     break;
                 case NoticeEffect notice:

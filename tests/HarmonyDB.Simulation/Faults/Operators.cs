@@ -11,7 +11,7 @@ namespace HarmonyDB.Simulation;
 internal sealed class Operators(ClusterSimulation simulation)
 {
     private readonly Dictionary<(int Node, ulong Id), OperatorRequest> _waiting = [];
-    private readonly List<(MemberChange Change, AnswerChangeEffect Answer)> _done = [];
+    private readonly List<(MemberChange Change, CompleteChangeEffect Answer)> _done = [];
     private ulong _lastId;
 
     /// <summary>Asks a node to change the members.</summary>
@@ -31,7 +31,7 @@ internal sealed class Operators(ClusterSimulation simulation)
     }
 
     /// <summary>A node responds.</summary>
-    public void Answered(SimulatedNode node, AnswerChangeEffect answer)
+    public void Answered(SimulatedNode node, CompleteChangeEffect answer)
     {
         if (!_waiting.Remove((node.Number, answer.ChangeId), out OperatorRequest? request))
         {
@@ -103,7 +103,7 @@ internal sealed class Operators(ClusterSimulation simulation)
 
         IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> agreed =
             simulation.Checks.CommittedLog.Configurations;
-        foreach ((MemberChange change, AnswerChangeEffect answer) in _done)
+        foreach ((MemberChange change, CompleteChangeEffect answer) in _done)
         {
             byte[] told = answer.Configuration!.ToPayload();
             int since = Enumerable.Range(0, agreed.Count)

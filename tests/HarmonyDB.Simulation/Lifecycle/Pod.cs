@@ -166,7 +166,7 @@ internal sealed class Pod
             case ApplyEffect apply:
                 _replica.Applied([.. apply.Entries.Select(entry => new AppliedEntry(entry.Index, entry.Term, []))]);
                 break;
-            case AnswerBatchEffect { Outcome: BatchOutcome.Applied } batch:
+            case CompleteBatchEffect { Outcome: BatchOutcome.Applied } batch:
                 _world.Acknowledged.Add(batch.BatchId);
                 break;
             case NoticeEffect notice:

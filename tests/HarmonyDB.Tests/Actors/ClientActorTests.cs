@@ -27,8 +27,8 @@ public sealed class ClientActorTests : ClientScenario
         Submit("a");
         ProposeBatch batch = Raft.ExpectMsg<ProposeBatch>();
         Assert.Equal(["a"], Keys(batch.Payload));
-        Raft.Reply(new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]));
-        Assert.Equal(2, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+        Raft.Reply(new CompleteBatchEffect(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]));
+        Assert.Equal(2, User.ExpectMsg<CommandResponse>().Result!.Revision);
     }
 
     [Fact]
@@ -38,8 +38,9 @@ public sealed class ClientActorTests : ClientScenario
         Submit("a");
         ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal(ClusterId, batch.ClusterId);
-        Peer.Reply(new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
-        Assert.Equal(9, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+        Peer.Reply(
+            new ForwardedBatchResponse(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
+        Assert.Equal(9, User.ExpectMsg<CommandResponse>().Result!.Revision);
     }
 
     [Fact]
@@ -48,7 +49,7 @@ public sealed class ClientActorTests : ClientScenario
         Submit("a");
         Pass(Timeout);
         RequestTimeoutException failure = Assert.IsType<RequestTimeoutException>(
-            User.ExpectMsg<CommandAnswer>().Failure);
+            User.ExpectMsg<CommandResponse>().Failure);
         Assert.False(failure.MayHaveHappened);
         Peer.ExpectNoMsg(TimeSpan.Zero);
     }
@@ -61,7 +62,7 @@ public sealed class ClientActorTests : ClientScenario
         Peer.ExpectMsg<ForwardedBatch>();
         Follow(term: 3);
         OutcomeUnknownException failure = Assert.IsType<OutcomeUnknownException>(
-            User.ExpectMsg<CommandAnswer>().Failure);
+            User.ExpectMsg<CommandResponse>().Failure);
         Assert.True(failure.MayHaveHappened);
         Peer.ExpectNoMsg(TimeSpan.Zero);
     }
@@ -76,7 +77,7 @@ public sealed class ClientActorTests : ClientScenario
         ForwardedBatch second = Peer.ExpectMsg<ForwardedBatch>();
         foreach (ForwardedBatch batch in (ForwardedBatch[])[first, second])
         {
-            Peer.Send(Client, new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.NotTaken, []));
+            Peer.Send(Client, new ForwardedBatchResponse(batch.BatchId, BatchOutcome.NotTaken, []));
         }
 
         Lead();
@@ -89,7 +90,7 @@ public sealed class ClientActorTests : ClientScenario
         Follow(term: 2);
         Submit("a");
         ForwardedBatch first = Peer.ExpectMsg<ForwardedBatch>();
-        Peer.Reply(new ForwardedBatchAnswer(first.BatchId, BatchOutcome.NotTaken, []));
+        Peer.Reply(new ForwardedBatchResponse(first.BatchId, BatchOutcome.NotTaken, []));
         Submit("b");
         Read();
         Raft.ExpectMsg<AskReadIndex>();
@@ -108,10 +109,10 @@ public sealed class ClientActorTests : ClientScenario
         Submit("b");
         ProposeBatch second = Raft.ExpectMsg<ProposeBatch>();
         Assert.Equal(new BatchPlace(Client, second.BatchId, first.BatchId) { IsOwn = true }, second.Place);
-        Raft.Send(Client, new AnswerBatchEffect(first.BatchId, BatchOutcome.NotTaken, []));
+        Raft.Send(Client, new CompleteBatchEffect(first.BatchId, BatchOutcome.NotTaken, []));
         Pass(TimeSpan.FromMilliseconds(20));
         Pass(TimeSpan.FromMilliseconds(20));
-        Raft.Send(Client, new AnswerBatchEffect(second.BatchId, BatchOutcome.NotTaken, []));
+        Raft.Send(Client, new CompleteBatchEffect(second.BatchId, BatchOutcome.NotTaken, []));
         Pass(TimeSpan.FromMilliseconds(20));
         Assert.Equal(["a", "b"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
     }
@@ -125,7 +126,7 @@ public sealed class ClientActorTests : ClientScenario
         Follow(term: 3);
         Submit("b");
         Pass(TimeSpan.FromMilliseconds(20));
-        Raft.Send(Client, new AnswerBatchEffect(late.BatchId, BatchOutcome.NotTaken, []));
+        Raft.Send(Client, new CompleteBatchEffect(late.BatchId, BatchOutcome.NotTaken, []));
         Pass(TimeSpan.FromMilliseconds(20));
         Assert.Equal(["a", "b"], Keys(Peer.ExpectMsg<ForwardedBatch>().Payload));
     }
@@ -146,16 +147,17 @@ public sealed class ClientActorTests : ClientScenario
         Follow(term: 2);
         ForwardedBatch both = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal(["good", "bad"], Keys(both.Payload));
-        Peer.Reply(new ForwardedBatchAnswer(both.BatchId, BatchOutcome.Invalid, []));
+        Peer.Reply(new ForwardedBatchResponse(both.BatchId, BatchOutcome.Invalid, []));
 
         ForwardedBatch good = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal(["good"], Keys(good.Payload));
         ForwardedBatch bad = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal(["bad"], Keys(bad.Payload));
-        Peer.Reply(new ForwardedBatchAnswer(bad.BatchId, BatchOutcome.Invalid, []));
-        Assert.IsType<InvalidRequestException>(User.ExpectMsg<CommandAnswer>().Failure);
-        Peer.Reply(new ForwardedBatchAnswer(good.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
-        Assert.Equal(9, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+        Peer.Reply(new ForwardedBatchResponse(bad.BatchId, BatchOutcome.Invalid, []));
+        Assert.IsType<InvalidRequestException>(User.ExpectMsg<CommandResponse>().Failure);
+        Peer.Reply(
+            new ForwardedBatchResponse(good.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
+        Assert.Equal(9, User.ExpectMsg<CommandResponse>().Result!.Revision);
     }
 
     [Fact]
@@ -166,7 +168,7 @@ public sealed class ClientActorTests : ClientScenario
             Submit(key);
         }
 
-        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandResponse>().Failure);
         Lead();
         Assert.Equal(["a", "b"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
         Assert.Equal(["c"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
@@ -286,16 +288,17 @@ public sealed class ClientActorTests : ClientScenario
     {
         Follow(term: 1);
         Client.Tell(new ProposeInTerm(new Term(1), 7, Batch("a")), User.Ref);
-        Assert.Equal((7UL, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((7UL, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
         Lead();
         Client.Tell(new ProposeInTerm(new Term(1), 8, Batch("a")), User.Ref);
-        Assert.Equal((8UL, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((8UL, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
 
         Client.Tell(new ProposeInTerm(new Term(2), 9, Batch("a")), User.Ref);
         ProposeBatch proposed = Raft.ExpectMsg<ProposeBatch>();
         Assert.Equal(new Term(2), proposed.OnlyIn);
-        Raft.Reply(new AnswerBatchEffect(proposed.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]));
-        Assert.Equal((9UL, BatchOutcome.Applied), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Raft.Reply(
+            new CompleteBatchEffect(proposed.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]));
+        Assert.Equal((9UL, BatchOutcome.Applied), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
         Peer.ExpectNoMsg(TimeSpan.Zero);
     }
 
@@ -304,7 +307,7 @@ public sealed class ClientActorTests : ClientScenario
     {
         Follow(term: 2);
         Client.Tell(new ForwardedBatch(ClusterId, 5, Batch("a")), User.Ref);
-        Assert.Equal((5ul, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
         Peer.ExpectNoMsg(TimeSpan.Zero);
     }
 
@@ -314,7 +317,7 @@ public sealed class ClientActorTests : ClientScenario
         Lead();
         WasFoundCorrupt = true;
         Client.Tell(new ForwardedBatch(ClusterId, 5, Batch("a")), User.Ref);
-        Assert.Equal((5ul, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.NotTaken), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
         Raft.ExpectNoMsg(TimeSpan.Zero);
     }
 
@@ -326,7 +329,7 @@ public sealed class ClientActorTests : ClientScenario
         full.Tell(new ForwardedBatch(ClusterId, 5, Batch("a")), User.Ref);
         Raft.ExpectMsg<ProposeBatch>();
         full.Tell(new ForwardedBatch(ClusterId, 6, Batch("b")), User.Ref);
-        Assert.Equal((6ul, BatchOutcome.Overloaded), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((6ul, BatchOutcome.Overloaded), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
     }
 
     [Fact]
@@ -342,8 +345,8 @@ public sealed class ClientActorTests : ClientScenario
             Previous = { new StoredKeyValue { Value = ByteString.CopyFrom(new byte[4 << 20]) } },
         };
         Raft.Reply(
-            new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [large, new CommandResult { Revision = 3 }]));
-        ForwardedBatchAnswer answer = User.ExpectMsg<ForwardedBatchAnswer>();
+            new CompleteBatchEffect(batch.BatchId, BatchOutcome.Applied, [large, new CommandResult { Revision = 3 }]));
+        ForwardedBatchResponse answer = User.ExpectMsg<ForwardedBatchResponse>();
         Assert.Equal([true, false], answer.Results.Select(r => r.PreviousLeftOut));
         Assert.Equal([2L, 3L], answer.Results.Select(r => r.Revision));
         Assert.True(answer.Results.Sum(r => r.CalculateSize()) < 1 << 10);
@@ -376,10 +379,10 @@ public sealed class ClientActorTests : ClientScenario
         Follow(term: 2);
         Submit("a");
         ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
-        Peer.Reply(new ForwardedBatchAnswer(
+        Peer.Reply(new ForwardedBatchResponse(
             batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9, PreviousLeftOut = true }]));
         OutcomeUnknownException failure = Assert.IsType<OutcomeUnknownException>(
-            User.ExpectMsg<CommandAnswer>().Failure);
+            User.ExpectMsg<CommandResponse>().Failure);
         Assert.Contains("applied at revision 9", failure.Message, StringComparison.Ordinal);
     }
 
@@ -390,7 +393,7 @@ public sealed class ClientActorTests : ClientScenario
     {
         Lead();
         Client.Tell(new ForwardedBatch(clusterId, 5, Batch(key)), User.Ref);
-        Assert.Equal((5ul, outcome), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, outcome), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
         Client.Tell(new ForwardedBatch(ClusterId, 6, Batch("sound")), User.Ref);
         Assert.Equal(["sound"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
     }
@@ -402,7 +405,7 @@ public sealed class ClientActorTests : ClientScenario
         // A field 15 behind the commands: no member of this version could apply the entry, so it must not enter the
         // log.
         Client.Tell(new ForwardedBatch(ClusterId, 5, (byte[])[.. Batch("a"), 15 << 3, 1]), User.Ref);
-        Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
         Raft.ExpectNoMsg(TimeSpan.Zero);
     }
 
@@ -414,13 +417,13 @@ public sealed class ClientActorTests : ClientScenario
         AskReadIndex first = Raft.ExpectMsg<AskReadIndex>();
         Read();
         Read();
-        Client.Tell(new AnswerReadEffect(first.RequestId, true), Raft.Ref);
-        Assert.Null(User.ExpectMsg<ReadAnswer>().Failure);
+        Client.Tell(new CompleteReadEffect(first.RequestId, true), Raft.Ref);
+        Assert.Null(User.ExpectMsg<ReadResponse>().Failure);
 
         AskReadIndex second = Raft.ExpectMsg<AskReadIndex>();
-        Client.Tell(new AnswerReadEffect(second.RequestId, true), Raft.Ref);
-        Assert.Null(User.ExpectMsg<ReadAnswer>().Failure);
-        Assert.Null(User.ExpectMsg<ReadAnswer>().Failure);
+        Client.Tell(new CompleteReadEffect(second.RequestId, true), Raft.Ref);
+        Assert.Null(User.ExpectMsg<ReadResponse>().Failure);
+        Assert.Null(User.ExpectMsg<ReadResponse>().Failure);
     }
 
     [Fact]
@@ -432,8 +435,8 @@ public sealed class ClientActorTests : ClientScenario
         Pass(TimeSpan.FromMilliseconds(200));
         AskReadIndex again = Raft.ExpectMsg<AskReadIndex>();
         Assert.NotEqual(lost.RequestId, again.RequestId);
-        Client.Tell(new AnswerReadEffect(again.RequestId, true), Raft.Ref);
-        Assert.Null(User.ExpectMsg<ReadAnswer>().Failure);
+        Client.Tell(new CompleteReadEffect(again.RequestId, true), Raft.Ref);
+        Assert.Null(User.ExpectMsg<ReadResponse>().Failure);
     }
 
     [Fact]
@@ -446,13 +449,13 @@ public sealed class ClientActorTests : ClientScenario
         AskReadIndex again = Raft.ExpectMsg<AskReadIndex>();
         Read();
 
-        Client.Tell(new AnswerReadEffect(slow.RequestId, true), Raft.Ref);
-        Assert.Null(User.ExpectMsg<ReadAnswer>().Failure);
-        Client.Tell(new AnswerReadEffect(again.RequestId, true), Raft.Ref);
+        Client.Tell(new CompleteReadEffect(slow.RequestId, true), Raft.Ref);
+        Assert.Null(User.ExpectMsg<ReadResponse>().Failure);
+        Client.Tell(new CompleteReadEffect(again.RequestId, true), Raft.Ref);
         AskReadIndex later = Raft.ExpectMsg<AskReadIndex>();
         User.ExpectNoMsg(TimeSpan.Zero);
-        Client.Tell(new AnswerReadEffect(later.RequestId, true), Raft.Ref);
-        Assert.Null(User.ExpectMsg<ReadAnswer>().Failure);
+        Client.Tell(new CompleteReadEffect(later.RequestId, true), Raft.Ref);
+        Assert.Null(User.ExpectMsg<ReadResponse>().Failure);
     }
 
     [Fact]
@@ -461,10 +464,10 @@ public sealed class ClientActorTests : ClientScenario
         Lead();
         Read();
         Pass(Timeout);
-        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<ReadAnswer>().Failure);
+        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<ReadResponse>().Failure);
     }
 
     private void AnswerApplied(IActorRef client, ProposeBatch batch) =>
-        Raft.Send(client, new AnswerBatchEffect(
+        Raft.Send(client, new CompleteBatchEffect(
             batch.BatchId, BatchOutcome.Applied, [.. Keys(batch.Payload).Select(_ => new CommandResult())]));
 }

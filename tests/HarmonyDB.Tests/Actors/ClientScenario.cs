@@ -57,7 +57,7 @@ public abstract class ClientScenario : TestKit
         }
         """));
 
-    internal static (ulong BatchId, BatchOutcome Outcome) Outcome(ForwardedBatchAnswer answer) =>
+    internal static (ulong BatchId, BatchOutcome Outcome) Outcome(ForwardedBatchResponse answer) =>
         (answer.BatchId, answer.Outcome);
 
     internal static Command Put(string key, int valueBytes = 0) => new()

@@ -50,7 +50,7 @@ public sealed class ClientSessionTests : ClientScenario
         ForwardedBatch again = Peer.ExpectMsg<ForwardedBatch>();
         Answer(again, [.. keyspace.Apply([Parse(again)])]);
 
-        Assert.Equal(first, User.ExpectMsg<CommandAnswer>().Result);
+        Assert.Equal(first, User.ExpectMsg<CommandResponse>().Result);
         Assert.Equal((2L, 2L), (first.Revision, keyspace.StateMachine.Revision));
     }
 
@@ -60,14 +60,14 @@ public sealed class ClientSessionTests : ClientScenario
         Lead();
         SubmitOnce("a");
         ProposeBatch registration = Raft.ExpectMsg<ProposeBatch>();
-        Raft.Reply(new AnswerBatchEffect(
+        Raft.Reply(new CompleteBatchEffect(
             registration.BatchId, BatchOutcome.Applied, [new CommandResult { SessionId = SessionId }]));
         ProposeBatch lost = Raft.ExpectMsg<ProposeBatch>();
-        Raft.Reply(new AnswerBatchEffect(lost.BatchId, BatchOutcome.Unknown, []));
+        Raft.Reply(new CompleteBatchEffect(lost.BatchId, BatchOutcome.Unknown, []));
 
         // To itself first, while it does not know better.
         ProposeBatch refused = Raft.ExpectMsg<ProposeBatch>();
-        Raft.Reply(new AnswerBatchEffect(refused.BatchId, BatchOutcome.NotTaken, []));
+        Raft.Reply(new CompleteBatchEffect(refused.BatchId, BatchOutcome.NotTaken, []));
         Follow(term: 3);
         Assert.Equal((SessionId, 1UL, 0UL), Session(Assert.Single(Commands(Peer.ExpectMsg<ForwardedBatch>()))));
     }
@@ -100,7 +100,7 @@ public sealed class ClientSessionTests : ClientScenario
             ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
             Assert.Equal((SessionId, sequence, sequence - 1), Session(Assert.Single(Commands(batch))));
             Answer(batch, new CommandResult { Revision = 3 });
-            User.ExpectMsg<CommandAnswer>();
+            User.ExpectMsg<CommandResponse>();
         }
     }
 
@@ -119,7 +119,7 @@ public sealed class ClientSessionTests : ClientScenario
         }
 
         Follow(term: 4);
-        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandResponse>().Failure);
         Assert.Equal("once", Assert.Single(Commands(Peer.ExpectMsg<ForwardedBatch>())).Put.Key.ToStringUtf8());
         Peer.ExpectNoMsg(TimeSpan.Zero);
     }
@@ -135,7 +135,7 @@ public sealed class ClientSessionTests : ClientScenario
         Assert.Equal(Commands(silent), Commands(again));
 
         Answer(silent, new CommandResult { Revision = 7 });
-        Assert.Equal(7, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+        Assert.Equal(7, User.ExpectMsg<CommandResponse>().Result!.Revision);
         Answer(again, new CommandResult { Revision = 7 });
         User.ExpectNoMsg(TimeSpan.Zero);
     }
@@ -184,7 +184,7 @@ public sealed class ClientSessionTests : ClientScenario
         Assert.True(writes.TryTakeBatch(leader, RepeatAfter, out ulong again, out _, out _));
         writes.Complete(
             again, BatchOutcome.Applied, [new CommandResult { Revision = 2 }, new CommandResult { Revision = 3 }]);
-        Assert.Equal([2L, 3L], User.ReceiveN(2).Select(answer => ((CommandAnswer)answer).Result?.Revision));
+        Assert.Equal([2L, 3L], User.ReceiveN(2).Select(answer => ((CommandResponse)answer).Result?.Revision));
 
         writes.Expire(RepeatAfter);
         Assert.True(writes.IsEmpty);
@@ -201,7 +201,7 @@ public sealed class ClientSessionTests : ClientScenario
         SubmitOnce("c");
         ForwardedBatch behind = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal((0UL, lost.BatchId), (lost.After, behind.After));
-        Peer.Send(Client, new ForwardedBatchAnswer(behind.BatchId, BatchOutcome.NotTaken, []));
+        Peer.Send(Client, new ForwardedBatchResponse(behind.BatchId, BatchOutcome.NotTaken, []));
         SubmitOnce("d");
         Pass(RepeatAfter / 2);
         Pass(RepeatAfter / 2);
@@ -219,7 +219,7 @@ public sealed class ClientSessionTests : ClientScenario
         Peer.ExpectMsg<ForwardedBatch>();
         Submit("c");
         ForwardedBatch behind = Peer.ExpectMsg<ForwardedBatch>();
-        Peer.Send(Client, new ForwardedBatchAnswer(behind.BatchId, BatchOutcome.NotTaken, []));
+        Peer.Send(Client, new ForwardedBatchResponse(behind.BatchId, BatchOutcome.NotTaken, []));
         Pass(RepeatAfter / 4);
         Assert.Equal(["b", "c"], Keys(Peer.ExpectMsg<ForwardedBatch>().Payload));
     }
@@ -275,17 +275,17 @@ public sealed class ClientSessionTests : ClientScenario
             ForwardedBatch late = Peer.ExpectMsg<ForwardedBatch>();
             Pass(RepeatAfter);
             ForwardedBatch again = Peer.ExpectMsg<ForwardedBatch>();
-            Peer.Send(Client, new ForwardedBatchAnswer(late.BatchId, outcome, []));
+            Peer.Send(Client, new ForwardedBatchResponse(late.BatchId, outcome, []));
             User.ExpectNoMsg(TimeSpan.Zero);
             if (isTaken)
             {
                 Answer(again, new CommandResult { Revision = 7 });
-                Assert.Equal(7, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+                Assert.Equal(7, User.ExpectMsg<CommandResponse>().Result!.Revision);
             }
             else
             {
-                Peer.Send(Client, new ForwardedBatchAnswer(again.BatchId, outcome, []));
-                Assert.False(User.ExpectMsg<CommandAnswer>().Failure!.MayHaveHappened);
+                Peer.Send(Client, new ForwardedBatchResponse(again.BatchId, outcome, []));
+                Assert.False(User.ExpectMsg<CommandResponse>().Failure!.MayHaveHappened);
             }
         }
     }
@@ -299,7 +299,7 @@ public sealed class ClientSessionTests : ClientScenario
         Follow(term: 3);
         Answer(Peer.ExpectMsg<ForwardedBatch>(), new CommandResult { Refusal = CommandRefusal.SessionExpired });
 
-        Assert.True(Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure).MayHaveHappened);
+        Assert.True(Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandResponse>().Failure).MayHaveHappened);
     }
 
     [Fact]
@@ -312,7 +312,7 @@ public sealed class ClientSessionTests : ClientScenario
         ForwardedBatch again = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal((SessionId + 1, 1UL, 0UL), Session(Assert.Single(Commands(again))));
         Answer(again, new CommandResult { Revision = 9 });
-        Assert.Equal(9, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+        Assert.Equal(9, User.ExpectMsg<CommandResponse>().Result!.Revision);
     }
 
     [Fact]
@@ -346,8 +346,8 @@ public sealed class ClientSessionTests : ClientScenario
         SubmitOnce("b");
         Peer.ExpectMsg<ForwardedBatch>();
         Follow(term: 3);
-        Peer.Send(Client, new ForwardedBatchAnswer(Peer.ExpectMsg<ForwardedBatch>().BatchId, outcome, []));
-        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Peer.Send(Client, new ForwardedBatchResponse(Peer.ExpectMsg<ForwardedBatch>().BatchId, outcome, []));
+        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandResponse>().Failure);
     }
 
     [Fact]
@@ -358,11 +358,11 @@ public sealed class ClientSessionTests : ClientScenario
         Peer.ExpectMsg<ForwardedBatch>();
         Miss(term: 3);
         Pass(Timeout);
-        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandResponse>().Failure);
 
         SubmitOnce("c");
         Pass(Timeout);
-        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<CommandResponse>().Failure);
     }
 
     [Fact]
@@ -383,8 +383,8 @@ public sealed class ClientSessionTests : ClientScenario
     {
         Follow(term: 2);
         SubmitOnce("a");
-        Peer.Send(Client, new ForwardedBatchAnswer(Peer.ExpectMsg<ForwardedBatch>().BatchId, outcome, []));
-        Assert.IsType(failure, User.ExpectMsg<CommandAnswer>().Failure);
+        Peer.Send(Client, new ForwardedBatchResponse(Peer.ExpectMsg<ForwardedBatch>().BatchId, outcome, []));
+        Assert.IsType(failure, User.ExpectMsg<CommandResponse>().Failure);
     }
 
     [Fact]
@@ -394,7 +394,7 @@ public sealed class ClientSessionTests : ClientScenario
         var expire = new Command { SessionExpire = new SessionExpireCommand { UnusedSince = 5 } };
         Client.Tell(
             new ForwardedBatch(ClusterId, 5, new CommandBatch { Commands = { expire } }.ToByteArray()), User.Ref);
-        Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
     }
 
     [Fact]
@@ -404,15 +404,15 @@ public sealed class ClientSessionTests : ClientScenario
         session.Become(SessionId);
         for (int i = 0; i < ClientSession.WindowMaximum; i++)
         {
-            Assert.True(session.HasRoom);
+            Assert.True(session.HasCapacity);
             session.TakeSequence();
         }
 
-        Assert.False(session.HasRoom);
+        Assert.False(session.HasCapacity);
         session.Answered(2);
-        Assert.False(session.HasRoom);
+        Assert.False(session.HasCapacity);
         session.Answered(1);
-        Assert.Equal((true, 2UL), (session.HasRoom, session.AnsweredThrough));
+        Assert.Equal((true, 2UL), (session.HasCapacity, session.AnsweredThrough));
     }
 
     private static CommandBatch Parse(ForwardedBatch batch) => CommandBatch.Parser.ParseFrom(batch.Payload.Span);
@@ -432,9 +432,9 @@ public sealed class ClientSessionTests : ClientScenario
         SubmitOnce("a");
         Answer(Peer.ExpectMsg<ForwardedBatch>(), new CommandResult { SessionId = SessionId });
         Answer(Peer.ExpectMsg<ForwardedBatch>(), new CommandResult { Revision = 2 });
-        User.ExpectMsg<CommandAnswer>();
+        User.ExpectMsg<CommandResponse>();
     }
 
     private void Answer(ForwardedBatch batch, params CommandResult[] results) =>
-        Peer.Send(Client, new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, results));
+        Peer.Send(Client, new ForwardedBatchResponse(batch.BatchId, BatchOutcome.Applied, results));
 }

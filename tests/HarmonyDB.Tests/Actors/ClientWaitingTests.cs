@@ -30,8 +30,8 @@ public sealed class ClientWaitingTests : ClientScenario
         ProposeBatch proposed = Raft.ExpectMsg<ProposeBatch>();
         Pass(TimeSpan.FromHours(1));
         User.ExpectNoMsg(TimeSpan.Zero);
-        Raft.Reply(new AnswerBatchEffect(proposed.BatchId, BatchOutcome.Overloaded, []));
-        Assert.Equal((5UL, BatchOutcome.Overloaded), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Raft.Reply(new CompleteBatchEffect(proposed.BatchId, BatchOutcome.Overloaded, []));
+        Assert.Equal((5UL, BatchOutcome.Overloaded), Outcome(User.ExpectMsg<ForwardedBatchResponse>()));
     }
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class ClientWaitingTests : ClientScenario
         // RaftActor knows best whether a read can be confirmed; without a leader it cannot.
         Read();
         AskReadIndex refused = Raft.ExpectMsg<AskReadIndex>();
-        Raft.Send(Client, new AnswerReadEffect(refused.RequestId, false));
+        Raft.Send(Client, new CompleteReadEffect(refused.RequestId, false));
         Miss(term: 3);
         Pass(TimeSpan.FromMilliseconds(20));
         Raft.ExpectNoMsg(TimeSpan.Zero);
@@ -77,8 +77,8 @@ public sealed class ClientWaitingTests : ClientScenario
         User.ExpectNoMsg(TimeSpan.Zero);
         Peer.Send(
             Client,
-            new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
-        Assert.Equal(4, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+            new ForwardedBatchResponse(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
+        Assert.Equal(4, User.ExpectMsg<CommandResponse>().Result!.Revision);
     }
 
     [Fact]
@@ -93,13 +93,13 @@ public sealed class ClientWaitingTests : ClientScenario
         Assert.Equal(["short", "long"], Keys(batch.Payload));
 
         Pass(TimeSpan.FromSeconds(1));
-        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
-        Peer.Send(Client, new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied,
+        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandResponse>().Failure);
+        Peer.Send(Client, new ForwardedBatchResponse(batch.BatchId, BatchOutcome.Applied,
         [
             new CommandResult { Revision = 4 },
             new CommandResult { Revision = 5 },
         ]));
-        Assert.Equal(5, User.ExpectMsg<CommandAnswer>().Result!.Revision);
+        Assert.Equal(5, User.ExpectMsg<CommandResponse>().Result!.Revision);
         Pass(Timeout);
         User.ExpectNoMsg(TimeSpan.Zero);
     }
@@ -129,10 +129,10 @@ public sealed class ClientWaitingTests : ClientScenario
         Submit("a");
         ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
         Pass(Timeout);
-        Assert.True(Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure).MayHaveHappened);
+        Assert.True(Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandResponse>().Failure).MayHaveHappened);
         Peer.Send(
             Client,
-            new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
+            new ForwardedBatchResponse(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
         Pass(TimeSpan.FromMilliseconds(20));
         User.ExpectNoMsg(TimeSpan.Zero);
         Peer.ExpectNoMsg(TimeSpan.Zero);
@@ -145,7 +145,7 @@ public sealed class ClientWaitingTests : ClientScenario
         Client.Tell(new ForwardedBatch(ClusterId, 5, Batch("a")), Peer.Ref);
         Raft.ExpectMsg<ProposeBatch>();
         Pass(TimeSpan.FromMinutes(1));
-        Assert.Equal((5ul, BatchOutcome.Unknown), Outcome(Peer.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.Unknown), Outcome(Peer.ExpectMsg<ForwardedBatchResponse>()));
     }
 
     [Fact]
@@ -157,8 +157,8 @@ public sealed class ClientWaitingTests : ClientScenario
         Submit("b");
         Read();
         Pass(Timeout / 2);
-        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<CommandAnswer>().Failure);
-        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<ReadAnswer>().Failure);
+        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<CommandResponse>().Failure);
+        Assert.IsType<RequestTimeoutException>(User.ExpectMsg<ReadResponse>().Failure);
         Lead();
         Assert.Equal(["b"], Keys(((ProposeBatch)Raft.FishForMessage(m => m is ProposeBatch)).Payload));
     }
@@ -171,24 +171,25 @@ public sealed class ClientWaitingTests : ClientScenario
         ProposeBatch first = Raft.ExpectMsg<ProposeBatch>();
         Submit("b", 600 * Kilobyte);
         TooManyRequestsException refusal = Assert.IsType<TooManyRequestsException>(
-            User.ExpectMsg<CommandAnswer>().Failure);
+            User.ExpectMsg<CommandResponse>().Failure);
         Assert.Contains("harmony.limits.max-pending-bytes", refusal.Message, StringComparison.Ordinal);
         Assert.False(refusal.MayHaveHappened);
 
         // What another node forwards takes of the same room.
         Client.Tell(new ForwardedBatch(ClusterId, 5, Large(600)), Peer.Ref);
-        Assert.Equal((5ul, BatchOutcome.Overloaded), Outcome(Peer.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.Overloaded), Outcome(Peer.ExpectMsg<ForwardedBatchResponse>()));
 
         Client.Tell(
-            new AnswerBatchEffect(first.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]), Raft.Ref);
-        Assert.NotNull(User.ExpectMsg<CommandAnswer>().Result);
+            new CompleteBatchEffect(first.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]),
+            Raft.Ref);
+        Assert.NotNull(User.ExpectMsg<CommandResponse>().Result);
         Client.Tell(new ForwardedBatch(ClusterId, 6, Large(600)), Peer.Ref);
         ProposeBatch forwarded = Raft.ExpectMsg<ProposeBatch>();
         Submit("c", 600 * Kilobyte);
-        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandResponse>().Failure);
 
-        Client.Tell(new AnswerBatchEffect(forwarded.BatchId, BatchOutcome.Unknown, []), Raft.Ref);
-        Peer.ExpectMsg<ForwardedBatchAnswer>();
+        Client.Tell(new CompleteBatchEffect(forwarded.BatchId, BatchOutcome.Unknown, []), Raft.Ref);
+        Peer.ExpectMsg<ForwardedBatchResponse>();
         Submit("d", 600 * Kilobyte);
         Assert.Equal(["d"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
     }
@@ -200,7 +201,7 @@ public sealed class ClientWaitingTests : ClientScenario
         Submit("a", 1200 * Kilobyte);
         Raft.ExpectMsg<ProposeBatch>();
         Submit("b", 1);
-        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandResponse>().Failure);
     }
 
     [Fact]
@@ -211,7 +212,7 @@ public sealed class ClientWaitingTests : ClientScenario
         ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
         Miss(term: 2);
         Peer.Send(Client, new ForwardedBatch(ClusterId, 9, Batch("f")));
-        Peer.ExpectMsg<ForwardedBatchAnswer>();
+        Peer.ExpectMsg<ForwardedBatchResponse>();
         Read();
         Miss(term: 3);
         Pass(TimeSpan.Zero);
@@ -219,8 +220,8 @@ public sealed class ClientWaitingTests : ClientScenario
         ExpectMsg<ActorIdentity>();
         Sys.Stop(Client);
 
-        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
-        Assert.IsType<NodeStoppedException>(User.ExpectMsg<ReadAnswer>().Failure);
+        Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandResponse>().Failure);
+        Assert.IsType<NodeStoppedException>(User.ExpectMsg<ReadResponse>().Failure);
     }
 
     private static byte[] Large(int kilobytes) =>

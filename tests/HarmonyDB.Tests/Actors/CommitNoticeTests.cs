@@ -74,7 +74,7 @@ public sealed class CommitNoticeTests : RaftScenario
         Expect<AppendEntries>(PeerTwo, append => append.Entries is [.., { Index.Value: var last }] && last == index);
         From(new AppendEntriesResponse(Two, Self, _term, true, new LogIndex(index), default, default));
         Client.FishForMessage(message =>
-            message is AnswerBatchEffect { Outcome: BatchOutcome.Applied } answer && answer.BatchId == index);
+            message is CompleteBatchEffect { Outcome: BatchOutcome.Applied } answer && answer.BatchId == index);
     }
 
     private AppendEntries NextAtPeer() => Assert.IsType<AppendEntries>(PeerTwo.ExpectMsg<PeerFrame>().Message);

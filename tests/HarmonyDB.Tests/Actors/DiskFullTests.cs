@@ -171,8 +171,8 @@ public sealed class DiskFullTests : RaftScenario
             Two, Self, term, previous, previous.Value == 1 ? new Term(1) : term, [entry], new LogIndex(1)));
     }
 
-    private AnswerBatchEffect Answer(ulong batchId) =>
-        (AnswerBatchEffect)Client.FishForMessage(m => m is AnswerBatchEffect answer && answer.BatchId == batchId);
+    private CompleteBatchEffect Answer(ulong batchId) =>
+        (CompleteBatchEffect)Client.FishForMessage(m => m is CompleteBatchEffect answer && answer.BatchId == batchId);
 
     // The node learns that its disk is full on another thread than the one that takes proposals.
     private void AwaitRefusal(ulong batchId, BatchOutcome outcome)

@@ -85,7 +85,7 @@ public sealed class HousekeepingActorTests : TestKit
         {
             List<CommandResult> results = _keyspace.Apply([Parse(proposed)]);
             isUnfinished = results.Any(r => r.SweepUnfinished);
-            _client.Send(_housekeeping, new ForwardedBatchAnswer(proposed.BatchId, BatchOutcome.Applied, results));
+            _client.Send(_housekeeping, new ForwardedBatchResponse(proposed.BatchId, BatchOutcome.Applied, results));
         }
 
         Assert.False(_keyspace.StateMachine.State.IsSweeping);
@@ -93,7 +93,7 @@ public sealed class HousekeepingActorTests : TestKit
         proposed = _client.ExpectMsg<ProposeInTerm>();
         Assert.NotNull(Assert.Single(Parse(proposed).Commands).HashCheck);
         _client.Send(
-            _housekeeping, new ForwardedBatchAnswer(proposed.BatchId, BatchOutcome.Applied, [new CommandResult()]));
+            _housekeeping, new ForwardedBatchResponse(proposed.BatchId, BatchOutcome.Applied, [new CommandResult()]));
 
         // Nothing was written since: nothing to compact, and nothing to compare.
         Tick(TimeSpan.FromMinutes(6));
@@ -115,7 +115,7 @@ public sealed class HousekeepingActorTests : TestKit
                 proposed = Parse(any).Commands.Any(c => c.SessionExpire is not null) ? any : null;
                 _client.Send(
                     _housekeeping,
-                    new ForwardedBatchAnswer(any.BatchId, BatchOutcome.Applied, _keyspace.Apply([Parse(any)])));
+                    new ForwardedBatchResponse(any.BatchId, BatchOutcome.Applied, _keyspace.Apply([Parse(any)])));
             }
         }
 
@@ -169,7 +169,7 @@ public sealed class HousekeepingActorTests : TestKit
         {
             ProposeInTerm proposed = _client.ExpectMsg<ProposeInTerm>();
             Assert.NotNull(Assert.Single(Parse(proposed).Commands).HashCheck);
-            _client.Send(_housekeeping, new ForwardedBatchAnswer(proposed.BatchId, BatchOutcome.Overloaded, []));
+            _client.Send(_housekeeping, new ForwardedBatchResponse(proposed.BatchId, BatchOutcome.Overloaded, []));
             Tick(TimeSpan.FromMinutes(2));
         }
     }
@@ -326,7 +326,7 @@ public sealed class HousekeepingActorTests : TestKit
             OwnAlarms.Change(1, AlarmKind.Corrupt, isRaised: true), _client.ExpectMsg<SubmitCommand>().Command.Alarm);
         Assert.True(_health.HasCorruptState);
         Assert.False(_supervisor.HasMessages);
-        _client.Reply(new CommandAnswer(new CommandResult(), null));
+        _client.Reply(new CommandResponse(new CommandResult(), null));
     }
 
     private void AlterBehindItsRecord(ReadOnlySpan<byte> key)

@@ -59,7 +59,7 @@ public sealed class LeadershipTests : RaftScenario
         var current = new Term(old.Value + 1);
         var theirs = new Entry(new LogIndex(3), current, EntryKind.Noop, default);
         From(new AppendEntries(Three, Self, current, new LogIndex(2), old, [theirs], new LogIndex(2)));
-        Assert.False(((AnswerReadEffect)Client.FishForMessage(m => m is AnswerReadEffect)).Confirmed);
+        Assert.False(((CompleteReadEffect)Client.FishForMessage(m => m is CompleteReadEffect)).Confirmed);
         Assert.Equal(BatchOutcome.Unknown, Answer(7).Outcome);
 
         // What its old followers still say to it counts for nothing, and it promises nothing that its disk does not
@@ -116,7 +116,7 @@ public sealed class LeadershipTests : RaftScenario
         Raft.Tell(new ProposeBatch(7, Batch("after")), Client.Ref);
         Expect<AppendEntries>(PeerThree, HasCommand);
         From(new AppendEntriesResponse(Three, Self, asked.Term, true, new LogIndex(6), default, default));
-        AnswerBatchEffect answer = Answer(7);
+        CompleteBatchEffect answer = Answer(7);
         Assert.Equal((BatchOutcome.Applied, 5L), (answer.Outcome, answer.Results[0].Revision));
     }
 
@@ -129,8 +129,8 @@ public sealed class LeadershipTests : RaftScenario
         From(new Heartbeat(Three, Self, new Term(term.Value + 1), default, 1));
 
         object first = Client.FishForMessage(
-            m => m is AnswerBatchEffect || (m is LeaderKnown known && known.Term > term));
-        Assert.Equal(BatchOutcome.Unknown, Assert.IsType<AnswerBatchEffect>(first).Outcome);
+            m => m is CompleteBatchEffect || (m is LeaderKnown known && known.Term > term));
+        Assert.Equal(BatchOutcome.Unknown, Assert.IsType<CompleteBatchEffect>(first).Outcome);
         Client.FishForMessage(m => m is LeaderKnown { IsSelf: false, Address: "127.0.0.1:4073" });
     }
 
@@ -168,7 +168,7 @@ public sealed class LeadershipTests : RaftScenario
         Assert.Equal(BatchOutcome.NotTaken, Answer(8).Outcome);
 
         From(new Heartbeat(Two, Self, new Term(term.Value + 1), new LogIndex(2), 1));
-        var answer = (AnswerChangeEffect)Members.FishForMessage(m => m is AnswerChangeEffect);
+        var answer = (CompleteChangeEffect)Members.FishForMessage(m => m is CompleteChangeEffect);
         Assert.Equal((5ul, ChangeOutcome.Done, Two), (answer.ChangeId, answer.Outcome, answer.Member));
     }
 
@@ -202,7 +202,7 @@ public sealed class LeadershipTests : RaftScenario
             Settle();
         }
 
-        var answer = (AnswerChangeEffect)Members.FishForMessage(m => m is AnswerChangeEffect);
+        var answer = (CompleteChangeEffect)Members.FishForMessage(m => m is CompleteChangeEffect);
         Assert.Equal(ChangeOutcome.TransferTimedOut, answer.Outcome);
         Raft.Tell(new ProposeBatch(8, Batch("k")), Client.Ref);
         Expect<AppendEntries>(PeerTwo, HasCommand);
@@ -225,8 +225,8 @@ public sealed class LeadershipTests : RaftScenario
         return term;
     }
 
-    private AnswerBatchEffect Answer(ulong batchId) =>
-        (AnswerBatchEffect)Client.FishForMessage(m => m is AnswerBatchEffect answer && answer.BatchId == batchId);
+    private CompleteBatchEffect Answer(ulong batchId) =>
+        (CompleteBatchEffect)Client.FishForMessage(m => m is CompleteBatchEffect answer && answer.BatchId == batchId);
 
     private static RaftMessage Next(Akka.TestKit.TestProbe peer, Predicate<RaftMessage> matches) =>
         ((PeerFrame)peer.FishForMessage(m => m is PeerFrame frame && matches(frame.Message))).Message;

@@ -111,7 +111,7 @@ public sealed class LeaseActorTests : TestKit
 
         // Another node leads when this one stops.
         Follow(4);
-        Assert.Equal(LeaseOutcome.NotLeader, Assert.Single(_peer.ExpectMsg<LeaseAnswers>().Answers).Outcome);
+        Assert.Equal(LeaseOutcome.NotLeader, Assert.Single(_peer.ExpectMsg<LeaseResponses>().Answers).Outcome);
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed class LeaseActorTests : TestKit
         Pass(62);
         Prove();
         ProposeInTerm first = ExpectRevoke(7);
-        _leases.Tell(new ForwardedBatchAnswer(first.BatchId, (BatchOutcome)outcome, []));
+        _leases.Tell(new ForwardedBatchResponse(first.BatchId, (BatchOutcome)outcome, []));
         Settle();
         Pass(seconds);
         Prove();
@@ -171,7 +171,7 @@ public sealed class LeaseActorTests : TestKit
         Assert.NotEqual(first.BatchId, second.BatchId);
 
         Applied(11, new LeaseChange(LeaseChangeKind.Revoked, 7, default));
-        _leases.Tell(new ForwardedBatchAnswer(second.BatchId, BatchOutcome.Applied, []));
+        _leases.Tell(new ForwardedBatchResponse(second.BatchId, BatchOutcome.Applied, []));
         Pass(1000);
         Settle();
         Assert.False(_client.HasMessages);
@@ -184,7 +184,7 @@ public sealed class LeaseActorTests : TestKit
         Lead(3, (7, 60, 0));
         Pass(62);
         _client.ExpectMsg<SubmitRead>();
-        _leases.Tell(new ReadAnswer(new RequestTimeoutException("No quorum.")), _client.Ref);
+        _leases.Tell(new ReadResponse(new RequestTimeoutException("No quorum.")), _client.Ref);
         Settle();
 
         // It is time, but nothing may wake it before.
@@ -207,9 +207,9 @@ public sealed class LeaseActorTests : TestKit
         Prove();
         ulong batchId = ExpectRevoke(7).BatchId;
         _leases.Tell(isForbidden
-            ? new ForwardedBatchAnswer(
+            ? new ForwardedBatchResponse(
                 batchId, BatchOutcome.Applied, [new CommandResult { Refusal = CommandRefusal.Corrupt }])
-            : new ForwardedBatchAnswer(batchId, BatchOutcome.Unknown, []));
+            : new ForwardedBatchResponse(batchId, BatchOutcome.Unknown, []));
         Pass(4);
         Settle();
         Assert.False(_client.HasMessages);
@@ -259,7 +259,7 @@ public sealed class LeaseActorTests : TestKit
         Follow(4);
         question = Assert.Single(_peer.ExpectMsg<LeaseQuestions>().Questions);
         _leases.Tell(
-            new LeaseAnswers([new LeaseAnswer(question.Id, LeaseOutcome.Found, 60, TimeSpan.FromSeconds(60))]));
+            new LeaseResponses([new LeaseResponse(question.Id, LeaseOutcome.Found, 60, TimeSpan.FromSeconds(60))]));
         Assert.Equal((LeaseOutcome.Found, 60L), Answered());
     }
 
@@ -269,7 +269,7 @@ public sealed class LeaseActorTests : TestKit
         Follow(3);
         Ask(7, renews: true);
         LeaseQuestion question = Assert.Single(_peer.ExpectMsg<LeaseQuestions>().Questions);
-        _leases.Tell(new LeaseAnswers([new LeaseAnswer(question.Id, LeaseOutcome.NotLeader, 0, default)]));
+        _leases.Tell(new LeaseResponses([new LeaseResponse(question.Id, LeaseOutcome.NotLeader, 0, default)]));
         Settle();
         Assert.False(_user.HasMessages || _peer.HasMessages);
         Pass(2);
@@ -284,16 +284,16 @@ public sealed class LeaseActorTests : TestKit
         var questions = new LeaseQuestions(ClusterId, [new LeaseQuestion(1, 7, true), new LeaseQuestion(2, 8, false)]);
         Follow(2);
         _leases.Tell(questions, _peer.Ref);
-        Assert.All(_peer.ExpectMsg<LeaseAnswers>().Answers, a => Assert.Equal(LeaseOutcome.NotLeader, a.Outcome));
+        Assert.All(_peer.ExpectMsg<LeaseResponses>().Answers, a => Assert.Equal(LeaseOutcome.NotLeader, a.Outcome));
 
         Lead(3, (7, 60, 0));
         _leases.Tell(questions with { ClusterId = 1 }, _peer.Ref);
-        Assert.All(_peer.ExpectMsg<LeaseAnswers>().Answers, a => Assert.Equal(LeaseOutcome.NotLeader, a.Outcome));
+        Assert.All(_peer.ExpectMsg<LeaseResponses>().Answers, a => Assert.Equal(LeaseOutcome.NotLeader, a.Outcome));
         _leases.Tell(questions, _peer.Ref);
         Prove();
         Assert.Equal(
             [LeaseOutcome.Found, LeaseOutcome.NotFound],
-            _peer.ExpectMsg<LeaseAnswers>().Answers.Select(a => a.Outcome));
+            _peer.ExpectMsg<LeaseResponses>().Answers.Select(a => a.Outcome));
     }
 
     [Fact]
@@ -303,7 +303,7 @@ public sealed class LeaseActorTests : TestKit
         _leases.Tell(new LeaseQuestions(ClusterId, [new LeaseQuestion(1, 7, true)]), _peer.Ref);
         _client.ExpectMsg<SubmitRead>();
         Follow(4);
-        Assert.Equal(LeaseOutcome.NotLeader, Assert.Single(_peer.ExpectMsg<LeaseAnswers>().Answers).Outcome);
+        Assert.Equal(LeaseOutcome.NotLeader, Assert.Single(_peer.ExpectMsg<LeaseResponses>().Answers).Outcome);
     }
 
     [Theory]
@@ -329,7 +329,7 @@ public sealed class LeaseActorTests : TestKit
         if (isReplicated)
         {
             Applied(11, new LeaseChange(LeaseChangeKind.Checkpointed, 7, new LeaseRecord(60, 30)));
-            _leases.Tell(new ForwardedBatchAnswer(proposal.BatchId, BatchOutcome.Applied, []));
+            _leases.Tell(new ForwardedBatchResponse(proposal.BatchId, BatchOutcome.Applied, []));
         }
         else
         {
@@ -353,7 +353,7 @@ public sealed class LeaseActorTests : TestKit
         Settle();
     }
 
-    private void Confirm() => _leases.Tell(new ReadAnswer(null), _client.Ref);
+    private void Confirm() => _leases.Tell(new ReadResponse(null), _client.Ref);
 
     // The leader asks whether it still leads, and does.
     private void Prove()
@@ -370,7 +370,7 @@ public sealed class LeaseActorTests : TestKit
 
     private (LeaseOutcome Outcome, long TimeToLive) Answered()
     {
-        LeaseAnswer answer = _user.ExpectMsg<LeaseReply>().Answer;
+        LeaseResponse answer = _user.ExpectMsg<LeaseReply>().Answer;
         return (answer.Outcome, answer.TimeToLive);
     }
 

@@ -40,7 +40,8 @@ public sealed class MembershipActorTests : TestKit
         _members.Tell(new SubmitChange(Change, Timeout), TestActor);
         ProposeChange proposed = _raft.ExpectMsg<ProposeChange>();
         Assert.Equal(Change, proposed.Change);
-        _members.Tell(new AnswerChangeEffect(proposed.ChangeId, ChangeOutcome.Done, new MemberId(4), null), _raft.Ref);
+        _members.Tell(
+            new CompleteChangeEffect(proposed.ChangeId, ChangeOutcome.Done, new MemberId(4), null), _raft.Ref);
         Assert.Equal((ChangeOutcome.Done, 4ul), Answer());
     }
 
@@ -56,7 +57,7 @@ public sealed class MembershipActorTests : TestKit
         Tick();
         _peer.ExpectNoMsg(TimeSpan.FromMilliseconds(100));
         _members.Tell(
-            new ForwardedChangeAnswer(forwarded.ChangeId, ChangeOutcome.AddressTaken, default, null), _peer.Ref);
+            new ForwardedChangeResponse(forwarded.ChangeId, ChangeOutcome.AddressTaken, default, null), _peer.Ref);
         Assert.Equal(ChangeOutcome.AddressTaken, Answer().Outcome);
     }
 
@@ -68,10 +69,10 @@ public sealed class MembershipActorTests : TestKit
         Lead();
         _members.Tell(new SubmitChange(Change, Timeout), TestActor);
         ProposeChange first = _raft.ExpectMsg<ProposeChange>();
-        _members.Tell(new AnswerChangeEffect(first.ChangeId, (ChangeOutcome)outcome, default, null), _raft.Ref);
+        _members.Tell(new CompleteChangeEffect(first.ChangeId, (ChangeOutcome)outcome, default, null), _raft.Ref);
         Tick();
         ProposeChange second = _raft.ExpectMsg<ProposeChange>();
-        _members.Tell(new AnswerChangeEffect(second.ChangeId, ChangeOutcome.Done, default, null), _raft.Ref);
+        _members.Tell(new CompleteChangeEffect(second.ChangeId, ChangeOutcome.Done, default, null), _raft.Ref);
         Assert.Equal(ChangeOutcome.Done, Answer().Outcome);
     }
 
@@ -96,7 +97,7 @@ public sealed class MembershipActorTests : TestKit
         ForwardedChange forwarded = _peer.ExpectMsg<ForwardedChange>();
         AnotherLeads();
         _members.Tell(
-            new ForwardedChangeAnswer(forwarded.ChangeId, ChangeOutcome.Done, new MemberId(4), null), _peer.Ref);
+            new ForwardedChangeResponse(forwarded.ChangeId, ChangeOutcome.Done, new MemberId(4), null), _peer.Ref);
         Assert.Equal((ChangeOutcome.Done, 4ul), Answer());
     }
 
@@ -143,7 +144,7 @@ public sealed class MembershipActorTests : TestKit
         Assert.Equal((8ul, ChangeOutcome.NotTaken), Forwarded());
         _members.Tell(new ForwardedChange(ClusterId, 9, Change), _peer.Ref);
         ProposeChange proposed = _raft.ExpectMsg<ProposeChange>();
-        _members.Tell(new AnswerChangeEffect(proposed.ChangeId, ChangeOutcome.Done, default, null), _raft.Ref);
+        _members.Tell(new CompleteChangeEffect(proposed.ChangeId, ChangeOutcome.Done, default, null), _raft.Ref);
         Assert.Equal((9ul, ChangeOutcome.Done), Forwarded());
     }
 
@@ -173,13 +174,13 @@ public sealed class MembershipActorTests : TestKit
 
     private (ChangeOutcome Outcome, ulong Member) Answer()
     {
-        ChangeAnswer answer = ExpectMsg<ChangeAnswer>();
+        ChangeResponse answer = ExpectMsg<ChangeResponse>();
         return (answer.Outcome, answer.Member.Value);
     }
 
     private (ulong ChangeId, ChangeOutcome Outcome) Forwarded()
     {
-        ForwardedChangeAnswer answer = _peer.ExpectMsg<ForwardedChangeAnswer>();
+        ForwardedChangeResponse answer = _peer.ExpectMsg<ForwardedChangeResponse>();
         return (answer.ChangeId, answer.Outcome);
     }
 }

@@ -119,7 +119,7 @@ public sealed class RaftActorTests : RaftScenario
         Assert.True(Files.Keyspace.AppliedIndex < last.Value);
 
         From(new AppendEntriesResponse(Two, Self, term, true, last, default, default));
-        var answer = (AnswerBatchEffect)Client.FishForMessage(m => m is AnswerBatchEffect);
+        var answer = (CompleteBatchEffect)Client.FishForMessage(m => m is CompleteBatchEffect);
         Assert.Equal((7ul, BatchOutcome.Applied, 2L), (answer.BatchId, answer.Outcome, answer.Results[0].Revision));
         Assert.Equal(last.Value, Files.Keyspace.AppliedIndex);
     }
@@ -169,7 +169,7 @@ public sealed class RaftActorTests : RaftScenario
 
         From(new Heartbeat(Three, Self, new Term(term.Value + 5), default, 1));
 
-        var answer = (AnswerBatchEffect)Client.FishForMessage(m => m is AnswerBatchEffect);
+        var answer = (CompleteBatchEffect)Client.FishForMessage(m => m is CompleteBatchEffect);
         Assert.Equal((7ul, BatchOutcome.Unknown), (answer.BatchId, answer.Outcome));
         var known = (LeaderKnown)Client.FishForMessage(m => m is LeaderKnown { Address: not null });
         Assert.Equal((false, new Term(term.Value + 5)), (known.IsSelf, known.Term));

@@ -97,7 +97,7 @@ public sealed class RaftRoleTests : RaftScenario
         Raft.Tell(new ProposeBatch(1, Batch("k", "v")) { Place = new BatchPlace(Client, 1, 0) { IsOwn = true } });
         Expect<AppendEntries>(PeerTwo, append => append.Entries.Any(entry => entry.Index.Value == 3));
         From(new AppendEntriesResponse(Two, Self, term, true, new LogIndex(3), default, default));
-        Client.FishForMessage(message => message is AnswerBatchEffect { Outcome: BatchOutcome.Applied });
+        Client.FishForMessage(message => message is CompleteBatchEffect { Outcome: BatchOutcome.Applied });
 
         From(new Heartbeat(Three, Self, term.Next, default, 1));
 
@@ -126,7 +126,7 @@ public sealed class RaftRoleTests : RaftScenario
     private void AssertRejectsReads()
     {
         Raft.Tell(new AskReadIndex(90));
-        Client.FishForMessage(message => message is AnswerReadEffect { RequestId: 90, Confirmed: false });
+        Client.FishForMessage(message => message is CompleteReadEffect { RequestId: 90, Confirmed: false });
     }
 
     private void AssertRejectsLeaderWork()
@@ -135,10 +135,11 @@ public sealed class RaftRoleTests : RaftScenario
         Raft.Tell(new ProposeChange(92, new RemoveMember(Three)));
         Raft.Tell(new PrepareTransfer(new ProposeTransfer(93, Two)));
 
-        Client.FishForMessage(message => message is AnswerBatchEffect { BatchId: 91, Outcome: BatchOutcome.NotTaken });
+        Client.FishForMessage(
+            message => message is CompleteBatchEffect { BatchId: 91, Outcome: BatchOutcome.NotTaken });
         Members.FishForMessage(
-            message => message is AnswerChangeEffect { ChangeId: 92, Outcome: ChangeOutcome.NotTaken });
+            message => message is CompleteChangeEffect { ChangeId: 92, Outcome: ChangeOutcome.NotTaken });
         Members.FishForMessage(
-            message => message is AnswerChangeEffect { ChangeId: 93, Outcome: ChangeOutcome.NotTaken });
+            message => message is CompleteChangeEffect { ChangeId: 93, Outcome: ChangeOutcome.NotTaken });
     }
 }

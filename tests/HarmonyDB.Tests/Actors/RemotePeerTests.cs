@@ -35,10 +35,10 @@ public sealed class RemotePeerTests : TestKit
         bool Arrives(int payloadBytes)
         {
             Peer().Tell(new ForwardedBatch(1, 1, new byte[payloadBytes]), TestActor);
-            Peer().Tell(new ForwardedBatchAnswer(++marker, BatchOutcome.NotTaken, []), TestActor);
+            Peer().Tell(new ForwardedBatchResponse(++marker, BatchOutcome.NotTaken, []), TestActor);
             bool arrived = false;
             for (object? message = probe.ReceiveOne(Limit);
-                message is not ForwardedBatchAnswer;
+                message is not ForwardedBatchResponse;
                 message = probe.ReceiveOne(Limit))
             {
                 Assert.Equal(payloadBytes, Assert.IsType<ForwardedBatch>(message).Payload.Length);
@@ -78,8 +78,8 @@ public sealed class RemotePeerTests : TestKit
                 before = next;
             }
 
-            probe.LastSender.Tell(new ForwardedBatchAnswer(sent, BatchOutcome.NotTaken, []), probe.Ref);
-            Assert.Equal(sent, ExpectMsg<ForwardedBatchAnswer>(Limit).BatchId);
+            probe.LastSender.Tell(new ForwardedBatchResponse(sent, BatchOutcome.NotTaken, []), probe.Ref);
+            Assert.Equal(sent, ExpectMsg<ForwardedBatchResponse>(Limit).BatchId);
             Shutdown(peer, Limit);
             for (int i = 0; i < 100; i++)
             {

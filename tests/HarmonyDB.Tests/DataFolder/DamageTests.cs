@@ -43,7 +43,7 @@ public sealed class DamageTests
 
         using (NodeFiles files = NodeFiles.Open(Settings, disk, () => BirthId(2), told.Add))
         {
-            Assert.Equal(new FolderIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
+            Assert.Equal(new StoredIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
             ReplicaRestore restore = Restore(files);
             Assert.True(restore.Identity.IsBlank);
             Assert.Equal((ClusterId, 1ul), restore.Identity.Replaces);
@@ -65,7 +65,7 @@ public sealed class DamageTests
         Assert.Equal((BirthId(2), (ClusterId, 1ul)), (again.Identity.BirthId, again.Identity.Replaces));
         AssertNamesTheDamage(Restore(again));
         again.SaveIdentity(ClusterId, 4);
-        Assert.Equal(new FolderIdentity("n1", BirthId(2), ClusterId, 4), IdentityFile.Read(disk, DataDirectory));
+        Assert.Equal(new StoredIdentity("n1", BirthId(2), ClusterId, 4), IdentityFile.Read(disk, DataDirectory));
     }
 
     [Fact]
@@ -148,7 +148,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Member(5, others: Others);
         DamageLog(disk);
-        IdentityFile.Write(disk, DataDirectory, new FolderIdentity(Discovers.Name, BirthId(1), ClusterId, 1));
+        IdentityFile.Write(disk, DataDirectory, new StoredIdentity(Discovers.Name, BirthId(1), ClusterId, 1));
         using NodeFiles files = NodeFiles.Open(Discovers, disk, () => BirthId(2));
         Assert.Equal((ClusterId, 1ul), files.Identity.Replaces);
     }
@@ -300,7 +300,7 @@ public sealed class DamageTests
         Assert.Contains("it cannot rebuild the store", refusal, StringComparison.Ordinal);
 
         using NodeFiles files = Open(disk, birth: 2);
-        Assert.Equal(new FolderIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
+        Assert.Equal(new StoredIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
         Assert.Equal((1ul, 0ul, 0ul), (files.Log.FirstIndex, files.Log.LastIndex, files.Keyspace.AppliedIndex));
         Assert.Contains("1-store.hdb", disk.ListFiles(QuarantineDirectory));
     }
@@ -318,7 +318,7 @@ public sealed class DamageTests
         }
 
         using NodeFiles files = Open(disk, birth: 2);
-        Assert.Equal(new FolderIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
+        Assert.Equal(new StoredIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
         Assert.Contains("1-store.hdb", disk.ListFiles(QuarantineDirectory));
     }
 
@@ -353,7 +353,7 @@ public sealed class DamageTests
             string kept = disk.ListFiles(QuarantineDirectory).Single(f => f.EndsWith(".log", StringComparison.Ordinal));
             Assert.Equal(log, Read(disk, $"{QuarantineDirectory}/{kept}"));
             AssertNamesTheDamage(Restore(files));
-            Assert.False(Quarantine.IsFolderMarked(disk, DataDirectory));
+            Assert.False(Quarantine.HasRejoinMarker(disk, DataDirectory));
         }
     }
 

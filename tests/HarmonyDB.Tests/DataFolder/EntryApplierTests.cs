@@ -28,7 +28,7 @@ public sealed class EntryApplierTests : IDisposable
     {
         const int Entries = 20;
         var applier = new EntryApplier(_keyspace.StateMachine);
-        applier.Add(Writes(Entries) with { AreAnswersAwaited = true });
+        applier.Add(Writes(Entries) with { AreResultsAwaited = true });
         int transactions = 0;
         for (int applied = 0; applied < Entries; transactions++)
         {
@@ -59,7 +59,7 @@ public sealed class EntryApplierTests : IDisposable
     [Fact]
     public void Apply_AnswerOverItsBound_IsLeftOutAndTheCommandIsDone()
     {
-        int reads = (int)(KeyspaceLayout.AnswerBytesMax / ValueBytes);
+        int reads = (int)(KeyspaceLayout.MaxResultBytes / ValueBytes);
         var txn = new TxnCommand { Success = { Put("a"), Enumerable.Repeat(Read(), reads), Put("b") } };
         CommandResult result = _keyspace.Apply(new Command { Txn = txn });
         Assert.Equal(new CommandResult { Revision = 3, PreviousLeftOut = true }, result);
@@ -69,7 +69,7 @@ public sealed class EntryApplierTests : IDisposable
     [Fact]
     public void Apply_AnswersOfOneEntryOverTheirBound_AreLeftOutFromThereOn()
     {
-        int reads = (int)(KeyspaceLayout.AnswerBytesMax / ValueBytes);
+        int reads = (int)(KeyspaceLayout.MaxResultBytes / ValueBytes);
         var batch = new CommandBatch
         {
             Commands = { Enumerable.Repeat(Write(), reads + 1), new Command { Put = Put("b").Put } },
@@ -84,7 +84,7 @@ public sealed class EntryApplierTests : IDisposable
     public void Apply_OthersOfTheEntryHaveLargeAnswers_SmallOnesAreThere()
     {
         // As many as would use up what the large ones leave.
-        int reads = (int)(KeyspaceLayout.AnswerBytesMax / ValueBytes);
+        int reads = (int)(KeyspaceLayout.MaxResultBytes / ValueBytes);
         int swaps = ValueBytes / 100;
         var swap = new Command { Txn = new TxnCommand { Success = { Put("b") } } };
         List<CommandResult> results = _keyspace.Apply(
@@ -120,7 +120,7 @@ public sealed class EntryApplierTests : IDisposable
 
         using (ApplyBatch batch = replayed.StateMachine.BeginApply())
         {
-            batch.AreAnswersAwaited = false;
+            batch.AreResultsAwaited = false;
             for (int i = 0; i < entries.Count; i++)
             {
                 batch.Apply((ulong)i + 1, entries[i].ToByteArray());

@@ -58,7 +58,7 @@ public sealed class FolderChecksTests
     public void Refusal36_Restore_IdentityThatIsNotTheLogs_IsRefused(ulong clusterId, ulong memberId, string why)
     {
         using SimulatedDisk disk = Member();
-        IdentityFile.Write(disk, DataDirectory, new FolderIdentity("n1", BirthId(1), clusterId, memberId));
+        IdentityFile.Write(disk, DataDirectory, new StoredIdentity("n1", BirthId(1), clusterId, memberId));
         using NodeFiles files = Open(disk);
         string message = Assert.Throws<DataFolderException>(() => Restore(files)).Message;
         Assert.Contains(why, message, StringComparison.Ordinal);

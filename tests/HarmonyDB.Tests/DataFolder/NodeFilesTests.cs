@@ -22,7 +22,7 @@ public sealed class NodeFilesTests
         using var disk = new SimulatedDisk();
         using (NodeFiles files = Open(disk, birth: 7))
         {
-            Assert.Equal(new FolderIdentity("n1", BirthId(7), 0, 0), files.Identity);
+            Assert.Equal(new StoredIdentity("n1", BirthId(7), 0, 0), files.Identity);
             ReplicaRestore restore = Restore(files);
             Assert.True(restore.Identity.IsBlank);
             Assert.Null(restore.Configuration);
@@ -137,7 +137,7 @@ public sealed class NodeFilesTests
         IdentityFile.Write(
             disk,
             DataDirectory,
-            new FolderIdentity("nö", Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"), 0x0102030405060708, 9));
+            new StoredIdentity("nö", Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"), 0x0102030405060708, 9));
         byte[] bytes = Read(disk, IdentityPath);
         Assert.Equal(
             "48444249" + "44454e54" + "01000000" + "03000000" + "00112233445566778899aabbccddeeff" + "0807060504030201"

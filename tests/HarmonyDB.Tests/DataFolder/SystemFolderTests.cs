@@ -150,7 +150,7 @@ public sealed class SystemFolderTests : IDisposable
     private List<string> WarningsOfOpening()
     {
         var warnings = new List<string>();
-        FolderChecks.CheckAccess(new SystemDisk(), Data, warnings.Add);
+        DirectoryChecks.CheckAccess(new SystemDisk(), Data, warnings.Add);
         Open(Data).Dispose();
         return warnings;
     }

@@ -140,7 +140,7 @@ public sealed class PutFastPathTests : IDisposable
             Assert.Equal(plain.Commands.Count, PutFastPath.Count(plain.ToByteArray()));
             List<CommandResult> expected = _decoded.Apply([decoded])[..^1];
             using ApplyBatch batch = _plain.StateMachine.BeginApply();
-            batch.AreAnswersAwaited = areAnswersAwaited;
+            batch.AreResultsAwaited = areAnswersAwaited;
             Assert.Equal(
                 areAnswersAwaited ? expected : [],
                 batch.Apply(_plain.StateMachine.AppliedIndex + 1, plain.ToByteArray()));

@@ -233,7 +233,7 @@ public sealed class SessionTests : IDisposable
         }
 
         var record = Assert.Single(Sessions()).Record;
-        Assert.InRange(record.AnswerBytes, 1, KeyspaceLayout.SessionAnswerBytesMax);
+        Assert.InRange(record.AnswerBytes, 1, KeyspaceLayout.MaxSessionResultBytes);
         Assert.InRange(record.EvictedThrough, 10UL, 20UL);
         Assert.Equal(
             CommandRefusal.SessionExpired,
@@ -247,7 +247,7 @@ public sealed class SessionTests : IDisposable
     public void Answer_LargerThanIsKept_IsKnownToHaveHappened()
     {
         var session = Register();
-        _keyspace.Put("a", new string('v', KeyspaceLayout.KeptAnswerBytesMax));
+        _keyspace.Put("a", new string('v', KeyspaceLayout.MaxCachedResultBytes));
         var put = Put("a", "1");
         put.Put.PreviousKeyValue = true;
         Assert.Single(_keyspace.Apply(Request(session, 1, put)).Previous);

@@ -168,12 +168,12 @@ public sealed class LeaseRequestsTests
         Assert.Equal([(3001UL, LeaseOutcome.Overloaded)], Answers());
         _questions.ProofBegun();
         _questions.Proved(Now);
-        IReadOnlyList<(string Asker, LeaseAnswers Answers)> messages = _questions.TakeAnswers();
+        IReadOnlyList<(string Asker, LeaseResponses Answers)> messages = _questions.TakeResponses();
         Assert.Equal([1024, 1024, 952], messages.Select(m => m.Answers.Answers.Count));
     }
 
     private void Ask(ulong id, long lease) => _questions.Ask("n2", new LeaseQuestion(id, lease, Renews: true), Now);
 
     private List<(ulong Id, LeaseOutcome Outcome)> Answers() =>
-        [.. _questions.TakeAnswers().SelectMany(m => m.Answers.Answers).Select(a => (a.Id, a.Outcome))];
+        [.. _questions.TakeResponses().SelectMany(m => m.Answers.Answers).Select(a => (a.Id, a.Outcome))];
 }

@@ -83,28 +83,28 @@ internal static class MessageSamples
         new HelloResponse(Member, null, "") { LeaderAddress = "n3:4053" },
         new SnapshotChunk(0xC1, From, To, Term, 5, Snapshot, 1 << 16, Bytes(300), 0xDEADBEEF, IsLast: false),
         new SnapshotChunk(0xC1, From, To, Term, 5, Snapshot, 0, Bytes(0), 1, IsLast: true),
-        new SnapshotAnswer(0xC1, From, To, 5, 1L << 40, SnapshotStatus.Receiving),
+        new SnapshotAck(0xC1, From, To, 5, 1L << 40, SnapshotStatus.Receiving),
         new SnapshotChunk(0xC1, From, To, Term, 5, Snapshot, 0, Bytes(1), 1, IsLast: false) { TotalBytes = 1L << 40 },
-        new SnapshotAnswer(0xC1, From, To, 5, 9, SnapshotStatus.Receiving) { WindowBytes = 1 << 22, IsGap = true },
-        new SnapshotAnswer(0xC1, From, To, 5, 0, SnapshotStatus.Receiving) { IsVerifying = true },
+        new SnapshotAck(0xC1, From, To, 5, 9, SnapshotStatus.Receiving) { WindowBytes = 1 << 22, IsGap = true },
+        new SnapshotAck(0xC1, From, To, 5, 0, SnapshotStatus.Receiving) { IsVerifying = true },
         new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1)) { IncomingSnapshot = new(1, 2, 3, 4) },
         new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2))
         {
             Progress = [new(1, 2, null, IsDown: false, 3) { Snapshot = new(4, 5, 6, 7) }],
         },
-        new SnapshotAnswer(0xC1, From, To, 5, 0, SnapshotStatus.Failed),
-        new SnapshotAnswer(0xC1, From, To, 5, 7, SnapshotStatus.Complete),
+        new SnapshotAck(0xC1, From, To, 5, 0, SnapshotStatus.Failed),
+        new SnapshotAck(0xC1, From, To, 5, 7, SnapshotStatus.Complete),
         new LeaseQuestions(
             0xC1, [new LeaseQuestion(1, 2, Renews: true), new LeaseQuestion(3, long.MinValue, Renews: false)]),
         new LeaseQuestions(0, []),
         new ClientFrames { Channel = 7, Sequence = 1, Frames = { new ClientFrame { Call = 1, Method = "Range" } } },
         new MemberFrames { Channel = 7, Sequence = 1, State = new MemberState { Leader = 2 } },
-        new LeaseAnswers(
+        new LeaseResponses(
         [
-            new LeaseAnswer(1, LeaseOutcome.Found, 9_000_000_000, TimeSpan.FromMilliseconds(1500)),
-            new LeaseAnswer(ulong.MaxValue, LeaseOutcome.NotLeader, 0, default),
-            new LeaseAnswer(3, LeaseOutcome.NotFound, 0, default),
-            new LeaseAnswer(4, LeaseOutcome.Overloaded, 0, default),
+            new LeaseResponse(1, LeaseOutcome.Found, 9_000_000_000, TimeSpan.FromMilliseconds(1500)),
+            new LeaseResponse(ulong.MaxValue, LeaseOutcome.NotLeader, 0, default),
+            new LeaseResponse(3, LeaseOutcome.NotFound, 0, default),
+            new LeaseResponse(4, LeaseOutcome.Overloaded, 0, default),
         ]),
         new ForwardedChange(0xC1, 1, new AddMember("127.0.0.1:4083", IsLearner: true)),
         new ForwardedChange(0xC1, 2, new AddMember("127.0.0.1:4083", IsLearner: false)),
@@ -112,16 +112,16 @@ internal static class MessageSamples
         new ForwardedChange(0xC1, 4, new RemoveMember(To)),
         new ForwardedChange(0xC1, 6, new ReplaceMember(From, To)),
         new ForwardedChange(0xC1, 5, new UpdateMember(From, "127.0.0.1:4093")),
-        new ForwardedChangeAnswer(1, ChangeOutcome.Done, From, ClusterConfiguration.Initial(0xC1, [Member, Blank])),
-        new ForwardedChangeAnswer(2, ChangeOutcome.NotCaughtUp, From, null),
+        new ForwardedChangeResponse(1, ChangeOutcome.Done, From, ClusterConfiguration.Initial(0xC1, [Member, Blank])),
+        new ForwardedChangeResponse(2, ChangeOutcome.NotCaughtUp, From, null),
         new ForwardedBatch(0xC1, 1, Bytes(100)),
         new ForwardedBatch(0, ulong.MaxValue, default) { After = ulong.MaxValue - 1 },
-        new ForwardedBatchAnswer(
+        new ForwardedBatchResponse(
             1, BatchOutcome.Applied, [new CommandResult { Revision = 5 }, Deleted(Stored(), new StoredKeyValue())]),
-        new ForwardedBatchAnswer(2, BatchOutcome.NotTaken, []),
-        new ForwardedBatchAnswer(3, BatchOutcome.Unknown, []),
-        new ForwardedBatchAnswer(4, BatchOutcome.Invalid, []),
-        new ForwardedBatchAnswer(ulong.MaxValue, BatchOutcome.Overloaded, []),
+        new ForwardedBatchResponse(2, BatchOutcome.NotTaken, []),
+        new ForwardedBatchResponse(3, BatchOutcome.Unknown, []),
+        new ForwardedBatchResponse(4, BatchOutcome.Invalid, []),
+        new ForwardedBatchResponse(ulong.MaxValue, BatchOutcome.Overloaded, []),
     ];
 
     /// <summary>Bytes that do not repeat soon.</summary>
@@ -146,14 +146,15 @@ internal static class MessageSamples
         SnapshotChunk chunk =>
             $"chunk {chunk with { Data = default, Snapshot = WithoutConfiguration(chunk.Snapshot) }} "
             + $"{chunk.Snapshot.Configuration} {Hex(chunk.Snapshot.Configuration.Payload)} {Hex(chunk.Data)}",
-        SnapshotAnswer answer => $"{answer}",
+        SnapshotAck answer => $"{answer}",
         ForwardedChange change => $"{change}",
         LeaseQuestions questions => $"{questions.ClusterId} {string.Join(' ', questions.Questions)}",
-        LeaseAnswers answers => string.Join(' ', answers.Answers),
+        LeaseResponses answers => string.Join(' ', answers.Answers),
         ClientFrames or MemberFrames => $"{message}",
-        ForwardedChangeAnswer answer => $"{answer with { Configuration = null }} {answer.Configuration?.ToMessage()}",
+        ForwardedChangeResponse answer => $"{answer with { Configuration = null }} {answer.Configuration?.ToMessage()}",
         ForwardedBatch batch => $"forward {batch.ClusterId:x} {batch.BatchId} after {batch.After} {Hex(batch.Payload)}",
-        ForwardedBatchAnswer answer => $"outcome {answer.BatchId} {answer.Outcome} {string.Join(' ', answer.Results)}",
+        ForwardedBatchResponse answer =>
+            $"outcome {answer.BatchId} {answer.Outcome} {string.Join(' ', answer.Results)}",
         _ => throw new ArgumentException($"{message.GetType().Name} is not described.", nameof(message)),
     };
 

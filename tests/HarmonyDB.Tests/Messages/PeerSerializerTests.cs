@@ -142,6 +142,6 @@ public sealed class PeerSerializerTests : TestKit
                 new ForwardedBatchAnswerMessage { BatchId = 1, Outcome = (ForwardedBatchAnswerMessage.Types.Outcome)9 }
             .ToByteArray();
         Assert.Equal(
-            BatchOutcome.Unknown, ((ForwardedBatchAnswer)_serializer.FromBinary(bytes, "forward-answer1")).Outcome);
+            BatchOutcome.Unknown, ((ForwardedBatchResponse)_serializer.FromBinary(bytes, "forward-answer1")).Outcome);
     }
 }

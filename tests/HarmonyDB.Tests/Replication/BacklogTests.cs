@@ -17,7 +17,7 @@ public sealed class BacklogTests
         ReplicaCluster.Node leader = cluster.Leader;
         leader.Replica.Propose(77, new byte[1001]);
         cluster.Execute(leader);
-        Assert.Equal(BatchOutcome.Invalid, Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Outcome);
+        Assert.Equal(BatchOutcome.Invalid, Assert.Single(leader.Told.OfType<CompleteBatchEffect>()).Outcome);
     }
 
     [Fact]
@@ -28,12 +28,12 @@ public sealed class BacklogTests
         ReplicaCluster.Node leader = cluster.Leader;
         leader.IsStoreStalled = true;
         cluster.Write(20);
-        Assert.Empty(leader.Told.OfType<AnswerBatchEffect>());
+        Assert.Empty(leader.Told.OfType<CompleteBatchEffect>());
 
         leader.Replica.Propose(77, new byte[] { 1 }, place: new BatchPlace("n2", 1, 0));
         cluster.Execute(leader);
 
-        AnswerBatchEffect answer = Assert.Single(leader.Told.OfType<AnswerBatchEffect>());
+        CompleteBatchEffect answer = Assert.Single(leader.Told.OfType<CompleteBatchEffect>());
         Assert.Equal((77UL, BatchOutcome.Overloaded), (answer.BatchId, answer.Outcome));
         var failure = Assert.IsType<TooManyRequestsException>(WriteOutcomes.Failure(answer.Outcome, new()));
         Assert.Contains("try again", failure.Message, StringComparison.Ordinal);
@@ -41,7 +41,7 @@ public sealed class BacklogTests
         leader.Replica.Propose(80, new byte[] { 1 }, place: new BatchPlace("n1", 1, 0) { IsOwn = true });
         leader.Replica.Propose(81, new byte[] { 1 }, place: new BatchPlace("n1", 2, 1) { IsOwn = true });
         cluster.Execute(leader);
-        Assert.Equal(2, leader.Told.OfType<AnswerBatchEffect>()
+        Assert.Equal(2, leader.Told.OfType<CompleteBatchEffect>()
             .Count(a => a.BatchId is 80 or 81 && a.Outcome == BatchOutcome.Overloaded));
 
         // The store resumes. If that response gets lost the batch comes again, and what was forwarded after it must not
@@ -57,8 +57,8 @@ public sealed class BacklogTests
         cluster.Execute(leader);
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal(
-            BatchOutcome.NotTaken, leader.Told.OfType<AnswerBatchEffect>().Single(a => a.BatchId == 78).Outcome);
+            BatchOutcome.NotTaken, leader.Told.OfType<CompleteBatchEffect>().Single(a => a.BatchId == 78).Outcome);
         Assert.Equal(
-            BatchOutcome.Applied, leader.Told.OfType<AnswerBatchEffect>().Single(a => a.BatchId == 79).Outcome);
+            BatchOutcome.Applied, leader.Told.OfType<CompleteBatchEffect>().Single(a => a.BatchId == 79).Outcome);
     }
 }

@@ -58,6 +58,6 @@ public sealed class BatchOrderTests
         leader.Replica.Propose(number, new byte[] { 1 }, place: new BatchPlace(origin, number, after));
         _cluster.Execute(leader);
         _cluster.Run(TimeSpan.FromMilliseconds(100));
-        return Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Outcome;
+        return Assert.Single(leader.Told.OfType<CompleteBatchEffect>()).Outcome;
     }
 }

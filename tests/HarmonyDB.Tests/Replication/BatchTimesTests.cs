@@ -27,7 +27,7 @@ public sealed class BatchTimesTests
         cluster.Loses = (_, _, _) => false;
         cluster.Run(TimeSpan.FromSeconds(1));
 
-        BatchTimes times = Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Times;
+        BatchTimes times = Assert.Single(leader.Told.OfType<CompleteBatchEffect>()).Times;
         Assert.Equal((proposed, proposed), (times.Proposed, times.Durable));
         Assert.InRange(times.Committed - proposed, TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(500));
     }

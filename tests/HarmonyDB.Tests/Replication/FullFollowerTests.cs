@@ -119,6 +119,6 @@ public sealed class FullFollowerTests
         leader.Told.Clear();
         leader.Replica.Propose(1, Put);
         _cluster.Run(Moment);
-        return (Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Outcome, leader.Replica.View.QuorumRoomBytes);
+        return (Assert.Single(leader.Told.OfType<CompleteBatchEffect>()).Outcome, leader.Replica.View.QuorumRoomBytes);
     }
 }

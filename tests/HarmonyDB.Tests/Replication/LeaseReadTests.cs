@@ -27,8 +27,9 @@ public sealed class LeaseReadTests
         // No peer has been contacted yet, so a response now must rely on the lease.
         Assert.Equal(
             leaseReads && answersByLease,
-            leader.Told.OfType<AnswerReadEffect>().Any(answer => answer is { RequestId: 7, Confirmed: true }));
+            leader.Told.OfType<CompleteReadEffect>().Any(answer => answer is { RequestId: 7, Confirmed: true }));
         cluster.Run(TimeSpan.FromMilliseconds(100));
-        Assert.Contains(leader.Told.OfType<AnswerReadEffect>(), answer => answer is { RequestId: 7, Confirmed: true });
+        Assert.Contains(
+            leader.Told.OfType<CompleteReadEffect>(), answer => answer is { RequestId: 7, Confirmed: true });
     }
 }

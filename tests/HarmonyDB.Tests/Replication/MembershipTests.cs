@@ -17,7 +17,7 @@ public sealed class MembershipTests
     {
         ReplicaCluster cluster = Born();
         cluster.Write(5);
-        AnswerChangeEffect added = cluster.Change(new AddMember("n4:4053", IsLearner: false));
+        CompleteChangeEffect added = cluster.Change(new AddMember("n4:4053", IsLearner: false));
         Assert.Equal((ChangeOutcome.Done, 4ul), (added.Outcome, added.Member.Value));
 
         cluster.Join("n4");
@@ -186,11 +186,11 @@ public sealed class MembershipTests
         cluster.Execute(leader);
         cluster.Run(TimeSpan.FromMilliseconds(50));
         Assert.Equal(
-            ChangeOutcome.Done, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 98).Outcome);
+            ChangeOutcome.Done, leader.Told.OfType<CompleteChangeEffect>().Single(a => a.ChangeId == 98).Outcome);
         leader.Replica.ProposeChange(99, new UpdateMember(others[1], "nowhere2:4053"));
         cluster.Execute(leader);
         Assert.Equal(
-            ChangeOutcome.Busy, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
+            ChangeOutcome.Busy, leader.Told.OfType<CompleteChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
 
         cluster.Run(AWhile);
         Assert.Equal(ChangeOutcome.TooFewVoters, cluster.Change(new UpdateMember(others[1], "nowhere2:4053")).Outcome);
@@ -229,7 +229,7 @@ public sealed class MembershipTests
         alone.Run(AWhile);
         alone["n1"].Replica.ProposeChange(1, new UpdateMember(new MemberId(1), "n9:4053"));
         alone.Execute(alone["n1"]);
-        Assert.Equal(ChangeOutcome.Done, alone["n1"].Told.OfType<AnswerChangeEffect>().Single().Outcome);
+        Assert.Equal(ChangeOutcome.Done, alone["n1"].Told.OfType<CompleteChangeEffect>().Single().Outcome);
 
         // It is still where it was, and says so.
         alone.Run(AWhile);
@@ -246,7 +246,7 @@ public sealed class MembershipTests
         ReplicaCluster.Node leader = LeaderAfter(cluster, gone);
         leader.Replica.ProposeChange(99, update);
         cluster.Execute(leader);
-        Assert.Equal(ChangeOutcome.Busy, leader.Told.OfType<AnswerChangeEffect>().Single().Outcome);
+        Assert.Equal(ChangeOutcome.Busy, leader.Told.OfType<CompleteChangeEffect>().Single().Outcome);
 
         cluster.Loses = (_, _, _) => false;
         cluster.Run(AWhile);
@@ -273,7 +273,7 @@ public sealed class MembershipTests
         cluster.Execute(leader);
         cluster.Run(AWhile);
 
-        AnswerChangeEffect[] answers = [.. leader.Told.OfType<AnswerChangeEffect>().Where(a => a.ChangeId >= 77)];
+        CompleteChangeEffect[] answers = [.. leader.Told.OfType<CompleteChangeEffect>().Where(a => a.ChangeId >= 77)];
         Assert.Equal(
             [(78ul, ChangeOutcome.Busy), (77ul, ChangeOutcome.Done)], answers.Select(a => (a.ChangeId, a.Outcome)));
         ClusterConfiguration[] steps =
@@ -511,7 +511,7 @@ public sealed class MembershipTests
 
         Assert.NotEqual(deposed.Name, cluster.Leader.Name);
         Assert.Equal(
-            ChangeOutcome.Unknown, deposed.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
+            ChangeOutcome.Unknown, deposed.Told.OfType<CompleteChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
     }
 
     /// <summary>Switches the leader off, and gives the next one as soon as it leads.</summary>

@@ -21,11 +21,11 @@ public sealed class ReadTests
         follower.Replica.ReadIndex(7, cluster.Now);
         cluster.Execute(follower);
         cluster.Run(TimeSpan.FromMilliseconds(100));
-        Assert.Empty(follower.Told.OfType<AnswerReadEffect>());
+        Assert.Empty(follower.Told.OfType<CompleteReadEffect>());
 
         cluster.Down.Add(leader.Name);
         cluster.Run(TimeSpan.FromSeconds(1));
-        Assert.Equal([new AnswerReadEffect(7, false)], follower.Told.OfType<AnswerReadEffect>());
+        Assert.Equal([new CompleteReadEffect(7, false)], follower.Told.OfType<CompleteReadEffect>());
     }
 
     [Fact]
@@ -45,12 +45,12 @@ public sealed class ReadTests
 
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal(
-            Enumerable.Range(1, 1500 - 1024).Select(i => new AnswerReadEffect((ulong)i, false)),
-            leader.Told.OfType<AnswerReadEffect>());
+            Enumerable.Range(1, 1500 - 1024).Select(i => new CompleteReadEffect((ulong)i, false)),
+            leader.Told.OfType<CompleteReadEffect>());
 
         leader.Told.Clear();
         leader.IsStoreStalled = false;
         cluster.Write(1);
-        Assert.Equal(1024, leader.Told.OfType<AnswerReadEffect>().Count(a => a.Confirmed));
+        Assert.Equal(1024, leader.Told.OfType<CompleteReadEffect>().Count(a => a.Confirmed));
     }
 }

@@ -160,10 +160,11 @@ internal sealed class ReplicaCluster
                 o => !Down.Contains(o.Name) && o.Replica.View.Leader.Value == n.Replica.View.Identity.MemberId) > 1);
 
     /// <summary>Asks the leader to change the members, and returns its response.</summary>
-    public AnswerChangeEffect Change(MemberChange change) => Ask(leader => leader.ProposeChange(++_lastChange, change));
+    public CompleteChangeEffect Change(MemberChange change) =>
+        Ask(leader => leader.ProposeChange(++_lastChange, change));
 
     /// <summary>Asks the leader to transfer leadership, and returns its response.</summary>
-    public AnswerChangeEffect Transfer(MemberId target) =>
+    public CompleteChangeEffect Transfer(MemberId target) =>
         Ask(leader => leader.TransferLeadership(++_lastChange, target));
 
     /// <summary>Puts this many commands in the log, and lets them be applied.</summary>
@@ -189,14 +190,14 @@ internal sealed class ReplicaCluster
         }
     }
 
-    private AnswerChangeEffect Ask(Action<Replica> ask)
+    private CompleteChangeEffect Ask(Action<Replica> ask)
     {
         Node leader = Leader;
-        leader.Told.RemoveAll(e => e is AnswerChangeEffect);
+        leader.Told.RemoveAll(e => e is CompleteChangeEffect);
         ask(leader.Replica);
         Execute(leader);
         Run(TimeSpan.FromSeconds(1));
-        return leader.Told.OfType<AnswerChangeEffect>().Single();
+        return leader.Told.OfType<CompleteChangeEffect>().Single();
     }
 
     public void Run(TimeSpan time)
@@ -315,7 +316,7 @@ internal sealed class ReplicaCluster
                 AutoUpgrade = !cluster.Holding.Contains(Name),
                 RetainLogForFollowersBytes = cluster._retainForFollowersBytes,
                 SnapshotPinTimeout = cluster._snapshotPinTimeout,
-                AnswersByLease = cluster._answersByLease,
+                ReadsByLease = cluster._answersByLease,
             };
             Replica = new Replica(
                 options,

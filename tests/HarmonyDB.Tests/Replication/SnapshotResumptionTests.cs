@@ -224,7 +224,7 @@ public sealed class SnapshotResumptionTests
 
     private static IPeerMessage FromOldReceiver(IPeerMessage message) => message switch
     {
-        SnapshotAnswer answer => answer with { WindowBytes = 0, IsGap = false },
+        SnapshotAck answer => answer with { WindowBytes = 0, IsGap = false },
         PeerFrame frame => frame with { IncomingSnapshot = null },
         _ => message,
     };

@@ -39,7 +39,7 @@ public sealed class SnapshotTransferTests
     {
         ReplicaCluster cluster = Behind(out string away);
         int sent = 0;
-        cluster.Loses = (_, _, message) => message is SnapshotChunk or SnapshotAnswer && ++sent % 3 == 0;
+        cluster.Loses = (_, _, message) => message is SnapshotChunk or SnapshotAck && ++sent % 3 == 0;
         cluster.Run(TimeSpan.FromSeconds(20));
         Assert.Single(cluster[away].Snapshots.Installed);
         Assert.Equal(cluster.Leader.Replica.View.Applied, cluster[away].Replica.View.Applied);
@@ -215,7 +215,7 @@ public sealed class SnapshotTransferTests
         IPeerMessage? late = null;
         cluster.Loses = (_, _, message) =>
         {
-            late = message is SnapshotAnswer { Status: SnapshotStatus.Receiving, ReceivedBytes: 3 * PartBytes }
+            late = message is SnapshotAck { Status: SnapshotStatus.Receiving, ReceivedBytes: 3 * PartBytes }
                 ? message
                 : late;
             return message is SnapshotChunk { Offset: >= 3 * PartBytes };

@@ -90,9 +90,9 @@ public sealed class RequestGatewayTests : TestKit
 
         _gateway.Suspend();
         ExpectWrite(_client, 1);
-        _client.Reply(new CommandAnswer(null, WriteOutcomes.Unknown()));
+        _client.Reply(new CommandResponse(null, WriteOutcomes.Unknown()));
         ExpectWrite(_client, 2);
-        _client.Reply(new CommandAnswer(null, new NodeStoppedException("Nothing was written.")));
+        _client.Reply(new CommandResponse(null, new NodeStoppedException("Nothing was written.")));
         _gateway.Requeue();
         TestProbe next = CreateTestProbe();
         _gateway.Connect(next);
@@ -221,7 +221,7 @@ public sealed class RequestGatewayTests : TestKit
         },
     };
 
-    private static CommandAnswer Applied(long revision) => new(new CommandResult { Revision = revision }, null);
+    private static CommandResponse Applied(long revision) => new(new CommandResult { Revision = revision }, null);
 
     private static SubmitCommand ExpectWrite(TestProbe client, int key) =>
         client.ExpectMsg<SubmitCommand>(submit => submit.Command.Put.Key.ToStringUtf8() == $"{key}");

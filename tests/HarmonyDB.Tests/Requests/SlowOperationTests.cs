@@ -110,9 +110,9 @@ public sealed class SlowOperationTests : ClientScenario
         EventFilter.Warning(contains: "Put took 350 ms: 100 queue, 250 on the way to the leader and back.")
             .ExpectOne(() =>
             {
-                Peer.Reply(new ForwardedBatchAnswer(
+                Peer.Reply(new ForwardedBatchResponse(
                     batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
-                User.ExpectMsg<CommandAnswer>();
+                User.ExpectMsg<CommandResponse>();
             });
     }
 
@@ -131,8 +131,8 @@ public sealed class SlowOperationTests : ClientScenario
             {
                 Raft.Send(
                     Client,
-                    new AnswerReadEffect(question.RequestId, true) { IndexKnownAt = TimeSpan.FromMilliseconds(150) });
-                User.ExpectMsg<ReadAnswer>();
+                    new CompleteReadEffect(question.RequestId, true) { IndexKnownAt = TimeSpan.FromMilliseconds(150) });
+                User.ExpectMsg<ReadResponse>();
             });
     }
 
@@ -159,13 +159,13 @@ public sealed class SlowOperationTests : ClientScenario
 
     private void Apply(ProposeBatch batch, int proposed, int durable, int committed)
     {
-        Raft.Reply(new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 7 }])
+        Raft.Reply(new CompleteBatchEffect(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 7 }])
         {
             Times = new BatchTimes(
                 TimeSpan.FromMilliseconds(proposed),
                 TimeSpan.FromMilliseconds(durable),
                 TimeSpan.FromMilliseconds(committed)),
         });
-        User.ExpectMsg<CommandAnswer>();
+        User.ExpectMsg<CommandResponse>();
     }
 }

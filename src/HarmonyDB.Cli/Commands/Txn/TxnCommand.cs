@@ -60,10 +60,10 @@ internal sealed class TxnCommand : ICommand
 
         _host.Terminal.WriteLine(result.Succeeded ? "SUCCESS" : "FAILURE");
         var operations = result.Succeeded ? request.Success : request.Failure;
-        foreach (var (operation, answer) in operations.Zip(result.Results))
+        foreach (var (operation, response) in operations.Zip(result.Results))
         {
             _host.Terminal.WriteLine("");
-            Print(operation, answer);
+            Print(operation, response);
         }
 
         return ExitCode.Success;

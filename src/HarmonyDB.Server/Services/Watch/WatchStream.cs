@@ -315,7 +315,7 @@ internal sealed class WatchStream : IDisposable
             _capacity.Return(watch.Request);
             if (progress is not null)
             {
-                await TryAsync(() => AnswerProgressAsync(progress));
+                await TryAsync(() => SendStreamProgressAsync(progress));
             }
 
             lock (_gate)
@@ -356,7 +356,7 @@ internal sealed class WatchStream : IDisposable
     /// disconnect, so it must not precede an event that was sent meanwhile. If it would, each watch gets its own
     /// response.
     /// </summary>
-    private async Task AnswerProgressAsync(ResponseHeader header)
+    private async Task SendStreamProgressAsync(ResponseHeader header)
     {
         await _turn.WaitAsync(_end.Token);
         try
@@ -552,7 +552,7 @@ internal sealed class WatchStream : IDisposable
 
         if (ofAll is not null)
         {
-            await AnswerProgressAsync(ofAll);
+            await SendStreamProgressAsync(ofAll);
         }
         else if (!isAwaited && watch.Request.ProgressNotify)
         {

@@ -17,7 +17,7 @@ namespace HarmonyDB.Storage.Tree;
 internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 {
     /// <summary>The most pages to reserve at once when that is free, to take the lock less often.</summary>
-    private const int SetAsideMaximum = 256;
+    private const int MaxReservedPages = 256;
 
     /// <summary>An operation copies a root, and may put a new one above it.</summary>
     private const int RootsPerOperation = 2;
@@ -59,7 +59,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         _memory = memory;
         _nodes = memory.Nodes;
         _setAside = memory.SetAside;
-        _setAsideForRoots = memory.SetAsideForRoots;
+        _setAsideForRoots = memory.ReservedForRoots;
         _pages = new MappedPages(file);
         _pageCountBefore = freelist.PageCount;
         _reservePages = options.ReserveBytes / file.PageSizeBytes;
@@ -134,7 +134,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
             return;
         }
 
-        Span<ulong> places = stackalloc ulong[SetAsideMaximum + (2 * StoreLimits.DepthMaximum)];
+        Span<ulong> places = stackalloc ulong[MaxReservedPages + (2 * StoreLimits.DepthMaximum)];
         Span<ulong> roots = stackalloc ulong[RootsPerOperation];
         roots = roots[_setAsideForRoots.Count..];
         int count = Allocate(needed, depth, places, roots, out Extent extent);
@@ -158,7 +158,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     internal void Spill()
     {
         // Nodes that were freed again lose their memory here, and are not written.
-        ReleaseSetAside();
+        ReleaseReserved();
         Mapping mapping = _pages.Mapping!;
         _nodes.RemoveAll(pageId => mapping.Made(pageId) == null);
         _nodes.Sort();
@@ -349,7 +349,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     }
 
     /// <summary>Releases the reserved pages that were not used.</summary>
-    internal void ReleaseSetAside()
+    internal void ReleaseReserved()
     {
         lock (_stateLock)
         {
@@ -467,7 +467,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
             }
 
             // A large transaction takes the lock less often.
-            int wanted = Math.Min(_nodes.Count, SetAsideMaximum) - _setAside.Count;
+            int wanted = Math.Min(_nodes.Count, MaxReservedPages) - _setAside.Count;
             long spare = _freelist.FreeCount - KeptCount;
             while (count < wanted && spare-- > 0 && _freelist.TryAllocateFree(out ulong place))
             {

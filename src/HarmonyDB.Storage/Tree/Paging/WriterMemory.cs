@@ -36,7 +36,7 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     internal Stack<ulong> SetAside { get; } = new();
 
     /// <summary>Reserved pages for roots.</summary>
-    internal Stack<ulong> SetAsideForRoots { get; } = new();
+    internal Stack<ulong> ReservedForRoots { get; } = new();
 
     /// <summary>Committed pages that the transaction unlinked.</summary>
     internal RetiredList Retired { get; } = new();
@@ -59,7 +59,7 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     {
         Nodes.Clear();
         SetAside.Clear();
-        SetAsideForRoots.Clear();
+        ReservedForRoots.Clear();
         Retired.Clear();
         if (Nodes.Capacity > CapacityKept || SetAside.Capacity > CapacityKept)
         {

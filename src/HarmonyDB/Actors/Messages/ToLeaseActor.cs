@@ -11,7 +11,7 @@ namespace HarmonyDB.Actors;
 internal sealed record AskLease(long Lease, bool Renews, TimeSpan Timeout) : INoSerializationVerificationNeeded;
 
 /// <summary>The leader's response about a lease, or why there is none.</summary>
-internal sealed record LeaseReply(LeaseAnswer Answer, HarmonyException? Failure) : INoSerializationVerificationNeeded;
+internal sealed record LeaseReply(LeaseResponse Answer, HarmonyException? Failure) : INoSerializationVerificationNeeded;
 
 /// <summary>From RaftActor to LeaseActor: applied entries that changed leases.</summary>
 internal sealed record LeasesChanged(IReadOnlyList<AppliedEntry> Entries) : INoSerializationVerificationNeeded;

@@ -61,15 +61,15 @@ internal sealed record DiskMeasured(DiskMeasure Disk) : INoSerializationVerifica
 internal sealed record ClusterSeen(ClusterView View) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// From MembershipActor to RaftActor: change the members. The response is an <see cref="AnswerChangeEffect"/>.
+/// From MembershipActor to RaftActor: change the members. The response is a <see cref="CompleteChangeEffect"/>.
 /// </summary>
 internal sealed record ProposeChange(ulong ChangeId, MemberChange Change) : INoSerializationVerificationNeeded;
 
-/// <summary>To RaftActor: transfer leadership. MembershipActor gets an <see cref="AnswerChangeEffect"/>.</summary>
+/// <summary>To RaftActor: transfer leadership. MembershipActor gets a <see cref="CompleteChangeEffect"/>.</summary>
 internal sealed record ProposeTransfer(ulong ChangeId, MemberId Target) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// From ClientActor to RaftActor: propose this batch. The response is an <see cref="AnswerBatchEffect"/>.
+/// From ClientActor to RaftActor: propose this batch. The response is a <see cref="CompleteBatchEffect"/>.
 /// </summary>
 internal sealed record ProposeBatch(ulong BatchId, ReadOnlyMemory<byte> Payload) : INoSerializationVerificationNeeded
 {
@@ -81,6 +81,6 @@ internal sealed record ProposeBatch(ulong BatchId, ReadOnlyMemory<byte> Payload)
 }
 
 /// <summary>
-/// From ClientActor to RaftActor: request a read index. The response is an <see cref="AnswerReadEffect"/>.
+/// From ClientActor to RaftActor: request a read index. The response is a <see cref="CompleteReadEffect"/>.
 /// </summary>
 internal sealed record AskReadIndex(ulong RequestId) : INoSerializationVerificationNeeded;

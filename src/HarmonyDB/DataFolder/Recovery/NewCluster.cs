@@ -22,11 +22,11 @@ internal sealed class NewCluster
         _options = options;
         _configuration = configuration;
         ClusterMember self = configuration.Members.Single(member => member.Name == options.Name);
-        Identity = new FolderIdentity(self.Name, self.BirthId, configuration.ClusterId, self.Id.Value);
+        Identity = new StoredIdentity(self.Name, self.BirthId, configuration.ClusterId, self.Id.Value);
     }
 
     /// <summary>The identity to write once <see cref="Found"/> has returned.</summary>
-    public FolderIdentity Identity { get; }
+    public StoredIdentity Identity { get; }
 
     /// <summary>A cluster of one member, with a random id. Writes nothing.</summary>
     /// <param name="options">The member, as <see cref="NewClusterChecks"/> returned it.</param>
@@ -48,7 +48,7 @@ internal sealed class NewCluster
     public static SegmentedLog OpenLog(Disk disk, string directory, Guid birthId) => SegmentedLog.Open(
         disk,
         NodeFiles.LogPath(directory),
-        new LogOptions { OwnerId = FolderIdentity.LogOwnerOf(birthId), SegmentBytes = SegmentBytes });
+        new LogOptions { OwnerId = StoredIdentity.LogOwnerOf(birthId), SegmentBytes = SegmentBytes });
 
     /// <summary>
     /// Applies the new configuration as the store's next entry, makes that durable, and starts the log after it.

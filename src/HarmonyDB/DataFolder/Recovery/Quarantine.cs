@@ -19,7 +19,7 @@ internal static class Quarantine
 {
     private const string DirectoryName = "quarantine";
     private const string StoreMark = "store.damaged";
-    private const string FolderMark = "rejoin.pending";
+    private const string RejoinMarker = "rejoin.pending";
     private const string RemovedTag = "removed-";
     private const string FindingName = "damage.txt";
     private const int FindingBytesMaximum = 64 << 10;
@@ -97,8 +97,8 @@ internal static class Quarantine
     }
 
     /// <summary>Whether a reinitialization of the directory was decided and is not finished.</summary>
-    public static bool IsFolderMarked(Disk disk, string directory) =>
-        disk.FileExists(Path.Combine(directory, FolderMark));
+    public static bool HasRejoinMarker(Disk disk, string directory) =>
+        disk.FileExists(Path.Combine(directory, RejoinMarker));
 
     /// <summary>
     /// Quarantines all files and a copy of the identity, and reinitializes the directory so that it asks to replace its
@@ -113,8 +113,8 @@ internal static class Quarantine
     /// </param>
     /// <param name="tag">A prefix for each file name.</param>
     /// <returns>The new identity.</returns>
-    public static FolderIdentity TakeFolder(
-        Disk disk, string directory, FolderIdentity identity, Func<Guid> newBirthId, string? finding, string tag = "")
+    public static StoredIdentity ClaimDirectory(
+        Disk disk, string directory, StoredIdentity identity, Func<Guid> newBirthId, string? finding, string tag = "")
     {
         string folder = Create(disk, directory);
         if (finding is not null)
@@ -122,12 +122,12 @@ internal static class Quarantine
             WriteFinding(disk, folder, finding);
         }
 
-        Mark(disk, directory, FolderMark);
+        Mark(disk, directory, RejoinMarker);
         if (identity.ClusterId != 0)
         {
             IdentityFile.WriteTo(disk, NewPath(disk, folder, tag + "identity"), identity);
             disk.FlushDirectory(folder);
-            identity = new FolderIdentity(
+            identity = new StoredIdentity(
                 identity.Name, newBirthId(), 0, 0)
             { Replaces = (identity.ClusterId, identity.MemberId) };
             IdentityFile.Write(disk, directory, identity);
@@ -147,7 +147,7 @@ internal static class Quarantine
 
         TakeStore(disk, directory, tag);
         IncomingSnapshot.DiscardAll(disk, directory);
-        Unmark(disk, directory, FolderMark);
+        Unmark(disk, directory, RejoinMarker);
         return identity;
     }
 
@@ -156,8 +156,8 @@ internal static class Quarantine
     /// does not fill the disk.
     /// </summary>
     /// <returns>The new identity.</returns>
-    public static FolderIdentity TakeRemoved(
-        Disk disk, string directory, FolderIdentity identity, Func<Guid> newBirthId)
+    public static StoredIdentity TakeRemoved(
+        Disk disk, string directory, StoredIdentity identity, Func<Guid> newBirthId)
     {
         string folder = Create(disk, directory);
         foreach (string name in disk.ListFiles(folder).Where(n => n.Contains(RemovedTag, StringComparison.Ordinal)))
@@ -165,7 +165,7 @@ internal static class Quarantine
             disk.Delete(Path.Combine(folder, name));
         }
 
-        return TakeFolder(disk, directory, identity, newBirthId, finding: null, RemovedTag);
+        return ClaimDirectory(disk, directory, identity, newBirthId, finding: null, RemovedTag);
     }
 
     /// <summary>The corruption that caused the last quarantine of the directory, and where its files are now.</summary>

@@ -49,7 +49,7 @@ internal sealed class SurvivorFiles : IDisposable
             _held.Push(disk.Lock(Path.Combine(directory, "lock")));
             _held.Push(disk.Lock(NodeFiles.StorePath(directory) + ".lock"));
             Identity = IdentityFile.Read(disk, directory)!;
-            if (Identity.Replaces != default || Quarantine.IsFolderMarked(disk, directory))
+            if (Identity.Replaces != default || Quarantine.HasRejoinMarker(disk, directory))
             {
                 throw new DataFolderException(
                     $"The files in '{directory}' were found corrupt and quarantined. {Remedy}");
@@ -67,7 +67,7 @@ internal sealed class SurvivorFiles : IDisposable
 
     public string Directory { get; }
 
-    public FolderIdentity Identity { get; }
+    public StoredIdentity Identity { get; }
 
     public SegmentedLog Log { get; }
 
@@ -192,7 +192,7 @@ internal sealed class SurvivorFiles : IDisposable
         }
         catch (NotSupportedException e)
         {
-            throw FolderChecks.OtherFormat(path, e);
+            throw DirectoryChecks.OtherFormat(path, e);
         }
         catch (LogDamagedException e)
         {
@@ -218,9 +218,9 @@ internal sealed class SurvivorFiles : IDisposable
 
         try
         {
-            _store = FolderRecovery.OpenNewestStore(_disk, Directory, Log, StoreOptions);
+            _store = StartupRecovery.OpenNewestStore(_disk, Directory, Log, StoreOptions);
             IncomingSnapshot.DiscardAll(_disk, Directory);
-            FolderChecks.RefuseForeignStore(_store, Identity, Directory);
+            DirectoryChecks.RefuseForeignStore(_store, Identity, Directory);
             if (new KeyspaceStateMachine(_store).AppliedIndex < Log.FirstIndex - 1)
             {
                 DiscardStore($"'{path}' has gone back to entry {_store.DurableMark}.");
@@ -232,7 +232,7 @@ internal sealed class SurvivorFiles : IDisposable
         }
         catch (Exception e) when (e is NotSupportedException or KeyspaceCorruptException)
         {
-            throw FolderChecks.OtherFormat(path, e);
+            throw DirectoryChecks.OtherFormat(path, e);
         }
     }
 

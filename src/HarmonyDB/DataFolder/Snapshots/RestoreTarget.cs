@@ -27,7 +27,7 @@ internal sealed class RestoreTarget : IDisposable
     public RestoreTarget(Disk disk, string directory)
     {
         (_disk, _directory) = (disk, directory);
-        FolderChecks.RefuseFile(disk, directory);
+        DirectoryChecks.RefuseFile(disk, directory);
         RefuseContent(isLocked: false);
         for (string? path = directory; path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))
         {
@@ -54,7 +54,7 @@ internal sealed class RestoreTarget : IDisposable
     }
 
     /// <summary>Makes the directory a member's, durably.</summary>
-    public void Finish(FolderIdentity identity)
+    public void Finish(StoredIdentity identity)
     {
         // Until the identity is there, a store and a log without one keep nodes off the directory.
         _disk.Delete(SnapshotFile.UnfinishedPath(_directory));

@@ -159,7 +159,7 @@ public static class SnapshotFile
         NewCluster cluster = options.InitialCluster is { Count: > 1 }
             ? NewCluster.OfSeveral(options, HashOf(file, options.SkipHashCheck, cancellationToken))
             : NewCluster.OfOne(options, Guid.NewGuid());
-        FolderIdentity identity = cluster.Identity;
+        StoredIdentity identity = cluster.Identity;
         string storePath = NodeFiles.StorePath(directory);
         EtcdSnapshotDetails? etcd = RestoreStore(
             file, storePath, disk, identity.BirthId, options.SkipHashCheck, options.Progress, cancellationToken);

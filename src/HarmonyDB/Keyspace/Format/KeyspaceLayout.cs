@@ -47,10 +47,10 @@ internal static class KeyspaceLayout
     /// Tree of the results cached for session retries: the session's id and the first result's sequence, both 8 bytes,
     /// big-endian, to <see cref="CachedResults"/>.
     /// </summary>
-    public static ReadOnlySpan<byte> SessionAnswersTree => "session-answers"u8;
+    public static ReadOnlySpan<byte> SessionResultsTree => "session-answers"u8;
 
     /// <summary>
-    /// Length of a session's id in the keys of <see cref="SessionsTree"/> and <see cref="SessionAnswersTree"/>.
+    /// Length of a session's id in the keys of <see cref="SessionsTree"/> and <see cref="SessionResultsTree"/>.
     /// </summary>
     public const int SessionIdBytes = sizeof(ulong);
 
@@ -64,19 +64,19 @@ internal static class KeyspaceLayout
     public const int SessionsExpiredPerCommand = 16;
 
     /// <summary>The most bytes of results that a session caches; beyond that it evicts the oldest.</summary>
-    public const int SessionAnswerBytesMax = 1 << 20;
+    public const int MaxSessionResultBytes = 1 << 20;
 
     /// <summary>
     /// The largest result that is cached whole, in bytes. For a larger one, only the fact and the revision of its
     /// execution are cached.
     /// </summary>
-    public const int KeptAnswerBytesMax = 64 << 10;
+    public const int MaxCachedResultBytes = 64 << 10;
 
     /// <summary>
     /// The most memory, in bytes, for the result of a command, and for all results of one entry. The excess is omitted.
     /// A constant, so that members agree on the results that sessions cache.
     /// </summary>
-    public const long AnswerBytesMax = 64 << 20;
+    public const long MaxResultBytes = 64 << 20;
 
     /// <summary>
     /// The minimum result budget of each command of an entry, in bytes, however large the other results are.
@@ -105,8 +105,8 @@ internal static class KeyspaceLayout
     /// <summary>Sets <see cref="SessionsTree"/> apart in the <see cref="StateHash"/>.</summary>
     public const ulong SessionsHashPart = 3;
 
-    /// <summary>Sets <see cref="SessionAnswersTree"/> apart in the <see cref="StateHash"/>.</summary>
-    public const ulong SessionAnswersHashPart = 4;
+    /// <summary>Sets <see cref="SessionResultsTree"/> apart in the <see cref="StateHash"/>.</summary>
+    public const ulong SessionResultsHashPart = 4;
 
     /// <summary>The revision of a keyspace to which nothing was ever written, as in etcd.</summary>
     public const long FirstRevision = 1;

@@ -11,7 +11,7 @@ namespace HarmonyDB.Keyspace;
 /// </summary>
 internal sealed class CachedResults
 {
-    private readonly ArrayBufferWriter<byte> _answers = new();
+    private readonly ArrayBufferWriter<byte> _responses = new();
 
     /// <summary>The sequence of the first result. 0 while there is none.</summary>
     public ulong FirstSequence { get; private set; }
@@ -20,20 +20,20 @@ internal sealed class CachedResults
     public int Count { get; private set; }
 
     /// <summary>Their size, in bytes.</summary>
-    public int AnswerBytes => _answers.WrittenCount;
+    public int AnswerBytes => _responses.WrittenCount;
 
     /// <summary>Whether this request's result can be added: it is the next one, or the first.</summary>
     public bool Continues(ulong sequence) => Count == 0 || sequence == FirstSequence + (ulong)Count;
 
     /// <summary>Adds the result of a request that <see cref="Continues"/>.</summary>
-    public void Add(ulong sequence, CommandResult answer)
+    public void Add(ulong sequence, CommandResult response)
     {
         FirstSequence = Count == 0 ? sequence : FirstSequence;
         Count++;
-        var bytes = answer.CalculateSize();
-        _answers.Advance(Varint.Write(_answers.GetSpan(Varint.BytesMax), (ulong)bytes));
-        answer.WriteTo(_answers.GetSpan(bytes)[..bytes]);
-        _answers.Advance(bytes);
+        var bytes = response.CalculateSize();
+        _responses.Advance(Varint.Write(_responses.GetSpan(Varint.BytesMax), (ulong)bytes));
+        response.WriteTo(_responses.GetSpan(bytes)[..bytes]);
+        _responses.Advance(bytes);
     }
 
     /// <summary>The stored form.</summary>
@@ -41,14 +41,14 @@ internal sealed class CachedResults
     {
         Span<byte> count = stackalloc byte[Varint.BytesMax];
         count = count[..Varint.Write(count, (ulong)Count)];
-        return [.. count, .. _answers.WrittenSpan];
+        return [.. count, .. _responses.WrittenSpan];
     }
 
     /// <summary>Removes all results.</summary>
     public void Clear()
     {
         (FirstSequence, Count) = (0, 0);
-        _answers.ResetWrittenCount();
+        _responses.ResetWrittenCount();
     }
 
     /// <summary>How many results a stored run has.</summary>
@@ -86,8 +86,8 @@ internal sealed class CachedResults
             throw new KeyspaceCorruptException("A session's cached result is truncated.");
         }
 
-        var answer = rest[..(int)bytes];
+        var response = rest[..(int)bytes];
         rest = rest[(int)bytes..];
-        return answer;
+        return response;
     }
 }

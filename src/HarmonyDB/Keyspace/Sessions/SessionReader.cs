@@ -25,13 +25,13 @@ internal static class SessionReader
 
     /// <summary>Number of stored runs of results, of all sessions.</summary>
     public static long AnswerRuns(ReadTransaction transaction) =>
-        transaction.TryOpenTree(KeyspaceLayout.SessionAnswersTree, out var answers) ? answers.Count : 0;
+        transaction.TryOpenTree(KeyspaceLayout.SessionResultsTree, out var responses) ? responses.Count : 0;
 
     /// <summary>Adds sessions and their results to a hash of the content.</summary>
     public static void AddTo(ref StateHash hash, ReadTransaction transaction)
     {
         hash.AddTree(transaction, KeyspaceLayout.SessionsTree, KeyspaceLayout.SessionsHashPart);
-        hash.AddTree(transaction, KeyspaceLayout.SessionAnswersTree, KeyspaceLayout.SessionAnswersHashPart);
+        hash.AddTree(transaction, KeyspaceLayout.SessionResultsTree, KeyspaceLayout.SessionResultsHashPart);
     }
 
     /// <summary>Reads the id of a session from the head of a key.</summary>

@@ -21,7 +21,7 @@ internal readonly record struct SessionRecord(
 
     private const int HighestOffset = sizeof(long);
     private const int EvictedOffset = 2 * sizeof(long);
-    private const int AnswerBytesOffset = 3 * sizeof(long);
+    private const int ResultBytesOffset = 3 * sizeof(long);
 
     /// <summary>Reads a stored record.</summary>
     /// <exception cref="KeyspaceCorruptException">It is not such a record, or its numbers are invalid.</exception>
@@ -36,7 +36,7 @@ internal readonly record struct SessionRecord(
             BinaryPrimitives.ReadUInt64LittleEndian(stored),
             BinaryPrimitives.ReadUInt64LittleEndian(stored[HighestOffset..]),
             BinaryPrimitives.ReadUInt64LittleEndian(stored[EvictedOffset..]),
-            BinaryPrimitives.ReadInt64LittleEndian(stored[AnswerBytesOffset..]));
+            BinaryPrimitives.ReadInt64LittleEndian(stored[ResultBytesOffset..]));
         return record.AnswerBytes >= 0
             ? record
             : throw new KeyspaceCorruptException($"A stored session has {record.AnswerBytes} bytes of cached results.");
@@ -49,6 +49,6 @@ internal readonly record struct SessionRecord(
         BinaryPrimitives.WriteUInt64LittleEndian(destination, LastUsed);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[HighestOffset..], HighestSequence);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[EvictedOffset..], EvictedThrough);
-        BinaryPrimitives.WriteInt64LittleEndian(destination[AnswerBytesOffset..], AnswerBytes);
+        BinaryPrimitives.WriteInt64LittleEndian(destination[ResultBytesOffset..], AnswerBytes);
     }
 }

@@ -11,7 +11,7 @@ namespace HarmonyDB.Keyspace;
 /// </summary>
 internal sealed class SessionWriter
 {
-    private const int AnswerKeyBytes = KeyspaceLayout.SessionIdBytes + sizeof(ulong);
+    private const int ResultKeyBytes = KeyspaceLayout.SessionIdBytes + sizeof(ulong);
 
     // A run's overhead in the tree, so that many small runs are bounded too.
     private const int RunOverheadBytes = 32;
@@ -20,7 +20,7 @@ internal sealed class SessionWriter
     private readonly Dictionary<ulong, Session?> _known = [];
     private readonly List<Session> _used = [];
     private TreeWriter? _sessions;
-    private TreeWriter? _answers;
+    private TreeWriter? _responses;
     private StateHash _hash;
     private ulong _registeredIn;
     private uint _registered;
@@ -36,7 +36,7 @@ internal sealed class SessionWriter
 
     private TreeWriter Sessions => _sessions ??= _transaction.OpenTree(KeyspaceLayout.SessionsTree);
 
-    private TreeWriter Answers => _answers ??= _transaction.OpenTree(KeyspaceLayout.SessionAnswersTree);
+    private TreeWriter Answers => _responses ??= _transaction.OpenTree(KeyspaceLayout.SessionResultsTree);
 
     /// <summary>Registers a session. If there are too many, the least recently used one is evicted.</summary>
     /// <param name="index">The entry that registers it.</param>
@@ -108,26 +108,27 @@ internal sealed class SessionWriter
 
         // There is no cached result if later requests overtook this one.
         WriteRun(session);
-        return FindAnswer(session.Id, request.Sequence);
+        return FindResult(session.Id, request.Sequence);
     }
 
     /// <summary>Caches the result of a request that was just applied.</summary>
     /// <param name="request">A request for which <see cref="Recall"/> returned null.</param>
-    /// <param name="answer">The result. For a large one, only the fact of its execution is cached.</param>
-    public void Keep(SessionSequence request, CommandResult answer)
+    /// <param name="response">The result. For a large one, only the fact of its execution is cached.</param>
+    public void Keep(SessionSequence request, CommandResult response)
     {
         var session = Find(request.Id)!;
-        if (answer.Refusal == CommandRefusal.NotRefused && answer.CalculateSize() > KeyspaceLayout.KeptAnswerBytesMax)
+        if (response.Refusal == CommandRefusal.NotRefused
+            && response.CalculateSize() > KeyspaceLayout.MaxCachedResultBytes)
         {
-            answer = ResultBudget.LeaveOut(answer);
+            response = ResultBudget.LeaveOut(response);
         }
 
-        if (!session.Run.Continues(request.Sequence) || session.Run.AnswerBytes >= KeyspaceLayout.KeptAnswerBytesMax)
+        if (!session.Run.Continues(request.Sequence) || session.Run.AnswerBytes >= KeyspaceLayout.MaxCachedResultBytes)
         {
             WriteRun(session);
         }
 
-        session.Run.Add(request.Sequence, answer);
+        session.Run.Add(request.Sequence, response);
         session.Record =
             session.Record with { HighestSequence = Math.Max(session.Record.HighestSequence, request.Sequence) };
     }
@@ -157,16 +158,16 @@ internal sealed class SessionWriter
 
     private static CommandResult Expired() => new() { Refusal = CommandRefusal.SessionExpired };
 
-    private static void WriteAnswerKey(Span<byte> key, ulong session, ulong sequence)
+    private static void WriteResultKey(Span<byte> key, ulong session, ulong sequence)
     {
         BinaryPrimitives.WriteUInt64BigEndian(key, session);
         BinaryPrimitives.WriteUInt64BigEndian(key[KeyspaceLayout.SessionIdBytes..], sequence);
     }
 
-    private static ulong SequenceOf(ReadOnlySpan<byte> answerKey) => answerKey.Length == AnswerKeyBytes
+    private static ulong SequenceOf(ReadOnlySpan<byte> answerKey) => answerKey.Length == ResultKeyBytes
         ? BinaryPrimitives.ReadUInt64BigEndian(answerKey[KeyspaceLayout.SessionIdBytes..])
         : throw new KeyspaceCorruptException($"A session's cached results have a key of {answerKey.Length} bytes "
-            + $"instead of {AnswerKeyBytes}.");
+            + $"instead of {ResultKeyBytes}.");
 
     private Session? Find(ulong id)
     {
@@ -181,10 +182,10 @@ internal sealed class SessionWriter
         return session;
     }
 
-    private CommandResult? FindAnswer(ulong session, ulong sequence)
+    private CommandResult? FindResult(ulong session, ulong sequence)
     {
-        Span<byte> key = stackalloc byte[AnswerKeyBytes];
-        WriteAnswerKey(key, session, sequence);
+        Span<byte> key = stackalloc byte[ResultKeyBytes];
+        WriteResultKey(key, session, sequence);
         using var cursor = Answers.OpenCursor();
         if (!cursor.SeekFloor(key) || SessionReader.ReadId(cursor.Key) != session)
         {
@@ -202,11 +203,11 @@ internal sealed class SessionWriter
             return;
         }
 
-        Span<byte> key = stackalloc byte[AnswerKeyBytes];
-        WriteAnswerKey(key, session.Id, session.Run.FirstSequence);
+        Span<byte> key = stackalloc byte[ResultKeyBytes];
+        WriteResultKey(key, session.Id, session.Run.FirstSequence);
         var run = session.Run.ToBytes();
         Answers.Put(key, run);
-        _hash.Add(key, run, KeyspaceLayout.SessionAnswersHashPart);
+        _hash.Add(key, run, KeyspaceLayout.SessionResultsHashPart);
         session.Record =
             session.Record with { AnswerBytes = session.Record.AnswerBytes + RunOverheadBytes + run.Length };
         session.Run.Clear();
@@ -220,8 +221,8 @@ internal sealed class SessionWriter
             return;
         }
 
-        Span<byte> key = stackalloc byte[AnswerKeyBytes];
-        WriteAnswerKey(key, session.Id, 0);
+        Span<byte> key = stackalloc byte[ResultKeyBytes];
+        WriteResultKey(key, session.Id, 0);
         using var cursor = Answers.OpenCursor();
         for (var found = cursor.SeekCeiling(key);
             found && SessionReader.ReadId(cursor.Key) == session.Id;
@@ -229,7 +230,7 @@ internal sealed class SessionWriter
         {
             var last = SequenceOf(cursor.Key) + CachedResults.CountOf(cursor.Value) - 1;
             var record = session.Record;
-            if (last > record.EvictedThrough && record.AnswerBytes <= KeyspaceLayout.SessionAnswerBytesMax)
+            if (last > record.EvictedThrough && record.AnswerBytes <= KeyspaceLayout.MaxSessionResultBytes)
             {
                 break;
             }
@@ -239,7 +240,7 @@ internal sealed class SessionWriter
                 AnswerBytes = record.AnswerBytes - RunOverheadBytes - cursor.Value.Length,
                 EvictedThrough = Math.Max(record.EvictedThrough, last),
             };
-            _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionAnswersHashPart);
+            _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionResultsHashPart);
             cursor.Key.CopyTo(key);
             Answers.Delete(key);
         }
@@ -293,15 +294,15 @@ internal sealed class SessionWriter
 
     private void Remove(ulong id)
     {
-        Span<byte> key = stackalloc byte[AnswerKeyBytes];
-        WriteAnswerKey(key, id, 0);
+        Span<byte> key = stackalloc byte[ResultKeyBytes];
+        WriteResultKey(key, id, 0);
         using (var cursor = Answers.OpenCursor())
         {
             for (var found = cursor.SeekCeiling(key);
                 found && SessionReader.ReadId(cursor.Key) == id;
                 found = cursor.Next())
             {
-                _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionAnswersHashPart);
+                _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionResultsHashPart);
                 cursor.Key.CopyTo(key);
                 Answers.Delete(key);
             }

@@ -103,20 +103,20 @@ internal sealed class Bootstrap
     /// Processes a response. The node stops only if a majority of the peers that can respond reject it: one
     /// misconfigured peer must not stop a healthy node. A peer that names a rejecting leader counts as rejecting too.
     /// </summary>
-    /// <param name="answer">The peer's response.</param>
+    /// <param name="response">The peer's response.</param>
     /// <param name="self">This node's identity.</param>
     /// <param name="configuration">The configuration in force, if this node has one.</param>
-    public BootstrapVerdict Take(HelloResponse answer, NodeIdentity self, ClusterConfiguration? configuration)
+    public BootstrapVerdict Take(HelloResponse response, NodeIdentity self, ClusterConfiguration? configuration)
     {
-        NodeIdentity peer = answer.Sender;
-        if (answer.Refusal.Length > 0
-            && (answer.GreetedBirthId != self.BirthId || answer.GreetedMemberId != self.MemberId))
+        NodeIdentity peer = response.Sender;
+        if (response.Refusal.Length > 0
+            && (response.GreetedBirthId != self.BirthId || response.GreetedMemberId != self.MemberId))
         {
             // A stale response, about the previous directory or from when this one was uninitialized.
             return BootstrapVerdict.Ignored;
         }
 
-        if (answer.RequiredVersion > 0 && answer.RequiredVersion <= self.SupportedVersion)
+        if (response.RequiredVersion > 0 && response.RequiredVersion <= self.SupportedVersion)
         {
             // It rejects the older release that ran here before.
             return BootstrapVerdict.Ignored;
@@ -128,7 +128,7 @@ internal sealed class Bootstrap
             return BootstrapVerdict.Ignored;
         }
 
-        if (answer.Refusal.Length > 0 && peer.IsBlank && (_joins || !self.IsBlank || self.Replaces != default))
+        if (response.Refusal.Length > 0 && peer.IsBlank && (_joins || !self.IsBlank || self.Replaces != default))
         {
             // Only a member can reject a node as a non-member. The lists must be equal only for a bootstrap.
             return BootstrapVerdict.Ignored;
@@ -136,16 +136,16 @@ internal sealed class Bootstrap
 
         int quorum = Math.Min((others.Length + 1) / 2 + 1, others.Length);
         _blank.Remove(peer.Name);
-        if (answer.Refusal.Length > 0)
+        if (response.Refusal.Length > 0)
         {
-            string text = $"{peer.Name} refuses this node: {answer.Refusal}.";
+            string text = $"{peer.Name} refuses this node: {response.Refusal}.";
             bool isNew = _responses.Reject(peer, text);
             bool mustStop = others.Count(_responses.IsRejectedBy) >= quorum;
             return new BootstrapVerdict(false, isNew ? text : null, mustStop ? text : null);
         }
 
-        _responses.Accept(answer, self);
-        string? warning = _settings.Compare(answer);
+        _responses.Accept(response, self);
+        string? warning = _settings.Compare(response);
         if (!self.IsBlank)
         {
             return new BootstrapVerdict(false, warning, null);
@@ -158,7 +158,7 @@ internal sealed class Bootstrap
             _blank[peer.Name] = peer;
         }
 
-        return new BootstrapVerdict(answer.Configuration?.Find(self.BirthId) is not null, warning, null);
+        return new BootstrapVerdict(response.Configuration?.Find(self.BirthId) is not null, warning, null);
     }
 
     // Checks the same peers as Others without allocating a list, since this runs after every event.

@@ -24,21 +24,21 @@ internal static class InitialMembership
     private static readonly HardState JoiningHardState = new(new Term(1), MemberId.None, default);
 
     /// <summary>Whether the response carries the cluster's initial configuration.</summary>
-    public static bool Founds(HelloResponse answer) => answer.ConfigurationIndex == FirstIndex;
+    public static bool Founds(HelloResponse response) => response.ConfigurationIndex == FirstIndex;
 
     /// <summary>The first append.</summary>
-    public static AppendEffect Append(HelloResponse answer) => Founds(answer)
+    public static AppendEffect Append(HelloResponse response) => Founds(response)
         ? new AppendEffect(
             AppendNumber,
             FoundingHardState,
-            [new Entry(FirstIndex, new Term(1), EntryKind.Configuration, answer.Configuration!.ToPayload())],
+            [new Entry(FirstIndex, new Term(1), EntryKind.Configuration, response.Configuration!.ToPayload())],
             MustFlush: true)
         : new AppendEffect(AppendNumber, JoiningHardState, [], MustFlush: true);
 
     /// <summary>The member's initial state.</summary>
-    public static ReplicaRestore Restore(NodeIdentity identity, HelloResponse answer) => Founds(answer)
+    public static ReplicaRestore Restore(NodeIdentity identity, HelloResponse response) => Founds(response)
         ? new ReplicaRestore(
-            identity, answer.Configuration, FirstIndex, FoundingHardState, FirstIndex, FirstIndex,
+            identity, response.Configuration, FirstIndex, FoundingHardState, FirstIndex, FirstIndex,
             [(FirstIndex, new Term(1))], default)
         : new ReplicaRestore(identity, null, default, JoiningHardState, FirstIndex, default, [], default);
 }

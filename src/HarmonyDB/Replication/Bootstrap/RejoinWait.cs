@@ -80,13 +80,13 @@ internal sealed class RejoinWait
     }
 
     /// <summary>Records a peer's Hello response.</summary>
-    public void Heard(HelloResponse answer)
+    public void Heard(HelloResponse response)
     {
-        Heard(answer.Sender);
-        if (answer.Configuration is { } configuration && configuration.ClusterId == _self.Replaces.ClusterId
-            && answer.ConfigurationIndex >= _configurationIndex)
+        Heard(response.Sender);
+        if (response.Configuration is { } configuration && configuration.ClusterId == _self.Replaces.ClusterId
+            && response.ConfigurationIndex >= _configurationIndex)
         {
-            (_configuration, _configurationIndex) = (configuration, answer.ConfigurationIndex);
+            (_configuration, _configurationIndex) = (configuration, response.ConfigurationIndex);
         }
     }
 

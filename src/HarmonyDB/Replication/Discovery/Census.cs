@@ -71,12 +71,12 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     }
 
     /// <summary>Whether a node has this node's report, and this node has its report.</summary>
-    public bool HasAnswered(CensusEntry entry) =>
+    public bool HasResponded(CensusEntry entry) =>
         entry.Report is { } report && report.HeardBirthId == Self?.Identity?.BirthId;
 
     /// <summary>Whether this node has joined, and every other node has responded or is no longer awaited.</summary>
     public bool IsComplete(TimeSpan now) =>
-        Self is not null && Others.All(entry => HasAnswered(entry) || now - entry.SeenAt >= SilenceTimeout);
+        Self is not null && Others.All(entry => HasResponded(entry) || now - entry.SeenAt >= SilenceTimeout);
 
     /// <summary>The Hello messages that are due.</summary>
     /// <param name="hello">This node's, without an acknowledgement.</param>
@@ -91,7 +91,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
             (ulong, NodeReport) news = (hello.Sender.ClusterId, report with { LastIndex = 0, StoreBytes = 0 });
 
             // An uninitialized node is admitted by the response to its Hello.
-            bool isWaiting = hello.Sender.IsBlank || (!HasAnswered(entry) && now - entry.SeenAt < SilenceTimeout);
+            bool isWaiting = hello.Sender.IsBlank || (!HasResponded(entry) && now - entry.SeenAt < SilenceTimeout);
             if (news != entry.Sent || now - entry.SentAt >= (isWaiting ? retryInterval : ReportInterval))
             {
                 entry.Sent = news;

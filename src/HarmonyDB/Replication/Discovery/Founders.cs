@@ -28,7 +28,7 @@ internal static class Founders
                 + "before you start any again.";
         }
 
-        if (census.Others.Where(entry => !census.HasAnswered(entry)).ToArray() is [_, ..] silent)
+        if (census.Others.Where(entry => !census.HasResponded(entry)).ToArray() is [_, ..] silent)
         {
             return $"There is no bootstrap until {string.Join(", ", silent.Select(e => e.Address))} responded, "
                 + "which may have a database. Check that HarmonyDB runs on every node with its role.";

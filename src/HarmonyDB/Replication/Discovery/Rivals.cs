@@ -31,7 +31,7 @@ internal static class Rivals
     public static CensusEntry? Original(Census census) => census.Self is { Identity: { } own } self
         ? census.Responding.FirstOrDefault(entry => entry.Identity!.BirthId == own.BirthId
             && entry is { IsLeaving: false, Node.IsReachable: true }
-            && census.HasAnswered(entry)
+            && census.HasResponded(entry)
             && Claim(census, entry).CompareTo(Claim(census, self)) > 0)
         : null;
 

@@ -45,14 +45,14 @@ internal sealed class MemberChanges
     {
         if (node is not { Role: Role.Leader } || current is null)
         {
-            Answer(changeId, ChangeOutcome.NotTaken, MemberId.None, null);
+            Respond(changeId, ChangeOutcome.NotTaken, MemberId.None, null);
             return;
         }
 
         if (current.IsJoint)
         {
             // A joint configuration is a change in progress. The next change is planned from its result.
-            Answer(changeId, ChangeOutcome.Busy, MemberId.None, null);
+            Respond(changeId, ChangeOutcome.Busy, MemberId.None, null);
             return;
         }
 
@@ -63,7 +63,7 @@ internal sealed class MemberChanges
                 : (ChangeOutcome.MembersTooOld, null, MemberId.None);
         if (refusal is { } reason)
         {
-            Answer(changeId, reason, member, null);
+            Respond(changeId, reason, member, null);
             return;
         }
 
@@ -75,7 +75,7 @@ internal sealed class MemberChanges
         }
         else
         {
-            Answer(changeId, Refusal(result.Status), member, null);
+            Respond(changeId, Refusal(result.Status), member, null);
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class MemberChanges
             return true;
         }
 
-        Answer(changeId, status switch
+        Respond(changeId, status switch
         {
             TransferStatus.AlreadyLeader => ChangeOutcome.Done,
             TransferStatus.NotVoter => ChangeOutcome.BadTransferTarget,
@@ -237,7 +237,7 @@ internal sealed class MemberChanges
         {
             foreach ((ulong changeId, MemberId member) in _pending.Values)
             {
-                Answer(changeId, ChangeOutcome.Done, member, current);
+                Respond(changeId, ChangeOutcome.Done, member, current);
             }
 
             _pending.Clear();
@@ -248,7 +248,7 @@ internal sealed class MemberChanges
             foreach ((ulong changeId, MemberId target) in _transfers)
             {
                 bool done = node.Role != Role.Leader && (target.IsNone || node.Leader == target);
-                Answer(changeId, done ? ChangeOutcome.Done : ChangeOutcome.TransferTimedOut, node.Leader, null);
+                Respond(changeId, done ? ChangeOutcome.Done : ChangeOutcome.TransferTimedOut, node.Leader, null);
             }
 
             _transfers.Clear();
@@ -262,7 +262,7 @@ internal sealed class MemberChanges
     {
         foreach ((ulong changeId, MemberId member) in _pending.Values)
         {
-            Answer(changeId, ChangeOutcome.Unknown, member, null);
+            Respond(changeId, ChangeOutcome.Unknown, member, null);
         }
 
         _pending.Clear();
@@ -373,6 +373,6 @@ internal sealed class MemberChanges
             : ChangeOutcome.TooFewVoters;
     }
 
-    private void Answer(ulong changeId, ChangeOutcome outcome, MemberId member, ClusterConfiguration? configuration) =>
-        _emit(new AnswerChangeEffect(changeId, outcome, member, configuration));
+    private void Respond(ulong changeId, ChangeOutcome outcome, MemberId member, ClusterConfiguration? configuration) =>
+        _emit(new CompleteChangeEffect(changeId, outcome, member, configuration));
 }

@@ -72,10 +72,10 @@ internal sealed class SnapshotReceiving
 
         // After a start, the wait for the sender begins with the first response to a leader.
         incoming.HeardAt ??= now;
-        double patience = Math.Min(
+        double waitSeconds = Math.Min(
             MaxWaitSeconds, MinWaitSeconds + (incoming.WrittenBytes / AssumedBytesPerSecond));
         (MemberId sender, _, _, LogIndex index) = incoming.Transfer;
-        return (now - incoming.HeardAt.Value).TotalSeconds < patience
+        return (now - incoming.HeardAt.Value).TotalSeconds < waitSeconds
             ? new SnapshotProgress(sender.Value, index.Value, incoming.WrittenBytes, incoming.Latest?.TotalBytes ?? 0)
             : null;
     }
@@ -91,7 +91,7 @@ internal sealed class SnapshotReceiving
         if (chunk.Snapshot.Index <= node.Commit)
         {
             // The snapshot contains nothing new. Raft reports that to the leader, and replication continues from there.
-            Answer(chunk, chunk.Offset + chunk.Data.Length, SnapshotStatus.Complete);
+            Respond(chunk, chunk.Offset + chunk.Data.Length, SnapshotStatus.Complete);
             Offer(chunk, node);
             return;
         }
@@ -118,7 +118,7 @@ internal sealed class SnapshotReceiving
                 _send(chunk.From, Response(chunk, 0, SnapshotStatus.Receiving) with { IsVerifying = true });
                 break;
             case Phase.Checking when _unreported == 1:
-                Answer(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
+                Respond(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
                 break;
         }
     }
@@ -136,13 +136,13 @@ internal sealed class SnapshotReceiving
         if (incoming.Phase == Phase.Resuming)
         {
             incoming.Phase = Phase.Receiving;
-            incoming.ReceivedBytes = incoming.AnsweredBytes = bytes;
+            incoming.ReceivedBytes = incoming.AcknowledgedBytes = bytes;
             ReportGap(incoming, latest);
         }
-        else if (_unreported == 0 || bytes - incoming.AnsweredBytes >= SnapshotWindow.MinBytes)
+        else if (_unreported == 0 || bytes - incoming.AcknowledgedBytes >= SnapshotWindow.MinBytes)
         {
-            incoming.AnsweredBytes = bytes;
-            Answer(latest, bytes, SnapshotStatus.Receiving);
+            incoming.AcknowledgedBytes = bytes;
+            Respond(latest, bytes, SnapshotStatus.Receiving);
         }
     }
 
@@ -158,7 +158,7 @@ internal sealed class SnapshotReceiving
         _incoming = null;
         if (problem is null)
         {
-            Answer(latest, incoming.ReceivedBytes, SnapshotStatus.Complete);
+            Respond(latest, incoming.ReceivedBytes, SnapshotStatus.Complete);
             Offer(latest, node);
         }
         else
@@ -167,7 +167,7 @@ internal sealed class SnapshotReceiving
                 NoticeKind.Snapshot,
                 true,
                 $"The snapshot up to entry {latest.Snapshot.Index} cannot be used: {problem}"));
-            Answer(latest, 0, SnapshotStatus.Failed);
+            Respond(latest, 0, SnapshotStatus.Failed);
         }
     }
 
@@ -208,7 +208,7 @@ internal sealed class SnapshotReceiving
 
     private static bool FollowsLeader(RaftNode node) => node.Role == Role.Follower && !node.Leader.IsNone;
 
-    private static SnapshotAnswer Response(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
+    private static SnapshotAck Response(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
         new(chunk.ClusterId, chunk.To, chunk.From, chunk.TransferId, receivedBytes, status)
         {
             WindowBytes = SnapshotWindow.MaxBytes,
@@ -241,7 +241,7 @@ internal sealed class SnapshotReceiving
 
         if (!isNewest || chunk.Offset != 0)
         {
-            Answer(chunk, 0, SnapshotStatus.Failed);
+            Respond(chunk, 0, SnapshotStatus.Failed);
             return null;
         }
 
@@ -263,7 +263,7 @@ internal sealed class SnapshotReceiving
             // response.
             if (_unreported == 0)
             {
-                Answer(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
+                Respond(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
             }
 
             return;
@@ -297,7 +297,7 @@ internal sealed class SnapshotReceiving
     private void ReportGap(Incoming incoming, SnapshotChunk chunk) =>
         _send(chunk.From, Response(chunk, incoming.ReceivedBytes, SnapshotStatus.Receiving) with { IsGap = true });
 
-    private void Answer(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
+    private void Respond(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
         _send(chunk.From, Response(chunk, receivedBytes, status));
 
     private sealed class Incoming(SnapshotTransfer transfer)
@@ -315,6 +315,6 @@ internal sealed class SnapshotReceiving
 
         public long WrittenBytes { get; set; }
 
-        public long AnsweredBytes { get; set; }
+        public long AcknowledgedBytes { get; set; }
     }
 }

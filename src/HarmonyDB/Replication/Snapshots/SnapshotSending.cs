@@ -204,21 +204,21 @@ internal sealed class SnapshotSending
     }
 
     /// <summary>A receiver reports its progress.</summary>
-    public void Answered(SnapshotAnswer answer, RaftNode node, TimeSpan now)
+    public void Acknowledged(SnapshotAck response, RaftNode node, TimeSpan now)
     {
-        if (!_transfers.TryGetValue(answer.TransferId, out Transfer? transfer)
-            || transfer.Request.Peer != answer.From
+        if (!_transfers.TryGetValue(response.TransferId, out Transfer? transfer)
+            || transfer.Request.Peer != response.From
             || transfer.Metadata is null)
         {
             return;
         }
 
-        switch (answer.Status)
+        switch (response.Status)
         {
             case SnapshotStatus.Complete:
                 Close(transfer);
-                _pausing.Remove(answer.From);
-                Delivered(answer.From, transfer.Metadata.Index, node, now);
+                _pausing.Remove(response.From);
+                Delivered(response.From, transfer.Metadata.Index, node, now);
                 break;
             case SnapshotStatus.Failed
                 when transfer.Window.AcknowledgedBytes == 0 && now - transfer.ProgressAt < ResendAfter:
@@ -228,11 +228,11 @@ internal sealed class SnapshotSending
                 Pause(transfer, now);
                 Fail(transfer, node, "the receiver cannot use it");
                 break;
-            case SnapshotStatus.Receiving when answer.IsVerifying:
+            case SnapshotStatus.Receiving when response.IsVerifying:
                 transfer.ProgressAt = transfer.HeardAt = now;
                 break;
             default:
-                Acknowledge(transfer, answer, node, now);
+                Acknowledge(transfer, response, node, now);
                 break;
         }
     }
@@ -343,11 +343,11 @@ internal sealed class SnapshotSending
         node.SnapshotSent(peer, index);
     }
 
-    private void Acknowledge(Transfer transfer, SnapshotAnswer answer, RaftNode node, TimeSpan now)
+    private void Acknowledge(Transfer transfer, SnapshotAck response, RaftNode node, TimeSpan now)
     {
         SnapshotWindow window = transfer.Window;
-        long bytes = answer.ReceivedBytes;
-        if (bytes > window.ReadBytes || (bytes < window.AcknowledgedBytes && !answer.IsGap))
+        long bytes = response.ReceivedBytes;
+        if (bytes > window.ReadBytes || (bytes < window.AcknowledgedBytes && !response.IsGap))
         {
             // Responses can overtake each other.
             return;
@@ -355,7 +355,7 @@ internal sealed class SnapshotSending
 
         transfer.HeardAt = now;
         transfer.ResendAfter = ResendAfter;
-        transfer.OutlivesTerm = answer.WindowBytes > 0;
+        transfer.OutlivesTerm = response.WindowBytes > 0;
         if (bytes > window.AcknowledgedBytes || (window.HasEnded && bytes == window.ReadBytes))
         {
             // More has arrived, or all has and is being verified.
@@ -363,7 +363,7 @@ internal sealed class SnapshotSending
         }
 
         // A receiver drops all chunks after a missing one, and reports the same gap for each.
-        if (answer.IsGap && transfer.WentBackTo != bytes)
+        if (response.IsGap && transfer.WentBackTo != bytes)
         {
             transfer.WentBackTo = bytes;
             if (!window.TryGoBack(bytes))
@@ -373,7 +373,7 @@ internal sealed class SnapshotSending
             }
         }
 
-        window.Acknowledge(Math.Max(bytes, window.AcknowledgedBytes), answer.WindowBytes, now);
+        window.Acknowledge(Math.Max(bytes, window.AcknowledgedBytes), response.WindowBytes, now);
         Continue(transfer, node, now);
     }
 

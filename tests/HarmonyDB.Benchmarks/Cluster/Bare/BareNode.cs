@@ -62,7 +62,7 @@ internal static class BareNode
             kestrel.Listen(IPAddress.Loopback, ports[0], listen => listen.Protocols = HttpProtocols.Http2);
         });
         await using var application = builder.Build();
-        application.Run(http => AnswerAsync(http, leader));
+        application.Run(http => RespondAsync(http, leader));
         await application.RunAsync();
         return 0;
     }
@@ -83,7 +83,7 @@ internal static class BareNode
         }
     }
 
-    private static async Task AnswerAsync(HttpContext http, IActorRef leader)
+    private static async Task RespondAsync(HttpContext http, IActorRef leader)
     {
         var body = http.Request.BodyReader;
         var read = await body.ReadAsync();

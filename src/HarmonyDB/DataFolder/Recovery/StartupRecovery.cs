@@ -15,7 +15,7 @@ namespace HarmonyDB.DataFolder;
 /// replaying the log, if the log is complete. If the log is corrupt, or cannot rebuild the store, the member must be
 /// replaced. docs/architecture.md has the reasoning.
 /// </summary>
-internal sealed class FolderRecovery
+internal sealed class StartupRecovery
 {
     private readonly HarmonySettings _settings;
     private readonly Disk _disk;
@@ -27,7 +27,7 @@ internal sealed class FolderRecovery
     /// <param name="disk">The disk.</param>
     /// <param name="newBirthId">Creates a birth id for a directory that is reinitialized.</param>
     /// <param name="tell">Receives messages for the operator.</param>
-    public FolderRecovery(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
+    public StartupRecovery(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
     {
         _settings = settings;
         _disk = disk;
@@ -40,7 +40,7 @@ internal sealed class FolderRecovery
     /// <summary>Opens the log and the store.</summary>
     /// <param name="identity">The directory's identity. It is replaced if the directory is reinitialized.</param>
     /// <exception cref="DataFolderException">A file that this node cannot do without is corrupt.</exception>
-    public (SegmentedLog Log, OpenStore Store) Open(ref FolderIdentity identity)
+    public (SegmentedLog Log, OpenStore Store) Open(ref StoredIdentity identity)
     {
         if (_disk.FileExists(DataDirectoryRecovery.UnfinishedPath(Folder)))
         {
@@ -48,9 +48,9 @@ internal sealed class FolderRecovery
                 $"The recovery of '{Folder}' was interrupted. Finish it: harmony recover --data-dir '{Folder}'");
         }
 
-        if (Quarantine.IsFolderMarked(_disk, Folder))
+        if (Quarantine.HasRejoinMarker(_disk, Folder))
         {
-            identity = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding: null);
+            identity = Quarantine.ClaimDirectory(_disk, Folder, identity, _newBirthId, finding: null);
         }
 
         if (identity.IsRemoved)
@@ -103,7 +103,7 @@ internal sealed class FolderRecovery
     }
 
     /// <summary>The options for opening a directory's store.</summary>
-    public StoreOptions StoreOptions(FolderIdentity identity) => new()
+    public StoreOptions StoreOptions(StoredIdentity identity) => new()
     {
         Disk = _disk,
         PageSizeBytes = _settings.Store.PageSizeBytes,
@@ -115,13 +115,13 @@ internal sealed class FolderRecovery
         IsLockedByCaller = true,
     };
 
-    private SegmentedLog OpenLog(FolderIdentity identity)
+    private SegmentedLog OpenLog(StoredIdentity identity)
     {
         string directory = NodeFiles.LogPath(Folder);
         var progress = new RecoveryProgress(_tell, TimeProvider.System);
         var options = new LogOptions
         {
-            OwnerId = FolderIdentity.LogOwnerOf(identity.BirthId),
+            OwnerId = StoredIdentity.LogOwnerOf(identity.BirthId),
             SegmentBytes = (int)_settings.LogSegmentBytes,
             MaximumEntryBytes = LimitSettings.RequestBytesLargest + LimitSettings.RequestOverheadBytes,
             Progress = progress.Report,
@@ -133,7 +133,7 @@ internal sealed class FolderRecovery
         }
         catch (NotSupportedException e)
         {
-            throw FolderChecks.OtherFormat(directory, e);
+            throw DirectoryChecks.OtherFormat(directory, e);
         }
         catch (LogDamagedException e) when (e.IsForeign)
         {
@@ -154,7 +154,7 @@ internal sealed class FolderRecovery
 
     // Returns null and the reason if there is no usable store. Nothing is changed then.
     private OpenStore? TryOpenStore(
-        FolderIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
+        StoredIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
     {
         string path = NodeFiles.StorePath(Folder);
         damage = "The store was found corrupt, or diverged from the other members, while the node ran.";
@@ -206,13 +206,13 @@ internal sealed class FolderRecovery
     }
 
     // Reads the pages that a start needs, so that their corruption shows now and not later.
-    private OpenStore OpenStore(FolderIdentity identity, SegmentedLog log)
+    private OpenStore OpenStore(StoredIdentity identity, SegmentedLog log)
     {
         Store? store = null;
         try
         {
             store = OpenNewestStore(_disk, Folder, log, StoreOptions(identity));
-            FolderChecks.RefuseForeignStore(store, identity, Folder);
+            DirectoryChecks.RefuseForeignStore(store, identity, Folder);
             var keyspace = new KeyspaceStateMachine(store);
             _ = keyspace.Configuration;
             return new OpenStore(store, keyspace);
@@ -222,7 +222,7 @@ internal sealed class FolderRecovery
             store?.Dispose();
             if (e is NotSupportedException or KeyspaceCorruptException)
             {
-                throw FolderChecks.OtherFormat(NodeFiles.StorePath(Folder), e);
+                throw DirectoryChecks.OtherFormat(NodeFiles.StorePath(Folder), e);
             }
 
             throw;
@@ -247,8 +247,8 @@ internal sealed class FolderRecovery
         return store!;
     }
 
-    private FolderIdentity Rebuild(
-        FolderIdentity identity, ClusterConfiguration? configuration, string damage, Exception? cause)
+    private StoredIdentity Rebuild(
+        StoredIdentity identity, ClusterConfiguration? configuration, string damage, Exception? cause)
     {
         if (RebuildBlocker(identity, configuration) is { } obstacle)
         {
@@ -258,7 +258,7 @@ internal sealed class FolderRecovery
         // The exception's advice applies only to an unchanged directory.
         string finding = cause is LogDamagedException log ?
             $"The log '{log.Path}' is corrupt at byte {log.Offset}: {log.Finding}." : damage;
-        FolderIdentity anew = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding);
+        StoredIdentity anew = Quarantine.ClaimDirectory(_disk, Folder, identity, _newBirthId, finding);
         NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Log);
         _tell($"{finding} All files of member {identity.MemberId:x} are quarantined in "
             + $"'{Path.Combine(Folder, "quarantine")}'. This node no longer votes as that member. It asks to rejoin "
@@ -266,7 +266,7 @@ internal sealed class FolderRecovery
         return anew;
     }
     // Why this node cannot rejoin as a new member, with the remedy; null if it can.
-    private string? RebuildBlocker(FolderIdentity identity, ClusterConfiguration? configuration)
+    private string? RebuildBlocker(StoredIdentity identity, ClusterConfiguration? configuration)
     {
         const string Remedy = "Put an intact copy of the whole directory back; harmony store salvage recovers what is "
             + "readable of a store.";
@@ -304,7 +304,7 @@ internal sealed class FolderRecovery
     }
 
     /// <summary>The newest configuration that can be read although log or store is corrupt; null if none can.</summary>
-    private ClusterConfiguration? FindConfiguration(FolderIdentity identity, SegmentedLog? log)
+    private ClusterConfiguration? FindConfiguration(StoredIdentity identity, SegmentedLog? log)
     {
         (ulong Index, ClusterConfiguration? Configuration) newest = default;
         try
@@ -325,7 +325,7 @@ internal sealed class FolderRecovery
         // The store is behind the log. Members that joined since are in the log, as far as it can be read.
         var inLog = (log is null
             ? ConfigurationReader.ReadDamaged(
-                _disk, NodeFiles.LogPath(Folder), FolderIdentity.LogOwnerOf(identity.BirthId))
+                _disk, NodeFiles.LogPath(Folder), StoredIdentity.LogOwnerOf(identity.BirthId))
             : ConfigurationReader.Read(log, log.FirstIndex)).LastOrDefault();
         if (inLog.Index.Value <= newest.Index)
         {

@@ -8,7 +8,7 @@ namespace HarmonyDB.DataFolder;
 /// <summary>
 /// The checks before a data directory is used. Each rejection names the file and the remedy, and changes nothing.
 /// </summary>
-internal static class FolderChecks
+internal static class DirectoryChecks
 {
     /// <summary>
     /// The remedy for an incomplete directory. With an older copy the member would forget what it acknowledged.
@@ -22,7 +22,7 @@ internal static class FolderChecks
     /// Rejects a removed member's directory. The cluster no longer accounts for its votes and acknowledgements, and
     /// must not rely on them again (R5, R9).
     /// </summary>
-    public static void RefuseRemoved(FolderIdentity identity, HarmonySettings settings)
+    public static void RefuseRemoved(StoredIdentity identity, HarmonySettings settings)
     {
         // With members from Akka.Cluster the files are quarantined instead.
         if (identity.IsRemoved && !settings.Discovery.IsOn)
@@ -36,7 +36,7 @@ internal static class FolderChecks
     }
 
     /// <summary>Rejects another node's directory. With members from Akka.Cluster a node has no lasting name.</summary>
-    public static void RefuseOtherName(FolderIdentity identity, HarmonySettings settings)
+    public static void RefuseOtherName(StoredIdentity identity, HarmonySettings settings)
     {
         if (identity.Name != settings.Name && !settings.Discovery.IsOn)
         {
@@ -111,7 +111,7 @@ internal static class FolderChecks
         cause);
 
     /// <summary>Rejects a store that was created for another directory.</summary>
-    public static void RefuseForeignStore(Store store, FolderIdentity identity, string directory)
+    public static void RefuseForeignStore(Store store, StoredIdentity identity, string directory)
     {
         if (store.StoreId != identity.BirthId)
         {
@@ -123,7 +123,7 @@ internal static class FolderChecks
 
     /// <summary>Rejects an identity that differs from the one recorded in the log or the store.</summary>
     public static void RefuseForeignIdentity(
-        FolderIdentity identity, ClusterConfiguration configuration, string directory)
+        StoredIdentity identity, ClusterConfiguration configuration, string directory)
     {
         if (configuration.ClusterId != identity.ClusterId)
         {
