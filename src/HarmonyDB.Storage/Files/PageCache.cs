@@ -17,7 +17,9 @@ internal static partial class PageCache
     private const int BlocksReadField = 11;
 
     private const int SampleIntervalMs = 10;
-    private const int RecentMs = 2000;
+
+    // Short, because requests halve the speed of a scan in memory, and any fault of the process counts.
+    private const int RecentMs = 200;
 
     // Threads race for these without a lock: a lost update changes only a hint.
     private static long _sampledAt;
@@ -25,7 +27,7 @@ internal static partial class PageCache
     private static long _faults;
     private static long _blocks;
 
-    /// <summary>Whether this process has had a major page fault, and no two seconds without a read since.</summary>
+    /// <summary>Whether this process has had a major page fault, and no 200 ms without a read since.</summary>
     /// <remarks>
     /// A read alone is no miss: the file system reads its own bitmaps while a file grows. But reads prolong a miss,
     /// because requested pages cause no fault.
