@@ -80,6 +80,32 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    public void Transfer_LaterChunksOvertakeTheFirst_AndTheirResponsesComeLast_IsNotAborted()
+    {
+        ReplicaCluster cluster = Behind(out string away);
+        var early = new List<IPeerMessage>();
+        bool hasBegun = false;
+        cluster.Delays = message => message is SnapshotChunk chunk && (chunk.Offset == 0 || hasBegun);
+        cluster.Loses = (_, _, message) =>
+        {
+            hasBegun |= message is SnapshotAck { ReceivedBytes: > 0 };
+            early.AddRange(!hasBegun && message is SnapshotAck ? [message] : []);
+            return !hasBegun && message is SnapshotAck;
+        };
+        for (int i = 0; i < 1000 && !hasBegun; i++)
+        {
+            cluster.Run(TimeSpan.FromMilliseconds(10));
+        }
+
+        cluster.Leader.Replica.Receive(early[0]);
+        cluster.Execute(cluster.Leader);
+        cluster.Run(AWhile);
+
+        Assert.Single(cluster[away].Snapshots.Installed);
+        Assert.Equal(1, cluster.Leader.Snapshots.Opened);
+    }
+
+    [Fact]
     public void Transfer_PartDamagedOnTheWay_IsNotTakenAndSentAgain()
     {
         ReplicaCluster cluster = Behind(out string away);

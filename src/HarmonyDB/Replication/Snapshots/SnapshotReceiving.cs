@@ -137,7 +137,7 @@ internal sealed class SnapshotReceiving
         {
             incoming.Phase = Phase.Receiving;
             incoming.ReceivedBytes = incoming.AcknowledgedBytes = bytes;
-            ReportGap(incoming, latest);
+            ReportGap(latest, bytes);
         }
         else if (_unreported == 0 || bytes - incoming.AcknowledgedBytes >= SnapshotWindow.MinBytes)
         {
@@ -239,6 +239,13 @@ internal sealed class SnapshotReceiving
             return null;
         }
 
+        if (isNewest && chunk is { Offset: > 0, IsResumable: true })
+        {
+            // The first chunk may be on its way. A failure would abort the transfer if it were reported too late.
+            ReportGap(chunk, 0);
+            return null;
+        }
+
         if (!isNewest || chunk.Offset != 0)
         {
             Respond(chunk, 0, SnapshotStatus.Failed);
@@ -253,7 +260,7 @@ internal sealed class SnapshotReceiving
         long newBytes = chunk.Offset + chunk.Data.Length - incoming.ReceivedBytes;
         if (chunk.Offset > incoming.ReceivedBytes)
         {
-            ReportGap(incoming, chunk);
+            ReportGap(chunk, incoming.ReceivedBytes);
             return;
         }
 
@@ -294,8 +301,8 @@ internal sealed class SnapshotReceiving
         _emit(effect);
     }
 
-    private void ReportGap(Incoming incoming, SnapshotChunk chunk) =>
-        _send(chunk.From, Response(chunk, incoming.ReceivedBytes, SnapshotStatus.Receiving) with { IsGap = true });
+    private void ReportGap(SnapshotChunk chunk, long receivedBytes) =>
+        _send(chunk.From, Response(chunk, receivedBytes, SnapshotStatus.Receiving) with { IsGap = true });
 
     private void Respond(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
         _send(chunk.From, Response(chunk, receivedBytes, status));

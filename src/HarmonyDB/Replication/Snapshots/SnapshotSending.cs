@@ -222,7 +222,7 @@ internal sealed class SnapshotSending
                 break;
             case SnapshotStatus.Failed
                 when transfer.Window.AcknowledgedBytes == 0 && now - transfer.ProgressAt < ResendAfter:
-                // A later chunk has overtaken the first, which is on its way or will be resent soon.
+                // A receiver of release 0.2.0 or earlier says this if a later chunk has overtaken the first.
                 break;
             case SnapshotStatus.Failed:
                 Pause(transfer, now);
