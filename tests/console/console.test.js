@@ -143,6 +143,17 @@ describe('web console', () => {
     assert.match(await value.textContent(), /^{\n {2}"id": 12345678901234567890,\n/);
     await picture('keys');
     await press('Hex');
+
+    // A second click reads the key again, as a watch does when it connects. Then the page measures the card.
+    await page.evaluate(() => {
+      const measure = Element.prototype.getBoundingClientRect;
+      Element.prototype.getBoundingClientRect = function () {
+        document.body.dataset.revealed = 'yes';
+        return measure.call(this);
+      };
+    });
+    await link('shop').click();
+    await page.locator('body[data-revealed]').waitFor();
     assert.match(await value.textContent(), /^7b 22 69 64/);
     await press('View version 1');
     assert.equal(await value.textContent(), 'first');

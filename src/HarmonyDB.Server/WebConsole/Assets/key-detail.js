@@ -44,9 +44,10 @@ export async function keyDetail(key, signal) {
   };
   show(latest);
   await loadOlder();
-  return card(
+  const element = card(
     [title, button('Edit', () => editKey(latest)), button('Delete', () => deleteKey(latest), { style: 'danger' })],
     el('p.muted', {}, `Created at revision ${count(latest.create_revision)}, `
       + `modified at ${count(latest.mod_revision)}${latest.lease ? `, lease ${hexId(latest.lease)}` : ''}`),
     value, el('h2', {}, 'History'), history, more);
+  return Object.assign(element, { shows: JSON.stringify(latest) });
 }

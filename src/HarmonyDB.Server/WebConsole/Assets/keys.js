@@ -54,7 +54,9 @@ export default async function keysPage(signal, query) {
   const showDetail = async () => {
     const key = selected;
     const content = key ? await keyDetail(key, signal) : card('Value', el('p.empty', {}, 'Select a key.'));
-    if (key === selected) {
+
+    // The card of an unchanged key stays, with the view and the version that the user has chosen in it.
+    if (key === selected && !(content.shows && content.shows === detail.firstChild?.shows)) {
       fill(detail, content);
     }
   };
