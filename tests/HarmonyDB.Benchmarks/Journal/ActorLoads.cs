@@ -37,7 +37,7 @@ internal sealed class ActorLoads(ActorSystem system)
     private static Task<long> AskAsync(IActorRef actor, object message) =>
         actor.Ask<long>(message, TimeSpan.FromMinutes(30));
 
-    // With an expression, Akka.NET would compile the arguments anew for each actor.
+    // With an expression, Akka.NET would compile the arguments again for each actor.
     private static Props Writer(string id, string? tag) => Props.Create<EventWriter>(id, tag);
 
     private static void Stop(IActorRef[] actors) => Array.ForEach(actors, actor => actor.Tell(PoisonPill.Instance));

@@ -258,12 +258,12 @@ internal sealed class StartupRecovery
         // The exception's advice applies only to an unchanged directory.
         string finding = cause is LogDamagedException log ?
             $"The log '{log.Path}' is corrupt at byte {log.Offset}: {log.Finding}." : damage;
-        StoredIdentity anew = Quarantine.ClaimDirectory(_disk, Folder, identity, _newBirthId, finding);
+        StoredIdentity claimed = Quarantine.ClaimDirectory(_disk, Folder, identity, _newBirthId, finding);
         NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Log);
         _tell($"{finding} All files of member {identity.MemberId:x} are quarantined in "
             + $"'{Path.Combine(Folder, "quarantine")}'. This node no longer votes as that member. It asks to rejoin "
             + "under a new id, and waits until the others have a quorum without it.");
-        return anew;
+        return claimed;
     }
     // Why this node cannot rejoin as a new member, with the remedy; null if it can.
     private string? RebuildBlocker(StoredIdentity identity, ClusterConfiguration? configuration)
