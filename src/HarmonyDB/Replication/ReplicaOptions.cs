@@ -34,6 +34,9 @@ internal sealed record ReplicaOptions(
     /// <summary>Whether this node, while uninitialized, joins an existing cluster and never creates one.</summary>
     public bool Joins { get; init; }
 
+    /// <summary>The only cluster id that this node may join or serve; 0 for any.</summary>
+    public ulong PinnedClusterId { get; init; }
+
     /// <summary>Whether a follower that is stuck on a full disk may delete its files and rejoin.</summary>
     public bool MayEvict { get; init; }
 

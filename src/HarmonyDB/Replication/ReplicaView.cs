@@ -60,6 +60,9 @@ internal sealed record ReplicaView(
     /// <summary>Where the members are, if they come from Akka.Cluster; otherwise the configuration says.</summary>
     public IReadOnlyDictionary<MemberId, string>? Routes { get; init; }
 
+    /// <summary>The zone of each member that has reported one.</summary>
+    public IReadOnlyDictionary<MemberId, string> Zones { get; init; } = ImmutableDictionary<MemberId, string>.Empty;
+
     /// <summary>Where the leader's remoting listens; null when none is known.</summary>
     public string? LeaderAddress => AddressOf(Leader);
 

@@ -322,7 +322,11 @@ internal sealed class ClusterDiscovery
 /// <summary>The settings of <see cref="ClusterDiscovery"/>.</summary>
 /// <param name="ExpectedVoters">How many members are to vote.</param>
 /// <param name="ReplaceAfter">How long a member may be silent before it is removed.</param>
-internal sealed record DiscoveryOptions(int ExpectedVoters, TimeSpan ReplaceAfter);
+internal sealed record DiscoveryOptions(int ExpectedVoters, TimeSpan ReplaceAfter)
+{
+    /// <summary>This node's failure domain; empty if it has none.</summary>
+    public string Zone { get; init; } = "";
+}
 
 /// <summary>What <see cref="ClusterDiscovery"/> reads of its replica.</summary>
 /// <param name="Identity">This node's identity.</param>
