@@ -28,3 +28,5 @@ compare() {
 
 compare 0.1.0 HarmonyDB HarmonyDB.{Hosting,Raft,Server,Storage}
 compare 0.2.0 HarmonyDB HarmonyDB.{Abstractions,Client,Hosting,Persistence,Raft,Server,Server.Hosting,Storage,TestKit}
+compare 0.3.0 HarmonyDB HarmonyDB.{Abstractions,Client,Collections,Hosting,Persistence,Raft,Server,Server.Hosting} \
+  HarmonyDB.{Storage,TestKit}

@@ -10,8 +10,9 @@ cd "$(dirname "$0")/.."
 case ${1:-} in
   0.1.0) commit=e4d80a2 projects=(src/HarmonyDB.Cli src/HarmonyDB.Hosting) ;;
   0.2.0) commit=1d08a17b projects=(tests/HarmonyDB.Faults src/HarmonyDB.Server.Hosting src/HarmonyDB.TestKit) ;;
+  0.3.0) commit=79e4b6db projects=(tests/HarmonyDB.Faults src/HarmonyDB.Server.Hosting src/HarmonyDB.TestKit) ;;
   *)
-    echo "usage: $0 0.1.0|0.2.0" >&2
+    echo "usage: $0 0.1.0|0.2.0|0.3.0" >&2
     exit 2
     ;;
 esac

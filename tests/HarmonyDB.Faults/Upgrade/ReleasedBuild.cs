@@ -7,7 +7,7 @@ namespace HarmonyDB.Faults.Upgrade;
 /// <param name="ClusterVersion">The newest cluster version that it supports.</param>
 internal sealed record ReleasedBuild(string Name, int ClusterVersion)
 {
-    public static IReadOnlyList<ReleasedBuild> All { get; } = [new("0.1.0", 1), new("0.2.0", 2)];
+    public static IReadOnlyList<ReleasedBuild> All { get; } = [new("0.1.0", 1), new("0.2.0", 2), new("0.3.0", 3)];
 
     /// <summary>Whether it has Akka.Persistence and nodes without data.</summary>
     public bool HasJournal => ClusterVersion >= 2;

@@ -50,14 +50,22 @@ internal sealed class UpgradeRun(
         {
             NodeProcess[] order = [.. cluster.Nodes];
             new Random(seed).Shuffle(order);
-            await run.UpgradeAsync(order[0], order[1], order[2]);
-            await run.TryOldNodesAsync(order[0]);
+            await run.UpgradeTwoAsync(order[0], order[1]);
+            if (release.ClusterVersion < NewVersion)
+            {
+                await run.RaiseVersionAsync(order[0], order[2]);
+                await run.TryOldNodesAsync(order[0]);
+            }
+            else
+            {
+                await run.FinishAndGoBackAsync(order[1], order[2]);
+            }
         }
 
         return await Judgement.RunAsync(cluster, history, registers, new Figures(), deadline.Token);
     }
 
-    private async Task UpgradeAsync(NodeProcess first, NodeProcess second, NodeProcess last)
+    private async Task UpgradeTwoAsync(NodeProcess first, NodeProcess second)
     {
         await ReplaceAsync(first, _current, bySnapshot: true);
         await KillLeaderAsync();
@@ -70,6 +78,20 @@ internal sealed class UpgradeRun(
         await ReplaceAsync(first, released, bySnapshot: true);
         await LeadAsync(first);
         await ReplaceAsync(first, _current);
+    }
+
+    // Between releases of one cluster version, a member can go back even after all have been upgraded.
+    private async Task FinishAndGoBackAsync(NodeProcess upgraded, NodeProcess last)
+    {
+        await ReplaceAsync(last, _current);
+        await KillLeaderAsync();
+        await ReplaceAsync(upgraded, released);
+        await LeadAsync(upgraded);
+        await ExpectVersionAsync(oldVersion);
+    }
+
+    private async Task RaiseVersionAsync(NodeProcess first, NodeProcess last)
+    {
         await ExpectCommandAsync(
             first, succeeds: false, $"{last.Name} (supports version {oldVersion})", "upgrade", "finalize");
 

@@ -10,7 +10,7 @@ namespace HarmonyDB.Tests.Dataless;
 /// </summary>
 public sealed class RemoteContractTests
 {
-    public static TheoryData<string> Releases => ["0.2.0"];
+    public static TheoryData<string> Releases => ["0.2.0", "0.3.0"];
 
     [Theory]
     [MemberData(nameof(Releases))]
