@@ -131,6 +131,11 @@ public sealed record Member(ulong Id, string Name, string RaftAddress, IReadOnly
     /// null. etcd's member list shows it. It does not change how peers connect.
     /// </summary>
     public string? PeerUrlScheme { get; init; }
+
+    /// <summary>
+    /// Its zone (<c>harmony.cluster.zone</c>); null if it has none, or if the responding node has not learned it.
+    /// </summary>
+    public string? Zone { get; init; }
 }
 
 /// <summary>A change of the members that was made.</summary>

@@ -45,6 +45,20 @@ public sealed class HarmonyDbOptions
     public bool AllowBootstrap { get; set; } = true;
 
     /// <summary>
+    /// <c>cluster.zone</c>: this node's zone or rack; 1 to 63 ASCII letters, digits, '-', '_' and '.', or <c>off</c>
+    /// for none. Voters are spread over the zones. It is ignored with a warning unless the members come from
+    /// Akka.Cluster. Default: NAME, if the node has exactly one Akka.Cluster role <c>zone-NAME</c>.
+    /// </summary>
+    public string? Zone { get; set; }
+
+    /// <summary>
+    /// <c>cluster.id</c>: the id of the only database that this node may join or serve, in hexadecimal as the log
+    /// prints it. The node then never bootstraps a database, and the data directory of another one fails its start and
+    /// stays unchanged. A restore or a recovery gives a database a new id. Default: any database.
+    /// </summary>
+    public string? ClusterId { get; set; }
+
+    /// <summary>
     /// Further settings, as HOCON relative to the database's section, such as <c>limits.request-timeout = 10s</c>.
     /// </summary>
     public string? Hocon { get; set; }
@@ -68,6 +82,8 @@ public sealed class HarmonyDbOptions
             {(DataDirectory is null ? "" : $"data-dir = {Quote(DataDirectory)}")}
             {(Role is null ? "" : $"cluster.role = {Quote(Role)}")}
             {(ExpectedMembers is null ? "" : $"cluster.expected-members = {ExpectedMembers}")}
+            {(Zone is null ? "" : $"cluster.zone = {Quote(Zone)}")}
+            {(ClusterId is null ? "" : $"cluster.id = {Quote(ClusterId)}")}
             {(AllowBootstrap ? "" : "cluster.join = on")}
             {(Members.Count == 0 ? "" : $"cluster.members = [{string.Join(", ", members)}]")}
             """;

@@ -516,7 +516,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
             StoreBytes = statistics.FileBytes,
             StoreBytesInUse = (statistics.PageCount - statistics.FreePageCount) * statistics.PageSizeBytes,
             Members = view.Configuration is null ? []
-                : [.. view.Configuration.Members.Select(MemberAdministration.ToMember)],
+                : [.. view.Configuration.Members.Select(member => MemberAdministration.ToMember(member, view))],
         };
     }
 

@@ -77,6 +77,27 @@ public sealed class ClusterStatusTests(RealCluster cluster) : IClassFixture<Real
         Assert.Equal("1073741824", member.GetProperty("snapshot").GetProperty("received_bytes").GetString());
     }
 
+    [Theory]
+    [InlineData("status", @" zone\n.* n1 .* west\n")]
+    [InlineData("status --cluster", @" zone\nn0 .*\nn1 .* west\n")]
+    [InlineData("member list", @" zone\n.* n0 .* yes\n.* n1 .* west\n")]
+    [InlineData("status -w json", "\"n1\"[^}]*\"zone\": ?\"west\"")]
+    [InlineData("status --cluster -w json", "\"n1\"[^}]*\"zone\": ?\"west\"")]
+    [InlineData("member list -w json", "\"n1\"[^}]*\"zone\": ?\"west\"")]
+    public async Task Zones_AreShown_OnlyIfAMemberHasOne(string command, string pattern)
+    {
+        var fake = new FakeCluster();
+        fake.Members.Insert(0, new Member(0xa0, "n0", "h:4053", [], IsLearner: false));
+        CommandRun[] runs = [.. Enumerable.Range(0, 2).Select(_ => new CommandRun { ClientFor = _ => fake })];
+
+        await runs[0].RunAsync(command.Split(' '));
+        fake.Members[1] = fake.Members[1] with { Zone = "west" };
+        await runs[1].RunAsync(command.Split(' '));
+
+        Assert.DoesNotContain("zone", runs[0].Output, StringComparison.Ordinal);
+        Assert.Matches(pattern, runs[1].Output);
+    }
+
     [Fact]
     public void WideTable_OnATerminal_ContinuesBelowWithin80Columns()
     {

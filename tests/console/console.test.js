@@ -372,6 +372,24 @@ describe('web console', () => {
     await assert.rejects(node.call('kv/range', { key: base64('/cas'), revision: 2 }), /compacted/);
   });
 
+  test('zones get a column only if a member has one', async () => {
+    const heading = page.getByRole('columnheader', { name: 'Zone' });
+    await open('');
+    await memberRow(node).waitFor();
+    assert.equal(await heading.count(), 0);
+
+    // Listed members have no zones, so the response gets some.
+    const zones = ['eu-central-1a', '<b>b</b>'];
+    const json = await node.call('cluster/member/list');
+    zones.forEach((zone, i) => Object.assign(json.members[i], { zone }));
+    await page.route('**/member/list', route => route.fulfill({ json }));
+    await open('');
+    await heading.waitFor();
+    assert.deepEqual(await page.locator('td:nth-child(3)').allTextContents(), [...zones, '–']);
+    await picture('zones');
+    await page.unrouteAll({ behavior: 'wait' });
+  });
+
   test('an alarm is shown by member name', async () => {
     const alarm = { memberID: (await node.call('maintenance/status')).header.member_id, alarm: 'NOSPACE' };
     await node.call('maintenance/alarm', { action: 'ACTIVATE', ...alarm });

@@ -30,6 +30,9 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
     /// <summary>The members, as the node knows them.</summary>
     public IReadOnlyList<Client.Member> Members { get; init; } = [];
 
+    /// <summary>The node's zone; null if it has none.</summary>
+    public string? Zone => Members.FirstOrDefault(member => member.Id == Status?.Header.MemberId)?.Zone;
+
     /// <summary>What the user can do about <see cref="Error"/>; null if its cause is not known.</summary>
     public string? Remedy { get; init; }
 

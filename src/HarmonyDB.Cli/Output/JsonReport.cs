@@ -166,11 +166,21 @@ internal static class JsonReport
 
             json.WriteEndArray();
             json.WriteBoolean("isLearner", member.IsLearner);
+            Zone(json, member.Zone);
             json.WriteEndObject();
         }
 
         json.WriteEndArray();
     });
+
+    /// <summary>A member's zone, if it has one.</summary>
+    public static void Zone(Utf8JsonWriter json, string? zone)
+    {
+        if (zone is not null)
+        {
+            json.WriteString("zone", zone);
+        }
+    }
 
     /// <summary>A leadership transfer; <c>to</c> is 0 if no target was named.</summary>
     public static string MoveLeader(ulong from, ulong to) => Write(json =>
@@ -195,6 +205,7 @@ internal static class JsonReport
                 json.WriteStartObject("status");
                 json.WriteString("name", report.Name);
                 json.WriteString("role", report.Role);
+                Zone(json, report.Zone);
                 json.WriteString("version", status.Version);
                 json.WriteNumber("cluster_version", report.ClusterVersion);
                 json.WriteNumber("supported_cluster_version", report.SupportedClusterVersion);

@@ -129,9 +129,17 @@ internal sealed class Terminal
     /// <param name="columns">The headings. One that begins with <c>&gt;</c> is right-aligned.</param>
     /// <param name="rows">The cells, one for each heading. They are never read as markup.</param>
     /// <exception cref="CommandException">The output cannot be written.</exception>
+    /// <remarks>A column whose heading ends with <c>?</c> is left out if all its cells are empty.</remarks>
     public void WriteTable(IReadOnlyList<string> columns, IEnumerable<IReadOnlyList<string>> rows)
     {
-        string[][] cells = [.. rows.Select(row => row.Select(cell => ByteText.ForLine(cell)).ToArray())];
+        IReadOnlyList<string>[] given = [.. rows];
+        int[] shown =
+        [
+            .. Enumerable.Range(0, columns.Count)
+                .Where(i => !columns[i].EndsWith('?') || given.Any(row => row[i].Length > 0)),
+        ];
+        columns = [.. shown.Select(i => columns[i].TrimEnd('?'))];
+        string[][] cells = [.. given.Select(row => shown.Select(i => ByteText.ForLine(row[i])).ToArray())];
         int[] widths = Widths(columns, cells);
         int[] all = [.. Enumerable.Range(0, columns.Count)];
         if (!IsInteractive || columns.Count <= 4 || Fits(all))

@@ -198,7 +198,10 @@ internal static class RemoteConversions
                 ? url.Authority
                 : "",
             [.. member.ClientURLs],
-            member.IsLearner);
+            member.IsLearner)
+        {
+            Zone = member.Zone is "" ? null : member.Zone,
+        };
 
     private static Etcd.RequestOp ToOperation(TxnOperation operation) => operation switch
     {

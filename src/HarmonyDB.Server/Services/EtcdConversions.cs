@@ -38,7 +38,13 @@ internal static class EtcdConversions
 
     public static Member ToWire(this Db.Member member, string peerScheme)
     {
-        var wire = new Member { ID = member.Id, Name = member.Name, IsLearner = member.IsLearner };
+        var wire = new Member
+        {
+            ID = member.Id,
+            Name = member.Name,
+            IsLearner = member.IsLearner,
+            Zone = member.Zone ?? "",
+        };
         wire.PeerURLs.Add($"{member.PeerUrlScheme ?? peerScheme}://{member.RaftAddress}");
         wire.ClientURLs.AddRange(member.ClientUrls);
         return wire;

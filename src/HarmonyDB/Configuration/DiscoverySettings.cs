@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace HarmonyDB.Configuration;
 
@@ -7,8 +8,11 @@ namespace HarmonyDB.Configuration;
 /// Whether and how the members follow Akka.Cluster: <c>harmony.cluster.members-from-akka-cluster</c> and related
 /// settings.
 /// </summary>
-public sealed record DiscoverySettings
+public sealed partial record DiscoverySettings
 {
+    private const string ZoneRolePrefix = "zone-";
+    private const string ZoneForm = "1 to 63 ASCII letters, digits, '-', '_' and '.'";
+
     private DiscoverySettings()
     {
     }
@@ -25,11 +29,19 @@ public sealed record DiscoverySettings
     /// <summary>How long a member may be absent before it is replaced.</summary>
     public required TimeSpan ReplaceAfter { get; init; }
 
+    /// <summary>
+    /// This node's zone, from <c>harmony.cluster.zone</c> or its role <c>zone-NAME</c>. Empty if it has none, or if
+    /// the members do not follow Akka.Cluster.
+    /// </summary>
+    public string Zone { get; private init; } = "";
+
     internal static DiscoverySettings From(SettingsReader reader)
     {
+        bool isOn = reader.Switch("harmony.cluster.members-from-akka-cluster");
         var settings = new DiscoverySettings
         {
-            IsOn = reader.Switch("harmony.cluster.members-from-akka-cluster"),
+            IsOn = isOn,
+            Zone = ReadZone(reader, isOn),
             Role = reader.Text("harmony.cluster.role"),
             ExpectedMembers = reader.Number("harmony.cluster.expected-members", 1, 7),
             ReplaceAfter = reader.Duration(
@@ -71,4 +83,51 @@ public sealed record DiscoverySettings
     internal static string NameOf(string address) => SettingsReader.FitsAsName(address)
         ? address
         : $"{address[..40]}~{XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(address.ToLowerInvariant())):x16}";
+
+    private static string ReadZone(SettingsReader reader, bool isOn)
+    {
+        string zone = reader.Text("harmony.cluster.zone");
+        if (zone is "" or "off")
+        {
+            return isOn && zone is "" ? ZoneFromRoles(reader) : "";
+        }
+
+        if (!ZonePattern().IsMatch(zone))
+        {
+            reader.Problems.Add($"harmony.cluster.zone is \"{zone}\"; it must be {ZoneForm}, or off.");
+        }
+        else if (!isOn)
+        {
+            reader.Warnings.Add("harmony.cluster.zone is ignored, because the members do not come from Akka.Cluster. "
+                + "Remove it, and spread the listed members over the zones yourself.");
+        }
+
+        return isOn ? zone : "";
+    }
+
+    // Roles belong to the application and may mean something else there, so they never fail a start.
+    private static string ZoneFromRoles(SettingsReader reader)
+    {
+        string[] roles =
+        [
+            .. reader.Texts("akka.cluster.roles").Distinct()
+                .Where(role => role.StartsWith(ZoneRolePrefix, StringComparison.Ordinal)),
+        ];
+        if (roles is [var only] && ZonePattern().IsMatch(only.AsSpan(ZoneRolePrefix.Length)))
+        {
+            return only[ZoneRolePrefix.Length..];
+        }
+
+        if (roles is not [])
+        {
+            reader.Warnings.Add(
+                $"This node has no zone: akka.cluster.roles has \"{string.Join("\", \"", roles)}\". Give it exactly "
+                + $"one role zone-NAME, where NAME is {ZoneForm}, or set harmony.cluster.zone to a name or to off.");
+        }
+
+        return "";
+    }
+
+    [GeneratedRegex(@"^[A-Za-z0-9_.-]{1,63}\z")]
+    private static partial Regex ZonePattern();
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
@@ -51,6 +52,9 @@ public sealed partial record HarmonySettings
 
     /// <summary>Whether this node, while uninitialized, joins an existing cluster.</summary>
     public required bool Joins { get; init; }
+
+    /// <summary><c>harmony.cluster.id</c>: the only database that this node joins or serves; 0 for any.</summary>
+    public ulong ClusterId { get; private init; }
 
     /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
     public bool AutoUpgrade { get; init; } = true;
@@ -168,6 +172,7 @@ public sealed partial record HarmonySettings
             BirthProbeInterval = reader.Duration(
                 "harmony.cluster.birth-probe-interval", 50 * Millisecond, TimeSpan.FromSeconds(10)),
             Joins = reader.Switch("harmony.cluster.join"),
+            ClusterId = ReadClusterId(reader),
             AutoUpgrade = reader.Switch("harmony.cluster.auto-upgrade"),
             SnapshotPinTimeout = reader.Duration(
                 "harmony.snapshot.pin-timeout", TimeSpan.FromSeconds(10), TimeSpan.FromHours(24)),
@@ -245,8 +250,11 @@ public sealed partial record HarmonySettings
         RetainLogForFollowersBytes = LogRetainForFollowersBytes,
         AutoUpgrade = AutoUpgrade,
         Joins = Joins,
+        PinnedClusterId = ClusterId,
         MayEvict = CanRejoin,
-        Discovery = Discovery.IsOn ? new DiscoveryOptions(Discovery.ExpectedMembers, Discovery.ReplaceAfter) : null,
+        Discovery = Discovery.IsOn
+            ? new DiscoveryOptions(Discovery.ExpectedMembers, Discovery.ReplaceAfter) { Zone = Discovery.Zone }
+            : null,
         SnapshotPinTimeout = SnapshotPinTimeout,
         RejoinTimeout = RecoveryQuorumTimeout,
         ReadsByLease = Raft.LeaseReads == LeaseReadMode.On,
@@ -264,6 +272,21 @@ public sealed partial record HarmonySettings
         }
 
         return reader.FilePath("harmony.data-dir") is { Length: > 0 } directory ? Path.GetFullPath(directory) : "";
+    }
+
+    private static ulong ReadClusterId(SettingsReader reader)
+    {
+        string text = reader.Text("harmony.cluster.id");
+        bool isId = ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
+            && id != 0;
+        if (!isId && text.Length > 0)
+        {
+            reader.Problems.Add(
+                $"harmony.cluster.id is \"{text}\"; it must be up to 16 hexadecimal digits and not 0, as the log and "
+                + "\"harmony status --cluster\" print it. JSON output has the id in decimal.");
+        }
+
+        return id;
     }
 
     private static string ReadActorSystemName(SettingsReader reader)

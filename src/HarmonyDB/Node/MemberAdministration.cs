@@ -3,6 +3,7 @@ using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Replication;
 
 namespace HarmonyDB.Node;
 
@@ -27,10 +28,11 @@ internal sealed class MemberAdministration
     }
 
     /// <summary>A member as callers see it.</summary>
-    public static Member ToMember(ClusterMember member) =>
+    public static Member ToMember(ClusterMember member, ReplicaView view) =>
         new(member.Id.Value, member.Name, member.RaftAddress, member.ClientUrls, member.IsLearner)
         {
             PeerUrlScheme = member.UrlScheme is "" ? null : member.UrlScheme,
+            Zone = view.Zones.GetValueOrDefault(member.Id) is { Length: > 0 } zone ? zone : null,
         };
 
     /// <summary>Changes the members.</summary>
@@ -74,7 +76,7 @@ internal sealed class MemberAdministration
             ? new MemberChangeResult(
                 _node.Header(incarnation.Files.Keyspace.Revision),
                 response.Member.Value,
-                [.. (response.Configuration?.Members ?? []).Select(ToMember)])
+                [.. (response.Configuration?.Members ?? []).Select(member => ToMember(member, _node.View))])
             : throw Failure(response, change);
     }
 

@@ -17,7 +17,7 @@ internal sealed class MemberShortage(ActorSystem system, DatabaseSetup setup, Fu
 
     /// <summary>What is missing, with the remedy; null if nothing is known to be.</summary>
     public string? Describe() =>
-        !knowsCluster() && (setup.Settings.Discovery.IsOn ? InAkkaCluster() : InList()) is { } text
+        !knowsCluster() && (Pinned() ?? (setup.Settings.Discovery.IsOn ? InAkkaCluster() : InList())) is { } text
             ? setup.WithOwnPaths(text)
             : null;
 
@@ -45,6 +45,12 @@ internal sealed class MemberShortage(ActorSystem system, DatabaseSetup setup, Fu
             }
         }
     }
+
+    // More nodes would not help: this one takes part in no new database.
+    private string? Pinned() => setup.Settings.ClusterId is not 0 and var id
+        ? $"This node is waiting for cluster {id:x16}, which harmony.cluster.id names. Start that cluster's members, "
+            + "check the seed nodes or the list of members, or correct the setting."
+        : null;
 
     private string? InAkkaCluster()
     {

@@ -19,7 +19,8 @@ internal sealed class MemberListCommand : ICommand
     }
 
     /// <summary>Columns of a table of members.</summary>
-    public static IReadOnlyList<string> Columns { get; } = ["id", "name", "raft address", "client endpoints", "votes"];
+    public static IReadOnlyList<string> Columns { get; } =
+        ["id", "name", "raft address", "client endpoints", "votes", "zone?"];
 
     /// <inheritdoc/>
     public string[] Examples => ["harmony member list", "harmony member list -w json"];
@@ -28,7 +29,7 @@ internal sealed class MemberListCommand : ICommand
     public static IReadOnlyList<string> Row(Member member) =>
     [
         MemberId.Text(member.Id), member.Name, member.RaftAddress, string.Join(',', member.ClientUrls),
-        member.IsLearner ? "no, learner" : "yes",
+        member.IsLearner ? "no, learner" : "yes", member.Zone ?? "",
     ];
 
     /// <inheritdoc/>

@@ -29,6 +29,9 @@ internal static class MemberLists
         .. from member in members
            let url = member.PeerURLs.FirstOrDefault() ?? ""
            let address = url.StartsWith(PeerScheme, StringComparison.Ordinal) ? url[PeerScheme.Length..] : url
-           select new Member(member.ID, member.Name, address, [.. member.ClientURLs], member.IsLearner),
+           select new Member(member.ID, member.Name, address, [.. member.ClientURLs], member.IsLearner)
+           {
+               Zone = member.Zone is "" ? null : member.Zone,
+           },
     ];
 }

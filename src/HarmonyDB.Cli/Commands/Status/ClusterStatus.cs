@@ -24,7 +24,8 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
         else
         {
             terminal.WriteTable(
-                ["name", "id", "role", "state", ">lag", ">version", "last contact", "alarms"], members.Select(Row));
+                ["name", "id", "role", "state", ">lag", ">version", "last contact", "alarms", "zone?"],
+                members.Select(Row));
             terminal.WriteLine(
                 $"cluster {_status.Header.ClusterId:x}: version {_status.ClusterVersion}, "
                 + $"term {_status.Header.RaftTerm}, revision {_status.Header.Revision}");
@@ -57,6 +58,7 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
         member.Progress.SupportedClusterVersion is > 0 and var version ? $"{version}" : "-",
         member.LastContact,
         string.Join(',', Alarms(member)),
+        member.Member.Zone ?? "",
     ];
 
     private IEnumerable<string> Alarms(MemberHealth member) => _status.Alarms
@@ -75,6 +77,7 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
             JsonReport.Number(json, "ID", member.Member.Id);
             json.WriteString("name", member.Member.Name);
             json.WriteString("role", member.Role);
+            JsonReport.Zone(json, member.Member.Zone);
             json.WriteBoolean("down", member.Progress.IsDown);
             JsonReport.Number(json, "lag", member.Progress.Lag ?? -1);
             JsonReport.Number(json, "last_contact_ms", (long?)member.Progress.LastContact?.TotalMilliseconds ?? -1);

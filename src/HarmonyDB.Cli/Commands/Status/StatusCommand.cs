@@ -14,7 +14,7 @@ internal sealed class StatusCommand : ICommand
     private static readonly string[] Columns =
     [
         "endpoint", "name", "id", "role", "leader", ">term", ">index", ">applied", ">revision", ">db size",
-        ">version", ">supports", "errors",
+        ">version", ">supports", "errors", "zone?",
     ];
 
     private readonly CommandHost _host;
@@ -123,6 +123,7 @@ internal sealed class StatusCommand : ICommand
                 $"{report.ClusterVersion}",
                 $"{report.SupportedClusterVersion}",
                 string.Join("; ", report.Errors),
+                report.Zone ?? "",
             ]
             : [report.Endpoint, "", "", report.Role, .. Enumerable.Repeat("", Columns.Length - 4)])));
         foreach (var error in reports.Select(report => report.Error).OfType<string>())

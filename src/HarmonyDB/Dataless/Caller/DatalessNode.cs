@@ -39,7 +39,10 @@ internal sealed class DatalessNode : IVersionGate
             {
                 Gateway.Stop(new NodeStoppedException("The node has stopped.", failure));
                 _ = _stopped.CancelAsync();
-            });
+            })
+        {
+            PinnedClusterId = settings.ClusterId,
+        };
         _actor = system.ActorOf(RemoteClientActor.Props(client), paths.RootName);
 
         TimeSpan Clock() => TimeProvider.System.GetElapsedTime(started);

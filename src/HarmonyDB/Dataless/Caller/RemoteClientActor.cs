@@ -99,6 +99,12 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
             return;
         }
 
+        // A member of another database counts as one that does not serve and knows no leader.
+        if (message.State is { } reported && !_settings.Accepts(reported.ClusterId))
+        {
+            message.State = new MemberState { ClusterId = reported.ClusterId };
+        }
+
         channel.Receive(message);
         if (channel.State is { Leader: not 0 } state && message.State is not null)
         {
@@ -166,10 +172,22 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         foreach (RemoteCall late in _unassigned.Values.Where(call => call.Deadline <= now).ToArray())
         {
             _unassigned.Remove(late.Opening.Call);
-            late.Fail(new RequestTimeoutException(_channels.Count == 0
-                ? "No member of the database was found. Is a node that holds data up?"
-                : $"No member of the database could serve the request. Tried: {string.Join(", ", _channels.Keys)}."));
+            late.Fail(new RequestTimeoutException(WhyUnserved()));
         }
+    }
+
+    private string WhyUnserved()
+    {
+        MemberChannel? foreign = _channels.Values.FirstOrDefault(
+            channel => channel.State is { ClusterId: not 0 and var id } && !_settings.Accepts(id));
+        string mismatch = foreign is null
+            ? ""
+            : $" {foreign.Address} has cluster {foreign.State!.ClusterId:x16}, but this node's cluster.id is "
+                + $"{_settings.PinnedClusterId:x16}. Correct that setting, or the seed nodes or members.";
+        return _channels.Count == 0
+            ? "No member of the database was found. Is a node that holds data up?"
+            : $"No member of the database could serve the request. Tried: {string.Join(", ", _channels.Keys)}."
+                + mismatch;
     }
 
     // Calls stay with one member until it fails, or lacks a leader that another member has.
@@ -251,4 +269,10 @@ internal sealed record RemoteClientSettings(
 {
     /// <summary>After this many keep-alives without a response a member is taken to be unavailable.</summary>
     public const int MaxMissedKeepAlives = 4;
+
+    /// <summary>The only cluster that the node may use; 0 for any.</summary>
+    public ulong PinnedClusterId { get; init; }
+
+    /// <summary>Whether the node may use the members of this cluster.</summary>
+    public bool Accepts(ulong clusterId) => PinnedClusterId == 0 || clusterId == PinnedClusterId;
 }
