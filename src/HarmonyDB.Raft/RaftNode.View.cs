@@ -19,6 +19,7 @@ public sealed partial class RaftNode
         {
             _leader = value;
             _ledTerm = value.IsNone ? _ledTerm : Term;
+            MayReuseTerm &= value.IsNone;
         }
     }
 
@@ -36,6 +37,24 @@ public sealed partial class RaftNode
 
     /// <summary>The first index that the log can read back. What came before it is in snapshots only.</summary>
     public LogIndex FirstIndex => Log.FirstIndex;
+
+    /// <summary>
+    /// Each term of the log with the first index known to have it, ascending. The list is live: later calls change it.
+    /// </summary>
+    public IReadOnlyList<(LogIndex FirstIndex, Term Term)> TermBoundaries => Log.Boundaries;
+
+    /// <summary>
+    /// Whether this member has committed an entry of its term, and has heard its leader, or as leader a quorum, within
+    /// the minimum election timeout.
+    /// </summary>
+    public bool HasQuorum =>
+        Log.Matches(Commit, Term) && (Role == Role.Leader ? _behavior.LeadsWithQuorum : Ballot.HearsLeader);
+
+    /// <summary>
+    /// Whether this member lacks entries that it acknowledged in this term, as after its disk was reverted (R41). It
+    /// then ignores that leader, and votes only for a log that has them. Not remembered across a restart.
+    /// </summary>
+    public bool HasLostEntries => Ballot.LostIn == Term;
 
     /// <summary>The configuration in force: the newest in the log, committed or not (Raft paper, section 6).</summary>
     public Configuration Configuration => _configurations.Current;

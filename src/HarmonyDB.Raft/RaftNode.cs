@@ -12,6 +12,8 @@ namespace HarmonyDB.Raft;
 /// </summary>
 public sealed partial class RaftNode
 {
+    private const ulong MaximumSkippedTerms = 1_000_000;
+
     private readonly ConfigurationHistory _configurations;
     private readonly Membership _membership;
     private readonly ApplyQueue _applyQueue;
@@ -46,6 +48,7 @@ public sealed partial class RaftNode
         Term = _ledTerm = restore.HardState.Term;
         Vote = restore.HardState.Vote;
         Random = random;
+        MayReuseTerm = restore.MayBeOldCopy;
         _configurations = new ConfigurationHistory(restore);
         _configurations.AppliedTo(restore.Applied);
         _membership = new Membership(this, _configurations);
@@ -84,6 +87,9 @@ public sealed partial class RaftNode
     internal TimeSpan Now { get; private set; }
 
     internal MemberId Vote { get; private set; }
+
+    /// <summary>Whether the next term may have had a leader that this member, or a voter, has forgotten.</summary>
+    internal bool MayReuseTerm { get; set; }
 
     /// <summary>
     /// The time added to the election timeout for recent terms without a leader. If votes take longer than the timeout
@@ -425,7 +431,8 @@ public sealed partial class RaftNode
     internal void Campaign(bool isLeadershipTransfer)
     {
         Invariant.Check(_membership.MayBeNeededToWin, $"Member {Id} is not a voter and cannot campaign.");
-        Term = Term.Next;
+        Term = MayReuseTerm ? new Term(Term.Next.Value + (Random.NextUInt64() % MaximumSkippedTerms)) : Term.Next;
+        MayReuseTerm = false;
         Vote = Id;
         Leader = MemberId.None;
         Become(new Candidate(this, isLeadershipTransfer));

@@ -36,6 +36,13 @@ public sealed record RaftRestore(
     /// </summary>
     public IReadOnlyList<(LogIndex Index, Configuration Configuration)> EarlierConfigurations { get; init; } = [];
 
+    /// <summary>
+    /// Whether the disk may be a clone, or may have been reverted to a snapshot. The next terms may then have been used
+    /// already, for other entries. So an election that this member takes part in before it has known a leader skips
+    /// a random number of terms, up to a million, and index and term still identify an entry. Off by default.
+    /// </summary>
+    public bool MayBeOldCopy { get; init; }
+
     /// <summary>The start of a member whose log is empty.</summary>
     /// <param name="configuration">
     /// The members, when they are known from elsewhere; otherwise <see cref="Configuration.Empty"/>.

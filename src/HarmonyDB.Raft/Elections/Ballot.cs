@@ -13,6 +13,9 @@ internal sealed class Ballot
     private readonly RaftNode _node;
     private TimeSpan _withheldUntil;
 
+    // The last committed entry that this member is known to have lost.
+    private (Term Term, LogIndex Index) _lost;
+
     /// <summary>
     /// Starts without a leader. With leases on, it withholds its vote at first, since it may have promised that before
     /// a restart.
@@ -28,12 +31,26 @@ internal sealed class Ballot
     /// </summary>
     public bool IsWithheld => _node.Options.CheckQuorum && _node.Now < _withheldUntil;
 
+    /// <summary>Whether this member has a leader, and has heard it within the minimum election timeout.</summary>
+    public bool HearsLeader => !_node.Leader.IsNone && _node.Now < _withheldUntil;
+
+    /// <summary>The last term in which this member found that it has lost acknowledged entries.</summary>
+    public Term? LostIn { get; private set; }
+
     /// <summary>
     /// Whether this member may campaign. It may not while a committed configuration is unapplied, since it may not know
     /// how to reach its peers (R14, etcd's hasUnappliedConfChanges), or while its disk is stalled, since it could not
     /// save its vote (R38).
     /// </summary>
-    public bool CanCampaign => _node.MayBeNeededToWin && !_node.HasUnappliedConfiguration && !_node.IsDiskStalled;
+    public bool CanCampaign => _node.MayBeNeededToWin && !_node.HasUnappliedConfiguration && !_node.IsDiskStalled
+        && CoversLoss(_node.Log.LastIndex, _node.Log.LastTerm);
+
+    /// <summary>This member has lost a committed entry. It votes as if its log still held it (R41).</summary>
+    public void Lost(LogIndex index, Term term)
+    {
+        LostIn = _node.Term;
+        _lost = (term, index);
+    }
 
     /// <summary>
     /// Records a message from the leader. The clock was set after the message arrived, so this promise starts no
@@ -56,8 +73,10 @@ internal sealed class Ballot
         var free = message.CandidateTerm > _node.Term
             || (message.CandidateTerm == _node.Term && IsFreeFor(message.From));
         var granted = free && !isPreceded && !IsWithheld && IsElectable(message.LastLogIndex, message.LastLogTerm);
-        _node.Outbox.Send(
-            new RequestPreVoteResponse(_node.Id, message.From, _node.Term, message.CandidateTerm, granted));
+        _node.Outbox.Send(new RequestPreVoteResponse(_node.Id, message.From, _node.Term, message.CandidateTerm, granted)
+        {
+            MayBeOldCopy = _node.MayReuseTerm,
+        });
         return granted;
     }
 
@@ -82,5 +101,9 @@ internal sealed class Ballot
     // The candidate need not be in this member's configuration, which may be out of date (R6). A member without any
     // configuration must not vote.
     private bool IsElectable(LogIndex lastLogIndex, Term lastLogTerm) =>
-        !_node.Configuration.IsEmpty && _node.Log.IsUpToDate(lastLogIndex, lastLogTerm);
+        !_node.Configuration.IsEmpty && CoversLoss(lastLogIndex, lastLogTerm)
+        && _node.Log.IsUpToDate(lastLogIndex, lastLogTerm);
+
+    private bool CoversLoss(LogIndex lastLogIndex, Term lastLogTerm) =>
+        lastLogTerm >= _lost.Term && lastLogIndex >= _lost.Index;
 }

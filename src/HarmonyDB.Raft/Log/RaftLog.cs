@@ -56,6 +56,9 @@ internal sealed class RaftLog
     /// <summary>The term of the last entry.</summary>
     public Term LastTerm => _terms.TermAt(LastIndex);
 
+    /// <summary>The first known index of each term.</summary>
+    public IReadOnlyList<(LogIndex FirstIndex, Term Term)> Boundaries => _terms.All;
+
     /// <summary>The last index known to be committed. Never decreases.</summary>
     public LogIndex Commit { get; private set; }
 

@@ -8,6 +8,9 @@ internal sealed class TermBoundaries
 {
     private readonly List<(LogIndex FirstIndex, Term Term)> _boundaries = [];
 
+    /// <summary>The boundaries, ascending.</summary>
+    public IReadOnlyList<(LogIndex FirstIndex, Term Term)> All => _boundaries;
+
     /// <summary>Records the term of a newly appended entry.</summary>
     public void Append(LogIndex index, Term term)
     {

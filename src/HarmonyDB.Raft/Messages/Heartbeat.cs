@@ -10,4 +10,8 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="LeaderCommit">The leader's commit index, but never beyond what the receiver is known to hold.</param>
 /// <param name="Round">The heartbeat round. It increases within a term and is never reused (R18).</param>
 public sealed record Heartbeat(MemberId From, MemberId To, Term Term, LogIndex LeaderCommit, ulong Round)
-    : RaftMessage(From, To, Term);
+    : RaftMessage(From, To, Term)
+{
+    /// <summary>The term of the entry at <see cref="LeaderCommit"/>; zero if the leader does not know or say.</summary>
+    public Term CommitTerm { get; init; }
+}

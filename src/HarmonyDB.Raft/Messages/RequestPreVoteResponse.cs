@@ -11,4 +11,8 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="CandidateTerm">The term that was asked about.</param>
 /// <param name="VoteGranted">Whether the voter would grant its vote now.</param>
 public sealed record RequestPreVoteResponse(MemberId From, MemberId To, Term Term, Term CandidateTerm, bool VoteGranted)
-    : RaftMessage(From, To, Term);
+    : RaftMessage(From, To, Term)
+{
+    /// <summary>Whether the voter may have forgotten a term (<see cref="RaftRestore.MayBeOldCopy"/>).</summary>
+    public bool MayBeOldCopy { get; init; }
+}

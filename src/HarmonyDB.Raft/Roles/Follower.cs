@@ -126,6 +126,12 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             Node.Drop(DropReason.SecondLeader);
             return false;
         }
+        if (Node.HasLostEntries)
+        {
+            // Any response would count towards the leader's quorum. A later leader assumes nothing about this log.
+            Node.Drop(DropReason.CommitBeyondLast);
+            return false;
+        }
         // A leader that still wants the transfer repeats it after the next response. A commit notice gets no response.
         _campaignsWhenApplied &= message is AppendEntries { IsNotice: true };
         Node.Leader = message.From;
@@ -236,14 +242,21 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
 
     private void OnHeartbeat(Heartbeat message)
     {
-        if (message.LeaderCommit > Log.LastIndex)
+        var isComparable = Log.TryTermAt(message.LeaderCommit, out var term) && message.CommitTerm > Term.Zero;
+        if (message.LeaderCommit > Log.LastIndex || (isComparable && term != message.CommitTerm))
         {
-            // This member acknowledged these entries and no longer has them. It must not confirm anything further
-            // (R41).
+            // This member acknowledged these entries and no longer has them (R41). A late heartbeat cannot say that:
+            // only a leader of a later term truncates them.
             Node.Drop(DropReason.CommitBeyondLast);
+            Node.Ballot.Lost(message.LeaderCommit, message.CommitTerm);
+            Node.BecomeFollower();
             return;
         }
-        Node.CommitTo(message.LeaderCommit);
+        // A reverted log may end with entries that were replaced since, so the index alone proves nothing.
+        if (isComparable || Log.LastTerm == Node.Term)
+        {
+            Node.CommitTo(message.LeaderCommit);
+        }
         Node.Outbox.Send(new HeartbeatResponse(Node.Id, message.From, Node.Term, message.Round));
     }
 
@@ -259,6 +272,13 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     {
         if (message.RequestId > _forwardedRound)
         {
+            return;
+        }
+        // A read index has the leader's term. A later one is reached only through entries that match the leader's.
+        if (!message.Rejected && message.Index <= Log.Commit && !Log.Matches(Log.Commit, Node.Term))
+        {
+            Node.Drop(DropReason.ConflictsWithCommitted);
+            _reads.FailAll(Node.Outbox);
             return;
         }
         while (_reads.TryComplete(message.RequestId, out _, out var requests))

@@ -86,6 +86,7 @@ internal sealed class PreCandidate(RaftNode node) : RoleBehavior(node)
             Node.AdoptTerm(message.Term);
             return;
         }
+        Node.MayReuseTerm |= message.MayBeOldCopy;
         Count(message.From, message.VoteGranted);
     }
 

@@ -196,7 +196,8 @@ internal sealed class Replication(RaftNode node)
             if (isForAll || peer.IsInFastestQuorum)
             {
                 var commit = LogIndex.Min(Log.Commit, peer.Match);
-                node.Outbox.Send(new Heartbeat(node.Id, peer.Member, node.Term, commit, round));
+                Log.TryTermAt(commit, out var term);
+                node.Outbox.Send(new Heartbeat(node.Id, peer.Member, node.Term, commit, round) { CommitTerm = term });
                 peer.CommitSent(commit);
             }
         }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -140,7 +141,7 @@ internal sealed class RaftActor : ReceiveActor
         On<SnapshotOpened>(opened => _replica.SnapshotOpened(opened.TransferId, opened.Index, opened.TotalBytes));
         On<SnapshotRead>(read => _replica.SnapshotRead(read.TransferId, read.Data, read.IsEnd));
         On<SnapshotWritten>(written => _replica.SnapshotWritten(written.Bytes));
-        On<SnapshotChecked>(snapshot => _replica.SnapshotChecked(snapshot.Problem));
+        On<SnapshotChecked>(snapshot => _replica.SnapshotChecked(snapshot.Problem, snapshot.LackedSpace));
         On<StoreSwapped>(_ => _replica.StoreSwapped());
     }
 
@@ -290,15 +291,18 @@ internal sealed class RaftActor : ReceiveActor
             case NoticeEffect notice:
                 _log.Notice(notice);
                 break;
+            case StopEffect { RefusedBy: not 0 } stop:
+                var refusal = new DirectoryRefusedException(stop.RefusedBy, stop.Reason);
+                Context.Parent.Tell(new PartFailed("Its data directory is refused", refusal));
+                break;
             case StopEffect stop:
                 Context.Parent.Tell(new StopNode(stop.Reason));
                 break;
             case RejoinEffect rejoin:
                 Context.Parent.Tell(new PartFailed("It joins as a new member", new RejoinException(rejoin.Reason)));
                 break;
-            case EvictEffect:
-                Context.Parent.Tell(
-                    new PartFailed("The disk has no room to apply the log", new DataFolder.StoreEvictionException()));
+            case EvictEffect evict:
+                Context.Parent.Tell(new PartFailed(evict.Reason, new StoreEvictionException()));
                 break;
         }
     }

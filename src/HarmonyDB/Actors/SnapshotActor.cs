@@ -16,18 +16,14 @@ internal sealed class SnapshotActor : ReceiveActor
     private readonly NodeFiles _files;
     private readonly IncomingSnapshot _incoming;
     private readonly Dictionary<ulong, SnapshotSource> _sources = [];
-    private readonly StoreEviction? _eviction;
-    private readonly long _started = TimeProvider.System.GetTimestamp();
 
     /// <summary>Creates the actor for an open data directory.</summary>
     /// <param name="files">The directory.</param>
     /// <param name="stopping">
     /// Cancelled when the actor is to stop, which it can only between two messages: ends a verification.
     /// </param>
-    /// <param name="mayEvict">Whether the store may be deleted for a snapshot that does not fit beside it.</param>
-    public SnapshotActor(NodeFiles files, bool mayEvict, CancellationToken stopping)
+    public SnapshotActor(NodeFiles files, CancellationToken stopping)
     {
-        _eviction = mayEvict ? new StoreEviction() : null;
         _files = files;
         _incoming = files.CreateIncomingSnapshot();
         Receive<OpenSnapshotEffect>(open => Sender.Tell(Open(open.TransferId)));
@@ -64,9 +60,8 @@ internal sealed class SnapshotActor : ReceiveActor
     }
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
-    public static Props Props(NodeFiles files, bool mayEvict = false, CancellationToken stopping = default) =>
-        Akka.Actor.Props.Create(() => new SnapshotActor(files, mayEvict, stopping))
-            .WithDispatcher(NodeDispatchers.Snapshots);
+    public static Props Props(NodeFiles files, CancellationToken stopping = default) =>
+        Akka.Actor.Props.Create(() => new SnapshotActor(files, stopping)).WithDispatcher(NodeDispatchers.Snapshots);
 
     /// <inheritdoc/>
     protected override void PostStop()
@@ -129,23 +124,5 @@ internal sealed class SnapshotActor : ReceiveActor
         }
     }
 
-    private void ReportChecked(string? problem)
-    {
-        Sender.Tell(new SnapshotChecked(problem));
-        if (_incoming.LackedSpace)
-        {
-            NoteLackOfSpace();
-        }
-    }
-
-    // A log that begins at entry 1 would only fill the store again.
-    private void NoteLackOfSpace()
-    {
-        TimeSpan now = TimeProvider.System.GetElapsedTime(_started);
-        if (_eviction?.IsDueAfterFailure(now, _files.Keyspace.AppliedIndex) == true && _files.Log.FirstIndex > 1)
-        {
-            Context.Parent.Tell(
-                new PartFailed("The disk has no room for the leader's snapshot", new StoreEvictionException()));
-        }
-    }
+    private void ReportChecked(string? problem) => Sender.Tell(new SnapshotChecked(problem, _incoming.LackedSpace));
 }

@@ -126,7 +126,9 @@ internal sealed class NodeFiles : IDisposable
             @lock = disk.Lock(lockPath);
             DirectoryChecks.RefuseUnreliableFileSystem(disk, directory, lockPath);
             StoredIdentity identity = OpenIdentity(settings, disk, directory, newBirthId);
+            DirectoryChecks.RefuseOtherCluster(identity, settings);
             DirectoryChecks.RefuseRemoved(identity, settings);
+            RefusalMark.Check(disk, identity, settings);
 
             // The lock has the name that tools look for, but the directory holds it: a snapshot that replaces the store
             // must not wait for readers.
@@ -348,8 +350,8 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>
-    /// Durably records what the next start must know of the failure that stops the node: if a page of the store is
-    /// corrupt or its state has diverged, the store must be quarantined.
+    /// Durably records what the next start must know of the failure that stops the node: a refusal, a decision to
+    /// rejoin, or that the store must be quarantined because a page is corrupt or its state has diverged.
     /// </summary>
     /// <param name="failure">The failure that stopped the node, if any.</param>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
@@ -358,6 +360,15 @@ internal sealed class NodeFiles : IDisposable
     /// </exception>
     public void NoteFailure(Exception? failure)
     {
+        if (failure is DirectoryRefusedException refusal)
+        {
+            RefusalMark.Write(_disk, _directory, refusal.RefusedBy, refusal.Message);
+        }
+        else if (failure is RejoinException && !Identity.IsRemoved)
+        {
+            Quarantine.MarkForRejoin(_disk, _directory, failure.Message);
+        }
+
         for (Exception? cause = failure; cause is not null; cause = cause.InnerException)
         {
             // After a snapshot has replaced the store, a corrupt page may belong to the old store. Corruption in the

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 
 namespace HarmonyDB.Messages;
 
@@ -39,6 +40,18 @@ internal sealed record NodeReport(NodePhase Phase)
     /// <summary>The bytes in use in its store.</summary>
     public long StoreBytes { get; init; }
 
+    /// <summary>Its zone; empty if it has none.</summary>
+    public string Zone { get; init; } = "";
+
+    /// <summary>The voters of its configuration; empty before release 0.4.0. The type compares by value.</summary>
+    public RepeatedField<ulong> Voters { get; init; } = [];
+
+    /// <summary>The log index of its configuration; 0 before release 0.4.0.</summary>
+    public ulong ConfigurationIndex { get; init; }
+
+    /// <summary>Whether it has served while a majority of its voters was in this Akka.Cluster.</summary>
+    public bool IsEstablished { get; init; }
+
     /// <summary>Whether it was restored, and has logged nothing since.</summary>
     public bool IsUnusedRestore => Lineage is { Restores: > 0 } lineage && lineage.RestoredIndex == LastIndex;
 
@@ -58,6 +71,10 @@ internal sealed record NodeReport(NodePhase Phase)
             Lineage = wire.Lineage is null ? null : Messages.Lineage.FromWire(wire.Lineage),
             LastIndex = wire.LastIndex,
             StoreBytes = wire.StoreBytes,
+            Zone = wire.Zone,
+            Voters = wire.Voters,
+            ConfigurationIndex = wire.ConfigurationIndex,
+            IsEstablished = wire.IsEstablished,
         };
 
     /// <summary>The field of a message.</summary>
@@ -75,6 +92,10 @@ internal sealed record NodeReport(NodePhase Phase)
         Lineage = Lineage?.ToWire(),
         LastIndex = LastIndex,
         StoreBytes = StoreBytes,
+        Zone = Zone,
+        Voters = { Voters },
+        ConfigurationIndex = ConfigurationIndex,
+        IsEstablished = IsEstablished,
     };
 }
 

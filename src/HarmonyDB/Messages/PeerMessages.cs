@@ -9,6 +9,9 @@ internal interface IPeerMessage;
 /// <summary>A Raft message and the cluster it belongs to.</summary>
 internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage
 {
+    /// <summary>The sender's history; null once the logs are known to match, and before release 0.4.0.</summary>
+    public HistoryReport? History { get; init; }
+
     /// <summary>On a response to the leader: the snapshot that the sender is receiving, if any.</summary>
     public Client.SnapshotProgress? IncomingSnapshot { get; init; }
 
@@ -44,6 +47,9 @@ internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) 
 {
     /// <summary>The sender's report for the census of its Akka.Cluster; null in other Hello messages.</summary>
     public NodeReport? Report { get; init; }
+
+    /// <summary>The sender's history; null if it is uninitialized, and before release 0.4.0.</summary>
+    public HistoryReport? History { get; init; }
 }
 
 /// <summary>
@@ -82,6 +88,9 @@ internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? 
     /// The cluster version, if the rejection is that the other node does not support it; otherwise 0.
     /// </summary>
     public int RequiredVersion { get; init; }
+
+    /// <inheritdoc cref="Hello.History"/>
+    public HistoryReport? History { get; init; }
 }
 
 /// <summary>

@@ -146,6 +146,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         SupportedVersion = ClusterVersion.ToWire(hello.Sender.SupportedVersion),
         HoldsVersion = hello.Sender.HoldsVersion,
         Report = hello.Report?.ToWire(),
+        History = hello.History?.ToWire(),
     };
 
     private static Hello FromWire(HelloMessage wire) => new(
@@ -159,6 +160,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         [.. wire.Listed])
     {
         Report = NodeReport.FromWire(wire.Report),
+        History = HistoryReport.FromWire(wire.History),
     };
 
     private static HelloResponseMessage ToWire(HelloResponse answer) => new()
@@ -180,6 +182,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         SupportedVersion = ClusterVersion.ToWire(answer.Sender.SupportedVersion),
         HoldsVersion = answer.Sender.HoldsVersion,
         RequiredVersion = (uint)answer.RequiredVersion,
+        History = answer.History?.ToWire(),
         Settings = answer.Settings is null ? null : ToWire(answer.Settings),
     };
 
@@ -208,6 +211,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         GreetedMemberId = wire.GreetedMemberId,
         LeaderAddress = wire.LeaderAddress,
         RequiredVersion = wire.RequiredVersion == 0 ? 0 : ClusterVersion.FromWire(wire.RequiredVersion),
+        History = HistoryReport.FromWire(wire.History),
     };
 
     private static ElectionSettings FromWire(ElectionSettingsMessage wire) =>

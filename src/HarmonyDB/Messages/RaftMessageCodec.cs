@@ -19,6 +19,7 @@ internal static class RaftMessageCodec
             From = message.From.Value,
             To = message.To.Value,
             Term = message.Term.Value,
+            History = frame.History?.ToWire(),
         };
         wire.IncomingSnapshot = SnapshotCodec.ToWire(frame.IncomingSnapshot);
         wire.SupportedVersion = ClusterVersion.ToWire(frame.SupportedVersion);
@@ -45,6 +46,7 @@ internal static class RaftMessageCodec
             case Heartbeat heartbeat:
                 wire.Heartbeat =
                     new HeartbeatMessage { LeaderCommit = heartbeat.LeaderCommit.Value, Round = heartbeat.Round };
+                wire.Heartbeat.CommitTerm = heartbeat.CommitTerm.Value;
                 wire.Heartbeat.Report = frame.Progress is { } progress ? ToWire(progress) : null;
                 wire.Heartbeat.MayEvictThrough = frame.MayEvictThrough.Value;
                 if (frame.IsAuthEnabled is { } isAuthEnabled)
@@ -80,6 +82,7 @@ internal static class RaftMessageCodec
                 {
                     CandidateTerm = response.CandidateTerm.Value,
                     VoteGranted = response.VoteGranted,
+                    MayBeOldCopy = response.MayBeOldCopy,
                 };
                 break;
             case TimeoutNow:
@@ -126,7 +129,10 @@ internal static class RaftMessageCodec
                 new LogIndex(wire.AppendEntriesResponse.ConflictIndex),
                 new Term(wire.AppendEntriesResponse.ConflictTerm)),
             PeerFrameMessage.BodyOneofCase.Heartbeat =>
-                new Heartbeat(from, to, term, new LogIndex(wire.Heartbeat.LeaderCommit), wire.Heartbeat.Round),
+                new Heartbeat(from, to, term, new LogIndex(wire.Heartbeat.LeaderCommit), wire.Heartbeat.Round)
+                {
+                    CommitTerm = new Term(wire.Heartbeat.CommitTerm),
+                },
             PeerFrameMessage.BodyOneofCase.HeartbeatResponse =>
                 new HeartbeatResponse(from, to, term, wire.HeartbeatResponse.Round),
             PeerFrameMessage.BodyOneofCase.RequestVote => new RequestVote(
@@ -142,7 +148,10 @@ internal static class RaftMessageCodec
                 new Term(wire.RequestPreVote.LastLogTerm)),
             PeerFrameMessage.BodyOneofCase.RequestPreVoteResponse => new RequestPreVoteResponse(
                 from, to, term, new Term(wire.RequestPreVoteResponse.CandidateTerm),
-                wire.RequestPreVoteResponse.VoteGranted),
+                wire.RequestPreVoteResponse.VoteGranted)
+            {
+                MayBeOldCopy = wire.RequestPreVoteResponse.MayBeOldCopy,
+            },
             PeerFrameMessage.BodyOneofCase.TimeoutNow => new TimeoutNow(from, to, term),
             PeerFrameMessage.BodyOneofCase.ReadIndexRequest =>
                 new ReadIndexRequest(from, to, term, wire.ReadIndexRequest.RequestId),
@@ -157,6 +166,7 @@ internal static class RaftMessageCodec
         };
         return new PeerFrame(wire.ClusterId, message)
         {
+            History = HistoryReport.FromWire(wire.History),
             IncomingSnapshot = SnapshotCodec.FromWire(wire.IncomingSnapshot),
             SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
             Progress = wire.Heartbeat?.Report is { } report ? [.. report.Members.Select(FromWire)] : null,

@@ -31,7 +31,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         return new NodeParts(
             Log: () => LogActor.Props(_files, Settings.LogStallThreshold),
             Storage: () => StorageActor.Props(_files, Settings.Store, Settings.LogStallThreshold),
-            Snapshots: () => SnapshotActor.Props(_files, StoreEviction.IsAllowed(Settings), incarnation.Stopping),
+            Snapshots: () => SnapshotActor.Props(_files, incarnation.Stopping),
             Members: () => MembershipActor.Props(ClusterId, node.Clock, node.Paths.Part("members")),
             Client: ClientProps,
             Leases: LeaseProps,

@@ -1,4 +1,3 @@
-using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;

@@ -4,8 +4,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// What a leader knows of its followers' full disks. It keeps a majority able to apply a compaction, and lets a
-/// follower that is stuck give up its files. Pure.
+/// What a leader knows of its followers' full disks. It keeps a majority able to apply a compaction, and finds the
+/// followers that are stuck. Pure.
 /// </summary>
 /// <param name="activeFor">How long a peer counts as present after it was heard.</param>
 internal sealed class FullPeers(TimeSpan activeFor)
@@ -14,11 +14,6 @@ internal sealed class FullPeers(TimeSpan activeFor)
     public static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<MemberId, (FullDiskReport Report, TimeSpan BehindSince)> _full = [];
-    private (MemberId Member, TimeSpan At)? _lastPermit;
-
-    // The end of the leader's log at the last two observations.
-    private LogIndex _observedEnd;
-    private LogIndex _earlierEnd;
 
     /// <summary>Whether any follower has reported a full disk.</summary>
     public bool Any => _full.Count > 0;
@@ -42,8 +37,6 @@ internal sealed class FullPeers(TimeSpan activeFor)
     /// <summary>Forgets the peers that are silent or removed, and all of them if this node does not lead.</summary>
     public void Observe(RaftNode node, TimeSpan now)
     {
-        _earlierEnd = _observedEnd;
-        _observedEnd = node.LastIndex;
         if (Any)
         {
             MemberId[] present = [.. ActivePeers(node, now).Select(peer => peer.Member)];
@@ -80,34 +73,8 @@ internal sealed class FullPeers(TimeSpan activeFor)
         && now - full.BehindSince >= StuckAfter
         && storeBytes <= full.Report.MaxSnapshotBytes;
 
-    /// <summary>
-    /// Permits a follower to give up its files, if the other voters commit without it. One at a time: the last one that
-    /// got a permit must be known to have gone before another gets one.
-    /// </summary>
-    /// <returns>The last entry that a majority holds without it; null if it has to stay.</returns>
-    public LogIndex? Permit(MemberId member, RaftNode node, TimeSpan now)
-    {
-        if ((_lastPermit is { } last && last.Member != member && now - last.At < StuckAfter)
-            || node.Peers.Any(peer => peer.Member == member && peer.State == ProgressState.Snapshot)
-            || node.Configuration.IsJoint
-            || node.ConfigurationIndex > node.Commit)
-        {
-            return null;
-        }
-
-        IEnumerable<PeerStatus> others = ActivePeers(node, now).Where(peer => peer.Member != member);
-        if (ReachedByMajority(node, others, (long)node.Commit.Value, peer => (long)peer.Match.Value) is not { } held
-            || (ulong)held < _earlierEnd.Value)
-        {
-            return null;
-        }
-
-        _lastPermit = (member, now);
-        return new LogIndex((ulong)held);
-    }
-
-    // The highest value that the leader and enough voters among these peers reach; null if they are too few.
-    private static long? ReachedByMajority(
+    /// <summary>The highest value that the leader and enough voters among these peers reach; null if too few.</summary>
+    public static long? ReachedByMajority(
         RaftNode node, IEnumerable<PeerStatus> peers, long own, Func<PeerStatus, long> valueOf)
     {
         int needed = (node.Configuration.Voters.Length / 2) + (node.Configuration.Voters.Contains(node.Id) ? 0 : 1);

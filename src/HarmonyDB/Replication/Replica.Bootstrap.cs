@@ -4,16 +4,24 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Replication;
 
-// Hello messages and their responses: bootstrap and admission.
+// Hello messages and their responses: bootstrap, admission and the comparison of histories.
 internal sealed partial class Replica
 {
+    /// <summary>Event: this is how Akka.Cluster sees the nodes with the database's role.</summary>
+    public void SeeCluster(ClusterView view)
+    {
+        _rejoin?.Found([.. view.Nodes.Select(node => node.Name)]);
+        _membership.See(view, State, _now);
+        TryCreateCluster();
+        Pump();
+    }
+
     private void TryCreateCluster()
     {
-        NodeIdentity[]? founders = _discovery is null ? _bootstrap.FindFounders(_identity) : _discovery.FindFounders();
-
         // A node with corrupt files was a member. Bootstrapping an empty cluster would discard the former cluster's
         // data.
-        if (founders is null || _identity.Replaces != default || _adopted is not null)
+        if (_node is not null || _identity.Replaces != default || _adopted is not null
+            || _membership.FindFounders(_identity) is not { } founders)
         {
             return;
         }
@@ -27,42 +35,74 @@ internal sealed partial class Replica
 
         var created = ClusterConfiguration.Initial(clusterId, founders, _options.UnixMilliseconds(_now));
         Adopt(new HelloResponse(_identity, created, ""));
-        _effects.Add(new NoticeEffect(NoticeKind.Membership, false, _discovery is null
-            ? $"All {founders.Length} listed members are uninitialized: bootstrapping cluster {clusterId:x16}."
-            : $"No node of the Akka.Cluster has a database: bootstrapping cluster {clusterId:x16} with "
-                + $"{string.Join(", ", founders.Select(founder => founder.RaftAddress))}."));
+        Emit(new NoticeEffect(NoticeKind.Membership, false, _membership.DescribeBootstrap(founders, clusterId)));
     }
 
     private void TakeHello(Hello hello)
     {
+        if (!_membership.Take(hello, State, _now))
+        {
+            return;
+        }
+
+        if (!SharesHistory(hello.Sender, hello.History))
+        {
+            // The sender needs this member's history, and nothing else of it applies there.
+            Emit(new SendEffect(hello.Sender.RaftAddress, new HelloResponse(_identity, null, "")));
+            return;
+        }
+
         _versions.Heard(hello.Sender, Configuration, _now);
-        CheckRestore(hello.Sender);
         Respond(hello);
         ClientUrlPublisher.Heard(hello.Sender, _node, Configuration);
+        TryCreateCluster();
     }
 
-    private void CheckRestore(NodeIdentity peer)
+    private bool SharesHistory(NodeIdentity peer, HistoryReport? history) =>
+        history is null || _node is null || peer.ClusterId != _identity.ClusterId
+        || SharesHistory(new MemberId(peer.MemberId), peer.RaftAddress, history);
+
+    private bool SharesHistory(MemberId sender, string? address, HistoryReport history)
     {
-        if (_restoreCheck?.Heard(peer) is { } reason)
+        string? known = _membership.Routes?.GetValueOrDefault(sender) ?? Configuration?.Find(sender)?.RaftAddress;
+        bool isCopy = sender == _node!.Id
+            || (address is not null && known is not null && !PeerAddress.AreSame(address, known));
+        if (!_history.Admits(sender, isCopy, history, State, _now))
         {
-            _effects.Add(new StopEffect(reason));
+            ProbeMembers(sender, _node);
+            return false;
         }
+
+        if (history.HasLostEntries && history.Term == _node.Term && !isCopy)
+        {
+            _permits.HeardOfLoss(sender, _node, _now);
+        }
+
+        return true;
     }
 
-    // With members from Akka.Cluster only a node of an earlier release reads it, and only about harmony.cluster.join.
-    private string Objection(Hello hello) =>
-        _discovery is null || _options.Joins ? _bootstrap.Objection(hello, _identity) : "";
-
-    private void Warn(string? text)
+    // An old configuration may not name the sender.
+    private void ProbeMembers(MemberId sender, RaftNode node)
     {
-        if (text is not null)
+        if (_history.IsProbeDue(node, _now))
         {
-            _effects.Add(new NoticeEffect(NoticeKind.Membership, true, text));
+            foreach (MemberId member in node.Configuration.Members.Union([sender]).Where(id => id != node.Id))
+            {
+                Send(member, new Hello(_identity, []));
+            }
         }
     }
 
     private void Adopt(HelloResponse response)
     {
+        ulong offered = response.Configuration!.ClusterId;
+        if (_options.PinnedClusterId is not 0 and var pinned && pinned != offered)
+        {
+            Emit(new StopEffect($"harmony.cluster.id is {pinned:x16}, but {response.Sender.Name} belongs to cluster "
+                + $"{offered:x16}. Check the seed nodes or the member list. After a restore, set the new id."));
+            return;
+        }
+
         _adopted = response;
         _effects.Add(InitialMembership.Append(response));
     }
@@ -94,14 +134,13 @@ internal sealed partial class Replica
         if (_node is not null && hello.Sender.ClusterId == _identity.ClusterId
             && !_node.Configuration.IsMember(sender))
         {
-            // Notify it as a removed candidate is notified (R5): one member's notice is enough, and the receiver
-            // records it.
+            // Notify it as a removed candidate is notified (R5).
             var removed = new MemberRemoved(_node.Id, sender, _node.Term, _node.ConfigurationIndex);
             Emit(new SendEffect(hello.Sender.RaftAddress, Frame(removed)));
         }
 
         HelloResponse response = _node is null
-            ? new HelloResponse(_identity, null, Objection(hello))
+            ? new HelloResponse(_identity, null, _membership.Objection(hello, _identity))
             : Admission.Respond(hello.Sender, _identity, Configuration!, _node.Role == Role.Leader, OtherLeader());
         Emit(new SendEffect(hello.Sender.RaftAddress, response with
         {
@@ -117,22 +156,29 @@ internal sealed partial class Replica
 
     private void TakeResponse(HelloResponse response)
     {
+        if (!SharesHistory(response.Sender, response.History)
+            || _membership.Take(response, State, _now) is not { } verdict)
+        {
+            return;
+        }
+
         _versions.Heard(response.Sender, Configuration, _now);
         _rejoin?.Heard(response);
-        CheckRestore(response.Sender);
-        BootstrapVerdict verdict = _bootstrap.Take(response, _identity, Configuration);
-        Warn(verdict.Warning);
+        if (verdict.Warning is not null)
+        {
+            Emit(new NoticeEffect(NoticeKind.Membership, true, verdict.Warning));
+        }
 
         // A known removal is recorded first, and then stops the node.
-        if (verdict.Stop is not null && !_removal.IsKnown)
+        if (verdict.Stop is not null && _retirement.Step is null)
         {
-            _effects.Add(new StopEffect(verdict.Stop));
+            Emit(new StopEffect(verdict.Stop));
         }
         else if (verdict.Adopts && _node is null && _adopted is null)
         {
             Adopt(response);
         }
-        else if (_node is null)
+        else
         {
             TryCreateCluster();
         }

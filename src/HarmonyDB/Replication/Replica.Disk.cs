@@ -13,7 +13,11 @@ internal sealed partial class Replica
 
     private bool _keepsLogOnFullDisk;
     private DiskMeasure? _disk;
-    private bool _isEvicted;
+
+    // The end of the log when the last snapshot found no room. Any progress since makes that obsolete.
+    private LogIndex? _snapshotLackedSpaceAt;
+
+    private bool LacksSpace => _space.IsFull || (_node is not null && _snapshotLackedSpaceAt == _node.LastIndex);
 
     /// <summary>Event: the host found the disk full for the log or the store, or has space again.</summary>
     public void SpaceChanged(DiskPart part, bool isFull)
@@ -67,7 +71,7 @@ internal sealed partial class Replica
     // Only while a disk is full, here or on a follower.
     private void MeasureDiskIfNeeded()
     {
-        if (_space.IsFull || _fullPeers.Any)
+        if (LacksSpace || _fullPeers.Any)
         {
             _effects.Add(new MeasureDiskEffect());
         }
@@ -77,12 +81,17 @@ internal sealed partial class Replica
         }
     }
 
-    private FullDiskReport? ReportFullDisk() => _space.IsFull && _disk is { } disk
+    private FullDiskReport? ReportFullDisk() => LacksSpace && _disk is { } disk
         ? new FullDiskReport(_node!.Applied, disk.RoomBytes, _options.MayEvict ? disk.MaxSnapshotBytes : 0)
         : null;
 
     private LogIndex PermitEviction(RaftMessage message)
     {
+        if (message is Heartbeat && _permits.HasLostEntries(message.To, _now))
+        {
+            return _permits.Permit(message.To, _node!, _now);
+        }
+
         if (message is not Heartbeat || _disk is null || !_fullPeers.NeedsEviction(message.To, _disk.StoreBytes, _now))
         {
             return LogIndex.Zero;
@@ -95,18 +104,32 @@ internal sealed partial class Replica
             return LogIndex.Zero;
         }
 
-        return _fullPeers.Permit(message.To, _node, _now) ?? LogIndex.Zero;
+        return _permits.Permit(message.To, _node, _now);
     }
 
     // Nothing is lost: a majority holds this member's whole log without it, and it acknowledges no more.
     private void EvictIfPermitted(PeerFrame frame, RaftNode node)
     {
-        if (frame.MayEvictThrough >= node.LastIndex && node.Applied < frame.MayEvictThrough
-            && frame.Message.From == node.Leader && frame.Message.Term == node.Term
-            && ReportFullDisk() is { MaxSnapshotBytes: > 0 } && !_writes.IsInstalling)
+        if (frame.MayEvictThrough == LogIndex.Zero || frame.Message.Term != node.Term || _writes.IsInstalling)
         {
-            _isEvicted = true;
-            _effects.Add(new EvictEffect());
+            return;
+        }
+
+        if (node.HasLostEntries && !_options.MayEvict)
+        {
+            _retirement.Decide(RetirementStep.RecordRefusal, State.OwnQuorum, State, $"{HistoryGuard.Loss(node)} Put "
+                + "the current directory back. Or remove the member, empty the directory, and add it as a new member.");
+        }
+        else if (node.HasLostEntries)
+        {
+            _retirement.Decide(RetirementStep.Quarantine, State.OwnQuorum, State, HistoryGuard.Loss(node));
+        }
+        else if (frame.MayEvictThrough >= node.LastIndex && node.Applied < frame.MayEvictThrough
+            && frame.Message.From == node.Leader && ReportFullDisk() is { MaxSnapshotBytes: > 0 })
+        {
+            _retirement.Decide(RetirementStep.Evict, State.OwnQuorum, State, _snapshotLackedSpaceAt == node.LastIndex
+                ? "The disk has no room for the leader's snapshot"
+                : "The disk has no room to apply the log");
         }
     }
 
@@ -178,8 +201,9 @@ internal sealed partial class Replica
     /// <summary>
     /// Event: the incoming snapshot is verified and staged as a store, or is unusable for the given reason.
     /// </summary>
-    public void SnapshotChecked(string? problem)
+    public void SnapshotChecked(string? problem, bool lackedSpace = false)
     {
+        _snapshotLackedSpaceAt = lackedSpace ? _node!.LastIndex : null;
         _receiving.Checked(problem, _node!);
         Pump();
     }

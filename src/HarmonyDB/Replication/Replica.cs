@@ -20,9 +20,8 @@ internal sealed partial class Replica
 
     private readonly ReplicaOptions _options;
     private readonly IRandomSource _random;
-    private readonly Bootstrap _bootstrap;
     private readonly SettingsComparison _settings;
-    private readonly ClusterDiscovery? _discovery;
+    private readonly IMembershipMode _membership;
     private List<ReplicaEffect> _effects = [];
     private List<ReplicaEffect> _taken = [];
     private readonly PeerDirectory _peers = new();
@@ -36,13 +35,13 @@ internal sealed partial class Replica
     private readonly ClientUrlPublisher _clientUrls;
     private readonly DiskSpace _space;
     private readonly FullPeers _fullPeers;
-    private readonly Removal _removal;
-    private readonly OwnAddress _address = new();
+    private readonly EvictionPermits _permits;
+    private readonly Retirement _retirement;
+    private readonly HistoryGuard _history;
     private readonly RejoinWait? _rejoin;
 
     private NodeIdentity _identity;
     private RaftNode? _node;
-    private RestoreCheck? _restoreCheck;
     private readonly TimeSpan _lateAfter;
     private TimeSpan _now;
     private TimeSpan? _leaderHeardAt;
@@ -68,9 +67,6 @@ internal sealed partial class Replica
         RaftOptions raft = options.RaftOptions(new MemberId(1));
         _lateAfter = raft.HeartbeatInterval;
         _settings = new SettingsComparison(ElectionSettings.From(raft));
-        _bootstrap = new Bootstrap(options.Members, options.BirthProbeInterval, _settings, options.Joins);
-        _restoreCheck = RestoreCheck.IsNeeded(options, restore) ? new(_identity, options.Members, now) : null;
-        _discovery = options.Discovery is null ? null : new ClusterDiscovery(options, _identity, Emit, now);
         _writes = new WriteOrder(Emit);
         _clients = new ClientRequests(Emit);
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
@@ -80,18 +76,23 @@ internal sealed partial class Replica
         _versions = new MemberVersions(Emit);
         _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum, _sending.ProgressOf);
         _clientUrls = new ClientUrlPublisher(Emit);
-        _removal = new Removal(Emit);
+        _permits = new EvictionPermits(2 * raft.ElectionTimeoutMaximum);
+        _retirement = new Retirement(Emit, rejoinsWhenRemoved: options.Discovery is not null);
+        _history = new HistoryGuard(Emit, _retirement);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum);
         if (!restore.Identity.IsBlank)
         {
-            Begin(restore);
+            Begin(restore, mayBeOldCopy: true);
         }
         else if (restore.Identity.Replaces != default)
         {
             _rejoin = new RejoinWait(restore.Identity, options, restore.Damage, now);
         }
 
-        _discovery?.Step(State, now);
+        var parts = new MembershipParts(Emit, _settings, _peers, _changes, _retirement);
+        _membership = options.Discovery is null
+            ? new ListedMembership(options, restore, parts, now)
+            : new ClusterDiscovery(options, _identity, parts, now);
     }
 
     /// <summary>A snapshot of the replica's observable state.</summary>
@@ -108,8 +109,9 @@ internal sealed partial class Replica
         SupportedVersions = _versions.Supported,
         Progress = _monitor.Report(_node),
         IsHeld = _node is not null && IsHeld,
-        Readiness = _discovery?.Readiness ?? Readiness.Plain,
-        Routes = _discovery?.Routes.Addresses,
+        Readiness = _membership.Readiness,
+        Routes = _membership.Routes,
+        Zones = _membership.Zones,
     };
 
     /// <summary>When the next <see cref="Tick"/> is due. A late tick is safe.</summary>
@@ -117,10 +119,7 @@ internal sealed partial class Replica
     {
         get
         {
-            TimeSpan next = SendsHello
-                ? _bootstrap.NextDue(_identity, Configuration)
-                : _discovery?.NextStep ?? TimeSpan.MaxValue;
-            next = _restoreCheck?.EndsAt < next ? _restoreCheck.EndsAt : next;
+            TimeSpan next = _membership.NextDeadline(State);
             next = next < _sending.NextDeadline ? next : _sending.NextDeadline;
             if (_node is null && _rejoin is not null && _rejoin.NextDeadline < next)
             {
@@ -153,20 +152,28 @@ internal sealed partial class Replica
         }
     }
 
-    // Until it is released, a member neither campaigns nor votes, appends or applies.
-    private bool IsHeld => _restoreCheck is not null || _discovery is { IsHeld: true };
+    private ReplicaState State => new(_identity, _node, Configuration, _monitor.Report(_node));
+
+    // A member that has removed itself may still have to transfer its leadership.
+    private bool IsHeld => _membership.IsHeld || _retirement.Step is not (null or RetirementStep.RecordRemoval);
 
     private void Emit(ReplicaEffect effect)
     {
-        if (_discovery is null || effect is not SendEffect send || _discovery.Routes.MayContact(send.Address))
+        if (effect is not SendEffect send)
         {
             _effects.Add(effect);
         }
+        else if (_membership.MayContact(send.Address))
+        {
+            _effects.Add((send.Message, _node) switch
+            {
+                (Hello hello, { } node) => send with { Message = hello with { History = HistoryReport.Of(node) } },
+                (HelloResponse response, { } node) =>
+                    send with { Message = response with { History = HistoryReport.Of(node) } },
+                _ => send,
+            });
+        }
     }
-
-    // Probe peers only while there is no leader: this node may have been removed, or be in the wrong cluster. Stop once
-    // its removal is known.
-    private bool SendsHello => _discovery is null && (_node is null || (_node.Leader.IsNone && !_removal.IsKnown));
 
     /// <summary>
     /// Returns the effects since the last call, in execution order. The list is valid until the next call.
@@ -191,19 +198,8 @@ internal sealed partial class Replica
     /// <summary>Event: the timer for <see cref="NextDeadline"/> fired, at this time on the monotonic clock.</summary>
     public void Tick(TimeSpan now)
     {
-        _now = now;
-        if (SendsHello)
-        {
-            _effects.AddRange(_bootstrap.Due(_identity, Configuration, now));
-            Warn(_bootstrap.Reminder.Remind(_identity, now));
-        }
-
-        if (now >= _discovery?.NextStep)
-        {
-            _node?.SetTime(now);
-            Discover();
-        }
-
+        SetTime(now);
+        _membership.Tick(State, now);
         if (_node is null)
         {
             TryCreateCluster();
@@ -215,7 +211,6 @@ internal sealed partial class Replica
             return;
         }
 
-        _restoreCheck = _restoreCheck?.HasPassed(now) == true ? null : _restoreCheck;
         if (IsHeld)
         {
             Pump();
@@ -232,6 +227,7 @@ internal sealed partial class Replica
             // Peer activity matters on a scale of seconds, so it is not copied on every event.
             (_peersShown, _peersShownFrom) = (_node.Peers, now + PeersShownInterval);
             _fullPeers.Observe(_node, now);
+            _permits.Observe(_node);
             MeasureDiskIfNeeded();
             if (!isLate && Configuration is { } members)
             {
@@ -241,12 +237,6 @@ internal sealed partial class Replica
 
         if (Configuration is { } configuration)
         {
-            if (_discovery is null)
-            {
-                MemberChanges.Locate(_node, configuration, _identity.RaftAddress);
-                Warn(_address.Remind(_node, configuration, _identity, now));
-            }
-
             MemberChanges.Promote(_node, configuration);
             _versions.Tick(_node, configuration, _identity, now);
             _clientUrls.Tick(_node, configuration, _identity, now);
@@ -267,17 +257,10 @@ internal sealed partial class Replica
     {
         switch (message)
         {
-            case PeerFrame frame when _node is not null && !_isEvicted
+            case PeerFrame frame when _node is not null
                 && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
-                && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration)
-                && (!IsHeld || IsReleasedBy(frame.Message)):
-                _node.Step(frame.Message);
-                _sending.Heard(frame, _node, _now);
-                _monitor.Heard(frame, _node, Configuration, _now);
-                _fullPeers.Heard(frame, _node, _now);
-                EvictIfPermitted(frame, _node);
-                _leaderHeardAt = frame.Message.From == _node.Leader ? _now : _leaderHeardAt;
-                _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
+                && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration):
+                TakeFrame(frame, from, _node);
                 break;
             case SnapshotChunk chunk when _node is not null && !IsHeld && !_writes.IsInstalling
                 && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
@@ -285,12 +268,6 @@ internal sealed partial class Replica
                 break;
             case SnapshotAck ack when _node is not null && Admits(ack.ClusterId, ack.From, ack.To, from):
                 _sending.Acknowledged(ack, _node, _now);
-                break;
-            case Hello hello when _discovery is not null:
-                DiscoverFrom(hello);
-                break;
-            case HelloResponse response when _discovery is not null:
-                DiscoverFrom(response);
                 break;
             case Hello hello:
                 TakeHello(hello);
@@ -397,9 +374,9 @@ internal sealed partial class Replica
     /// </summary>
     public void IdentitySaved(NodeIdentity identity)
     {
-        if (_removal.IsKnown)
+        if (_retirement.Step is not null)
         {
-            _removal.Recorded(identity, followsCluster: _discovery is not null);
+            _retirement.RemovalRecorded();
             return;
         }
 
@@ -407,8 +384,8 @@ internal sealed partial class Replica
         ClusterConfiguration configuration = adopted.Configuration!;
         _adopted = null;
         _identity = identity;
-        _bootstrap.Joined();
-        Begin(InitialMembership.Restore(identity, adopted));
+        _membership.Joined();
+        Begin(InitialMembership.Restore(identity, adopted), mayBeOldCopy: false);
         _peers.Remember(configuration);
         _effects.Add(new NoticeEffect(
             NoticeKind.Membership,
@@ -444,20 +421,61 @@ internal sealed partial class Replica
         Pump();
     }
 
-    private void Begin(ReplicaRestore restore)
+    private void Begin(ReplicaRestore restore, bool mayBeOldCopy)
     {
         foreach ((LogIndex _, ClusterConfiguration earlier) in restore.EarlierConfigurations)
         {
             _peers.Remember(earlier);
         }
 
-        _node = new RaftNode(_options.RaftOptions(new MemberId(_identity.MemberId)), restore.ForRaft(), _random, _now);
+        RaftOptions options = _options.RaftOptions(new MemberId(_identity.MemberId));
+        _node = new RaftNode(options, restore.ForRaft() with { MayBeOldCopy = mayBeOldCopy }, _random, _now);
     }
+
+    private void TakeFrame(PeerFrame frame, string? address, RaftNode node)
+    {
+        RaftMessage message = frame.Message;
+        if (frame.History is null)
+        {
+            _history.HeardMatching(message, node);
+        }
+        else if (!SharesHistory(message.From, address, frame.History))
+        {
+            return;
+        }
+
+        if (_membership.IsHeld && message is (Heartbeat or AppendEntries))
+        {
+            _membership.AddressedByLeader(State, _now);
+        }
+
+        if (IsHeld || (message is MemberRemoved && !Retirement.Accepts(QuorumOf(frame), State)))
+        {
+            return;
+        }
+
+        node.Step(message);
+        _sending.Heard(frame, node, _now);
+        _monitor.Heard(frame, node, Configuration, _now);
+        _fullPeers.Heard(frame, node, _now);
+        EvictIfPermitted(frame, node);
+        _leaderHeardAt = message.From == node.Leader ? _now : _leaderHeardAt;
+        _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
+        if (node.HasLostEntries)
+        {
+            ProbeMembers(message.From, node);
+        }
+    }
+
+    // Release 0.3.0 and earlier do not say whether they have a quorum.
+    private static LiveQuorum? QuorumOf(PeerFrame frame) => frame.History is { } history
+        ? LiveQuorum.Of(frame.ClusterId, history)
+        : new LiveQuorum(frame.ClusterId, frame.Message.Term);
 
     private bool Admits(ulong clusterId, MemberId sender, MemberId receiver, string? address)
     {
         if (address is not null && clusterId == _identity.ClusterId
-            && _discovery?.Routes.Accepts(sender, address, Configuration, _now) == false)
+            && !_membership.Accepts(sender, address, Configuration, _now))
         {
             return false;
         }
@@ -506,7 +524,6 @@ internal sealed partial class Replica
             }
 
             _clients.Take(ready, _now);
-            _removal.Take(ready);
         }
 
         if (_node is null)
@@ -520,7 +537,12 @@ internal sealed partial class Replica
         _versions.Settle(_node, Configuration);
         _receiving.Settle(_node, _writes.IsInstalling, _now);
         NoticeRole();
-        _removal.Settle(_node, Configuration, _identity);
+
+        // A node that stopped before it recorded its removal finds it in its log again.
+        if (_node.IsRemoved || (Configuration?.WasRemoved(_node.Id) == true && State.IsConfigurationSettled))
+        {
+            _retirement.Removed(State.OwnQuorum, State);
+        }
     }
 
     private void Persisted(IEnumerable<(ulong Number, IReadOnlyList<RaftMessage> Messages)> readys)
@@ -547,6 +569,7 @@ internal sealed partial class Replica
 
     private PeerFrame Frame(RaftMessage message) => new(_identity.ClusterId, message)
     {
+        History = _history.Attachment(message, _node!),
         IncomingSnapshot = SnapshotReports.IsCarriedBy(message) ? _receiving.Progress(_now) : null,
         SupportedVersion = _identity.SupportedVersion,
         Progress = _monitor.Attachment(message),
@@ -557,18 +580,9 @@ internal sealed partial class Replica
 
     private void Send(MemberId to, IPeerMessage message)
     {
-        // An uncommitted configuration may have assigned an id to another directory than its current holder. With a
-        // committed one, the leader may since have moved with the others' agreement. A vote request from another
-        // address may come from an old copy of a member's directory, which must not get the vote.
-        bool isVote = message is PeerFrame { Message: RequestVoteResponse or RequestPreVoteResponse };
-        bool isToLeader = _node?.Leader == to
-            || message is PeerFrame { Message: AppendEntriesResponse or HeartbeatResponse };
-        bool isCertain = _node is null or { Role: Role.Leader }
-            || (_node.ConfigurationIndex <= _node.Commit && (isVote || !isToLeader));
-        string? address = Configuration?.Find(to)?.RaftAddress is not { } named ? _peers.FindOutsider(to, Configuration)
-            : _discovery is not null ? _discovery.Routes.Addresses.GetValueOrDefault(to)
-            : isCertain ? named
-            : _peers.Find(to) ?? named;
+        string? address = Configuration?.Find(to) is { } member
+            ? _membership.AddressOf(member, message, _node!)
+            : _peers.FindOutsider(to, Configuration);
         if (address is not null && !_versions.IsTooOld(to))
         {
             Emit(new SendEffect(address, message));
@@ -593,14 +607,11 @@ internal sealed partial class Replica
         if (_node.Leader.IsNone)
         {
             _clients.LeaderLost(_node.Commit);
-            if (!_announced.Leader.IsNone)
-            {
-                _bootstrap.LeaderLost(_now);
-            }
         }
-        else
+
+        if (_node.Leader != _announced.Leader)
         {
-            _discovery?.LeaderKnown(_now);
+            _membership.LeaderChanged(!_node.Leader.IsNone, _now);
         }
 
         if (_node.Role == Role.Leader || _node.Leader != _announced.Leader)

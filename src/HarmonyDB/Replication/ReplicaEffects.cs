@@ -159,21 +159,25 @@ internal enum NoticeKind
     /// <summary>The leader has proposed a change that follows from Akka.Cluster.</summary>
     Suggestion,
 
-    /// <summary>Another database is in the same Akka.Cluster.</summary>
+    /// <summary>A node has another database, or another history of this one.</summary>
     Conflict,
 }
 
 /// <summary>Stop the node: it cannot take part.</summary>
-internal sealed record StopEffect(string Reason) : ReplicaEffect;
+internal sealed record StopEffect(string Reason) : ReplicaEffect
+{
+    /// <summary>The cluster whose quorum refuses the data directory, which must record that; otherwise 0.</summary>
+    public ulong RefusedBy { get; init; }
+}
 
-/// <summary>Reopen the data directory, which is marked as removed: its files are then quarantined.</summary>
+/// <summary>Reopen the data directory, quarantine its files, and rejoin under a new id.</summary>
 internal sealed record RejoinEffect(string Reason) : ReplicaEffect;
 
 /// <summary>Measure the space. Report <see cref="Replica.DiskMeasured"/>.</summary>
 internal sealed record MeasureDiskEffect : ReplicaEffect;
 
 /// <summary>Delete the store and the log, and rejoin under a new id.</summary>
-internal sealed record EvictEffect : ReplicaEffect;
+internal sealed record EvictEffect(string Reason) : ReplicaEffect;
 
 /// <summary>The results of applying one entry.</summary>
 internal sealed record AppliedEntry(LogIndex Index, Term Term, IReadOnlyList<CommandResult> Results)

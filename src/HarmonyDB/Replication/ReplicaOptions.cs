@@ -37,7 +37,10 @@ internal sealed record ReplicaOptions(
     /// <summary>The only cluster id that this node may join or serve; 0 for any.</summary>
     public ulong PinnedClusterId { get; init; }
 
-    /// <summary>Whether a follower that is stuck on a full disk may delete its files and rejoin.</summary>
+    /// <summary>Whether this node may take part in a bootstrap, which draws a new cluster id.</summary>
+    public bool MayBootstrap => !Joins && PinnedClusterId == 0;
+
+    /// <summary>Whether a follower that cannot continue with its files may give them up and rejoin.</summary>
     public bool MayEvict { get; init; }
 
     /// <summary>Set if the members come from Akka.Cluster; <see cref="Members"/> then has only this node.</summary>

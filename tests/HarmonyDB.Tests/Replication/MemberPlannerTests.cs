@@ -11,6 +11,9 @@ public sealed class MemberPlannerTests
     private readonly Dictionary<ulong, MemberPresence> _presence = [];
     private readonly HashSet<ulong> _lagging = [];
 
+    // One letter for each member; a space is no zone.
+    private string _zones = "";
+
     [Fact]
     public void AllArePresent_NothingChanges() => Assert.Empty(Plan(Cluster(5)));
 
@@ -51,6 +54,36 @@ public sealed class MemberPlannerTests
         _presence[2] = MemberPresence.Silent;
 
         Assert.Equal([1ul, 3ul], Voters(Assert.Single(Plan(Cluster(3), wanted: 1)).Target));
+    }
+
+    [Theory]
+    [InlineData("abcab", 3, "abc")]
+    [InlineData("abbac", 3, "abc")]
+    [InlineData("aaabbc", 3, "abc")]
+    [InlineData("aaabb", 3, "aab")]
+    [InlineData("aab ", 3, "aab")]
+    [InlineData("aaaabbc", 5, "aabbc")]
+    public void Zones_TheVotersSpread_AndThenStay(string zones, int wanted, string expected)
+    {
+        _zones = zones;
+        ClusterConfiguration configuration = Cluster(zones.Length);
+        for (int step = 0; step < 5 && Plan(configuration, wanted) is [var change, ..]; step++)
+        {
+            configuration = change.Target;
+        }
+
+        Assert.Empty(Plan(configuration, wanted));
+        Assert.Equal(expected, string.Concat(Voters(configuration).Select(id => zones[(int)id - 1]).Order()));
+        Assert.Contains(1ul, Voters(configuration));
+    }
+
+    [Fact]
+    public void Zones_VoterLeaves_ASpareOfItsZoneTakesOver()
+    {
+        _zones = "abca c";
+        _presence[3] = MemberPresence.Departed;
+
+        Assert.Equal([1ul, 2ul, 6ul], Voters(Assert.Single(Plan(Cluster(6))).Target));
     }
 
     [Fact]
@@ -107,6 +140,7 @@ public sealed class MemberPlannerTests
                {
                    IsSpare = member.IsLearner && presence == MemberPresence.Present
                        && !_lagging.Contains(member.Id.Value),
+                   Zone = _zones.ElementAtOrDefault((int)member.Id.Value - 1) is > ' ' and var zone ? $"{zone}" : null,
                },
         ];
         NodeIdentity[] newcomers = newcomer is null ? [] : [newcomer];

@@ -103,8 +103,14 @@ internal sealed class ReplicaCluster
     /// <param name="name">The node.</param>
     /// <param name="raftAddress">The new address in its settings, if it changes.</param>
     /// <param name="clientUrls">The new client URLs in its settings, if they change.</param>
-    public void Restart(string name, string? raftAddress = null, string[]? clientUrls = null)
+    public void Restart(string name, string? raftAddress = null, string[]? clientUrls = null) =>
+        CopyVolume(name, raftAddress, clientUrls)();
+
+    /// <summary>Copies the files of a node that has applied its whole log. The result restarts it on them.</summary>
+    public Action CopyVolume(
+        string name, string? raftAddress = null, string[]? clientUrls = null, ReplicaCluster? into = null)
     {
+        into ??= this;
         Node former = _nodes[name];
         ReplicaView view = former.Replica.View;
         NodeIdentity identity = view.Identity with
@@ -122,10 +128,15 @@ internal sealed class ReplicaCluster
             OlderDurable = view.Applied,
             PartialSnapshot = former.Snapshots.Partial,
         };
-        _nodes[name] = new Node(identity, former.Members, this, restore: restore);
-        _nodes[name].Snapshots.Inherit(former.Snapshots);
-        _nodes[name].Log.AddRange(former.Log);
-        _nodes[name].Applied.AddRange(former.Applied);
+        Entry[] log = [.. former.Log];
+        Entry[] applied = [.. former.Applied];
+        return () =>
+        {
+            Node node = into._nodes[name] = new Node(identity, former.Members, into, restore: restore);
+            node.Snapshots.Inherit(former.Snapshots);
+            node.Log.AddRange(log);
+            node.Applied.AddRange(applied);
+        };
     }
 
     /// <summary>Adds an uninitialized node that joins; its member list names the initial members and itself.</summary>

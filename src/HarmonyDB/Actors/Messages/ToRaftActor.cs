@@ -38,7 +38,7 @@ internal sealed record SnapshotRead(ulong TransferId, ReadOnlyMemory<byte> Data,
 internal sealed record SnapshotWritten(long Bytes) : INoSerializationVerificationNeeded;
 
 /// <summary>From SnapshotActor: the snapshot is staged as a store, or is unusable for the given reason.</summary>
-internal sealed record SnapshotChecked(string? Problem) : INoSerializationVerificationNeeded;
+internal sealed record SnapshotChecked(string? Problem, bool LackedSpace = false) : INoSerializationVerificationNeeded;
 
 /// <summary>From StorageActor: the snapshot has replaced the store.</summary>
 internal sealed class StoreSwapped : INoSerializationVerificationNeeded

@@ -80,6 +80,7 @@ public static class DataDirectoryRecovery
         // At the version that it had: a rollback stays possible, and the leader raises it if its settings say so.
         cluster.Found(store, files.Log, new KeyspaceStateMachine(store).ClusterVersion);
         IdentityFile.Write(disk, files.Directory, cluster.Identity);
+        RefusalMark.Clear(disk, files.Directory);
         disk.Delete(UnfinishedPath(files.Directory));
         disk.FlushDirectory(files.Directory);
 

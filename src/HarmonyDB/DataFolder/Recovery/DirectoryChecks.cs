@@ -35,6 +35,18 @@ internal static class DirectoryChecks
         }
     }
 
+    /// <summary>Rejects the directory of another cluster than the one that the settings pin.</summary>
+    public static void RefuseOtherCluster(StoredIdentity identity, HarmonySettings settings)
+    {
+        if (settings.ClusterId != 0 && identity.ClusterId != 0 && identity.ClusterId != settings.ClusterId)
+        {
+            throw new DataFolderException(
+                $"'{settings.DataDirectory}' belongs to cluster {identity.ClusterId:x16}, but harmony.cluster.id is "
+                + $"{settings.ClusterId:x16}. Nothing was changed. Mount the right volume, or an empty one. After a "
+                + "restore, set the new id.");
+        }
+    }
+
     /// <summary>Rejects another node's directory. With members from Akka.Cluster a node has no lasting name.</summary>
     public static void RefuseOtherName(StoredIdentity identity, HarmonySettings settings)
     {

@@ -96,6 +96,18 @@ internal static class Quarantine
         return taken;
     }
 
+    /// <summary>Records that the directory is to be reinitialized, and the reason if there is a new one.</summary>
+    public static void MarkForRejoin(Disk disk, string directory, string? finding)
+    {
+        string folder = Create(disk, directory);
+        if (finding is not null)
+        {
+            WriteFinding(disk, folder, finding);
+        }
+
+        Mark(disk, directory, RejoinMarker);
+    }
+
     /// <summary>Whether a reinitialization of the directory was decided and is not finished.</summary>
     public static bool HasRejoinMarker(Disk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, RejoinMarker));
@@ -116,13 +128,8 @@ internal static class Quarantine
     public static StoredIdentity ClaimDirectory(
         Disk disk, string directory, StoredIdentity identity, Func<Guid> newBirthId, string? finding, string tag = "")
     {
-        string folder = Create(disk, directory);
-        if (finding is not null)
-        {
-            WriteFinding(disk, folder, finding);
-        }
-
-        Mark(disk, directory, RejoinMarker);
+        MarkForRejoin(disk, directory, finding);
+        string folder = PathIn(directory);
         if (identity.ClusterId != 0)
         {
             IdentityFile.WriteTo(disk, NewPath(disk, folder, tag + "identity"), identity);
@@ -247,3 +254,6 @@ internal static class Quarantine
         disk.FlushDirectory(directory);
     }
 }
+
+/// <summary>The reason for a rebuild that quarantines all files of the data directory.</summary>
+internal sealed class RejoinException(string reason) : Exception(reason);

@@ -1,4 +1,3 @@
-using HarmonyDB.Configuration;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
@@ -9,24 +8,9 @@ namespace HarmonyDB.DataFolder;
 /// Recovery for a follower that has no space to apply the log, or for the leader's snapshot beside its own store: it
 /// deletes its files and rejoins under a new id, as after corruption.
 /// </summary>
-/// <remarks>
-/// Nothing is lost. A snapshot was committed by a majority without this member, and has all that it has applied. A
-/// follower that does not need one waits for the leader's permit (<see cref="FullPeers"/>).
-/// </remarks>
-internal sealed class StoreEviction
+/// <remarks>Nothing is lost: it waits for the leader's permit (<see cref="EvictionPermits"/>).</remarks>
+internal static class StoreEviction
 {
-    private const int MinFailures = 3;
-
-    // Space often returns by itself: the log is truncated, and an earlier snapshot is discarded.
-    private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(15);
-
-    private int _failures;
-    private ulong _applied;
-    private TimeSpan _firstFailure;
-
-    /// <summary>Whether a node with these settings may rejoin, and knows peers to ask.</summary>
-    public static bool IsAllowed(HarmonySettings settings) => settings.CanRejoin;
-
     /// <summary>Measures the space with and without the node's files. For the log's thread.</summary>
     public static DiskMeasure Measure(NodeFiles files)
     {
@@ -60,21 +44,6 @@ internal sealed class StoreEviction
         }
 
         return opened;
-    }
-
-    /// <summary>Counts a snapshot that found no space, and says whether the member is stuck.</summary>
-    /// <param name="now">The monotonic clock.</param>
-    /// <param name="applied">The last entry that the member has applied.</param>
-    public bool IsDueAfterFailure(TimeSpan now, ulong applied)
-    {
-        if (_failures == 0 || applied != _applied)
-        {
-            _failures = 0;
-            _applied = applied;
-            _firstFailure = now;
-        }
-
-        return ++_failures >= MinFailures && now - _firstFailure >= MinDuration && applied > 0;
     }
 }
 

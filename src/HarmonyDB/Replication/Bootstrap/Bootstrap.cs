@@ -92,9 +92,13 @@ internal sealed class Bootstrap
             ? [.. _members.Select(m => m.Name == self.Name ? self : _blank[m.Name])]
             : null;
 
+    /// <summary>The objection of a node that takes part in no bootstrap.</summary>
+    public static string OnlyJoins(NodeIdentity self) =>
+        $"{self.Name} joins an existing cluster (harmony.cluster.join = on), and does not bootstrap one";
+
     /// <summary>Why this uninitialized node will not bootstrap with the sender; empty if it may.</summary>
     public string Objection(Hello hello, NodeIdentity self) => !hello.Sender.IsBlank ? ""
-        : _joins ? $"{self.Name} joins an existing cluster (harmony.cluster.join = on), and does not bootstrap one"
+        : _joins ? OnlyJoins(self)
         : hello.Listed.SequenceEqual(_listed) ? ""
         : $"its harmony.cluster.members is [{string.Join(", ", hello.Listed)}], that of {self.Name} is "
             + $"[{string.Join(", ", _listed)}]; make them equal";

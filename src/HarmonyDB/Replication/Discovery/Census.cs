@@ -45,18 +45,19 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     }
 
     /// <summary>Records a node's report. It is dropped if that node is not in this Akka.Cluster.</summary>
-    public void Heard(NodeIdentity sender, NodeReport report, TimeSpan now)
+    public void Heard(NodeIdentity sender, NodeReport report, HistoryReport? history, TimeSpan now)
     {
         if (At(sender.RaftAddress) is { } entry && entry != Self)
         {
             entry.Identity = sender;
             entry.Report = report;
+            entry.History = history;
             entry.HeardAt = now;
         }
     }
 
     /// <summary>Records this node's own report, and drops those that are too old to rely on.</summary>
-    public void Update(NodeIdentity self, NodeReport report, TimeSpan now)
+    public void Update(NodeIdentity self, NodeReport report, HistoryReport? history, TimeSpan now)
     {
         foreach (CensusEntry entry in Others.Where(entry => now - entry.HeardAt >= SilenceTimeout))
         {
@@ -67,6 +68,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
         {
             Self.Identity = self;
             Self.Report = report;
+            Self.History = history;
         }
     }
 
@@ -88,7 +90,10 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
             NodeReport report = hello.Report! with { HeardBirthId = entry.Identity?.BirthId ?? default };
 
             // Sizes change with every write, and decide nothing while a node serves.
-            (ulong, NodeReport) news = (hello.Sender.ClusterId, report with { LastIndex = 0, StoreBytes = 0 });
+            (ulong, bool, NodeReport) news = (
+                hello.Sender.ClusterId,
+                Self?.History is { HasQuorum: true },
+                report with { LastIndex = 0, StoreBytes = 0 });
 
             // An uninitialized node is admitted by the response to its Hello.
             bool isWaiting = hello.Sender.IsBlank || (!HasResponded(entry) && now - entry.SeenAt < SilenceTimeout);
@@ -119,9 +124,12 @@ internal sealed class CensusEntry(ClusterNode node, TimeSpan seenAt)
     /// <summary>Its latest report; null if there is no recent one.</summary>
     public NodeReport? Report { get; set; }
 
+    /// <summary>The history that came with that report, if any.</summary>
+    public HistoryReport? History { get; set; }
+
     public TimeSpan HeardAt { get; set; }
 
-    public (ulong ClusterId, NodeReport? Report) Sent { get; set; }
+    public (ulong ClusterId, bool HasQuorum, NodeReport? Report) Sent { get; set; }
 
     public TimeSpan SentAt { get; set; }
 
@@ -129,6 +137,16 @@ internal sealed class CensusEntry(ClusterNode node, TimeSpan seenAt)
 
     /// <summary>Whether it is Up, reachable and not about to stop.</summary>
     public bool IsAvailable => Node is { Status: ClusterNodeStatus.Up, IsReachable: true } && !IsLeaving;
+
+    /// <summary>The quorum that it has reported just now; null if there is none.</summary>
+    public LiveQuorum? Quorum(TimeSpan now) =>
+        Identity is null || now - HeardAt > Census.ReportInterval ? null
+        : History is not null ? LiveQuorum.Of(Identity.ClusterId, History)
+
+        // Release 0.3.0 reports no history, and 0.2.0 no quorum either.
+        : Report is { HasQuorum: true } || Identity.SupportedVersion < ClusterVersion.V3
+            ? new LiveQuorum(Identity.ClusterId, default)
+            : null;
 
     /// <summary>Whether it runs a member's data directory, or a copy of it.</summary>
     public bool Holds(ulong clusterId, ClusterMember member) => Identity is { } identity && (identity.IsBlank

@@ -1,6 +1,5 @@
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
-using MemberProgress = HarmonyDB.Client.MemberProgress;
 
 namespace HarmonyDB.Replication;
 
@@ -8,83 +7,164 @@ namespace HarmonyDB.Replication;
 /// Membership from Akka.Cluster, for one replica: when it may take part in Raft, where the other members are, when a
 /// database is bootstrapped, and what its leader changes. Pure; docs/architecture.md has the reasons.
 /// </summary>
-internal sealed class ClusterDiscovery
+internal sealed class ClusterDiscovery : IMembershipMode
 {
     private static readonly TimeSpan StepInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan QuorumMemory = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan ConflictMemory = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan FirstReminderAfter = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(1);
 
     private readonly ReplicaOptions _options;
     private readonly int _expectedVoters;
-    private readonly Action<ReplicaEffect> _emit;
+    private readonly MembershipParts _parts;
     private readonly TimeSpan _stepInterval;
     private readonly Census _census;
+    private readonly MemberRoutes _routes;
+    private readonly MemberZones _zones;
     private readonly PresenceTracker _presence;
+    private readonly ServingGate _gate;
     private readonly ReadinessJudge _judge;
 
     private long _storeBytes;
-    private bool _hasServed;
     private bool _isLeaving;
     private bool _knowsDatabase;
-    private bool _hasEnded;
-    private bool _wasVouchedFor;
     private TimeSpan? _leaderKnownAt;
     private TimeSpan? _outsiderHeardAt;
+    private TimeSpan _nextStep;
     private TimeSpan _nextOutsideReport;
     private TimeSpan? _nextReminder;
-    private (string Text, TimeSpan SeenAt, TimeSpan LoggedAt)? _conflict;
 
     /// <summary>Creates it for a node that has not joined Akka.Cluster yet.</summary>
-    public ClusterDiscovery(ReplicaOptions options, NodeIdentity self, Action<ReplicaEffect> emit, TimeSpan now)
+    public ClusterDiscovery(ReplicaOptions options, NodeIdentity self, MembershipParts parts, TimeSpan now)
     {
         TimeSpan probeInterval = options.BirthProbeInterval;
         _options = options;
         _expectedVoters = options.Discovery!.ExpectedVoters;
-        _emit = emit;
+        _parts = parts;
         _stepInterval = probeInterval < StepInterval ? probeInterval : StepInterval;
+        _nextStep = now;
         _knowsDatabase = !self.IsBlank || self.Replaces != default;
         _census = new Census(self.RaftAddress, probeInterval);
-        Routes = new MemberRoutes(_census);
-        _presence = new PresenceTracker(_census, Routes, options.Discovery.ReplaceAfter);
-        _judge = new ReadinessJudge(_census, _presence, now);
+        _routes = new MemberRoutes(_census);
+        _presence = new PresenceTracker(_census, _routes, options.Discovery.ReplaceAfter);
+        _zones = new MemberZones(_census, _presence);
+        _gate = new ServingGate(options, _census, _routes, parts);
+        _judge = new ReadinessJudge(_census, _presence, _zones, now);
     }
 
-    /// <summary>Where the members are.</summary>
-    public MemberRoutes Routes { get; }
+    public bool IsHeld => _gate.IsHeld;
 
-    /// <summary>Whether the replica must stay out of Raft, and write nothing.</summary>
-    public bool IsHeld { get; private set; } = true;
+    public Readiness Readiness { get; private set; } = Readiness.Starting;
 
-    /// <summary>The node's readiness after the last step; null before the first.</summary>
-    public Readiness? Readiness { get; private set; }
+    public IReadOnlyDictionary<MemberId, string> Routes => _routes.Addresses;
 
-    /// <summary>When the next step is due.</summary>
-    public TimeSpan NextStep { get; private set; }
+    public IReadOnlyDictionary<MemberId, string> Zones => _zones.Known;
 
-    /// <summary>Records Akka.Cluster's view.</summary>
-    public void See(ClusterView view, TimeSpan now)
+    public TimeSpan NextDeadline(ReplicaState state) => _nextStep;
+
+    public void Tick(ReplicaState state, TimeSpan now)
+    {
+        if (now >= _nextStep)
+        {
+            Step(state, now);
+        }
+    }
+
+    public void See(ClusterView view, ReplicaState state, TimeSpan now)
     {
         _storeBytes = view.StoreBytes;
         _isLeaving = view.IsLeaving;
         _census.See(view, now);
+        Step(state, now);
     }
 
-    /// <summary>The replica knows a leader.</summary>
-    public void LeaderKnown(TimeSpan now)
+    public bool Take(Hello hello, ReplicaState state, TimeSpan now)
     {
-        _hasServed = true;
-        _leaderKnownAt = now;
+        if (!Heard(hello.Sender, hello.Report, hello.History, state, now))
+        {
+            return false;
+        }
+
+        Step(state, now);
+        return true;
     }
 
-    /// <summary>A member that serves has addressed this node where the configuration has it.</summary>
-    /// <remarks>That member has compared the cluster ids, so this node need not wait for Akka.Cluster.</remarks>
-    public void VouchedFor(ReplicaState state) => _wasVouchedFor |= state.Self is not null && !state.HasMoved;
+    public BootstrapVerdict? Take(HelloResponse response, ReplicaState state, TimeSpan now)
+    {
+        (NodeIdentity self, NodeIdentity sender) = (state.Identity, response.Sender);
+        if (!Heard(sender, null, response.History, state, now))
+        {
+            return null;
+        }
 
-    /// <summary>A node described itself, in a Hello message or in the response to one.</summary>
-    /// <returns>Whether the message is to be processed further.</returns>
-    public bool Heard(NodeIdentity sender, NodeReport? report, ReplicaState state, TimeSpan now)
+        // A rejection by another database means nothing: the census decides between the two.
+        bool isRejected = response.Refusal.Length > 0
+            && (response.GreetedBirthId, response.GreetedMemberId) == (self.BirthId, self.MemberId)
+            && (self.IsBlank || sender.ClusterId == self.ClusterId);
+        if (isRejected && response.RequiredVersion == 0 && !self.IsBlank)
+        {
+            LiveQuorum? quorum = response.History is { } history
+                ? LiveQuorum.Of(sender.ClusterId, history)
+                : _census.At(sender.RaftAddress)?.Quorum(now);
+            _parts.Retirement.Removed(quorum, state);
+        }
+        else if (response.Refusal.Length == 0 && sender.ClusterId == self.ClusterId
+            && sender.MemberId == state.Node?.Leader.Value)
+        {
+            _parts.Retirement.MembershipConfirmed();
+        }
+
+        // A node of an earlier release reports only by its responses.
+        if (sender.SupportedVersion < ClusterVersion.V3)
+        {
+            Step(state, now);
+        }
+
+        bool isTooOld = isRejected && response.RequiredVersion > self.SupportedVersion;
+        return new BootstrapVerdict(
+            response.Configuration?.Find(self.BirthId) is not null,
+            _parts.Settings.Compare(response),
+            isTooOld ? $"{sender.Name} refuses this node: {response.Refusal}." : null);
+    }
+
+    // Only a node of an earlier release reads it.
+    public string Objection(Hello hello, NodeIdentity self) =>
+        hello.Sender.IsBlank && !_options.MayBootstrap ? Bootstrap.OnlyJoins(self) : "";
+
+    public NodeIdentity[]? FindFounders(NodeIdentity self) => Founders.Find(_census, _expectedVoters);
+
+    public string DescribeBootstrap(NodeIdentity[] founders, ulong clusterId) =>
+        $"No node of the Akka.Cluster has a database: bootstrapping cluster {clusterId:x16} with "
+        + $"{string.Join(", ", founders.Select(founder => founder.RaftAddress))}.";
+
+    public void Joined() => _knowsDatabase = true;
+
+    public void AddressedByLeader(ReplicaState state, TimeSpan now)
+    {
+        _gate.VouchedFor(state);
+        Step(state, now);
+    }
+
+    public void LeaderChanged(bool isKnown, TimeSpan now)
+    {
+        if (isKnown)
+        {
+            _gate.LeaderKnown();
+            _leaderKnownAt = now;
+        }
+    }
+
+    public bool MayContact(string address) => _routes.MayContact(address);
+
+    public bool Accepts(MemberId sender, string address, ClusterConfiguration? configuration, TimeSpan now) =>
+        _routes.Accepts(sender, address, configuration, now);
+
+    public string? AddressOf(ClusterMember member, IPeerMessage message, RaftNode node) =>
+        _routes.Addresses.GetValueOrDefault(member.Id);
+
+    // Returns whether the sender is in the Akka.Cluster, or is a member.
+    private bool Heard(
+        NodeIdentity sender, NodeReport? report, HistoryReport? history, ReplicaState state, TimeSpan now)
     {
         // Release 0.2.0 and earlier send no report, and serve without a comparison.
         report ??= sender.SupportedVersion >= ClusterVersion.V3 ? null
@@ -99,19 +179,20 @@ internal sealed class ClusterDiscovery
         var id = new MemberId(sender.MemberId);
         bool isMember = !sender.IsBlank && sender.ClusterId == state.Identity.ClusterId
             && state.Configuration?.Find(id) is not null
-            && Routes.Accepts(id, sender.RaftAddress, state.Configuration, now);
+            && _routes.Accepts(id, sender.RaftAddress, state.Configuration, now);
         if (report is not null)
         {
-            _census.Heard(sender, report, now);
+            _census.Heard(sender, report, history, now);
         }
 
         if (isMember && report is { IsLeaving: true })
         {
-            Routes.Left(id);
+            _routes.Left(id);
         }
-        else if (isMember && report is { Phase: NodePhase.Serving })
+        else if (isMember && report is { Phase: NodePhase.Serving } && IsHeld
+            && history?.ConflictsWith(HistoryReport.Of(state.Node!)) != true)
         {
-            VouchedFor(state);
+            _gate.VouchedFor(state);
         }
 
         _knowsDatabase |= isInside && (!sender.IsBlank || sender.Replaces != default);
@@ -121,52 +202,49 @@ internal sealed class ClusterDiscovery
         return isInside || isMember;
     }
 
-    /// <summary>The founders, if this node is to bootstrap a database now.</summary>
-    public NodeIdentity[]? FindFounders() => Founders.Find(_census, _expectedVoters);
-
-    /// <summary>Evaluates all views and reports so far, and sends the reports that are due.</summary>
-    /// <returns>Why the data directory must be quarantined; null if it need not be.</returns>
-    public string? Step(ReplicaState state, TimeSpan now)
+    // Evaluates all views and reports so far, and sends the reports that are due.
+    private void Step(ReplicaState state, TimeSpan now)
     {
-        NextStep = now + _stepInterval;
-        if (state.HasLeader)
-        {
-            LeaderKnown(now);
-        }
-
-        _knowsDatabase |= !state.Identity.IsBlank;
-        _census.Update(state.Identity, Report(state, now), now);
-        string? retirement = state.Identity.IsBlank || _hasEnded ? null : Decide(state, now);
-
+        _nextStep = now + _stepInterval;
+        LeaderChanged(state.HasLeader, now);
+        HistoryReport? history = state.Node is null ? null : HistoryReport.Of(state.Node);
         NodeReport report = Report(state, now);
-        _census.Update(state.Identity, report, now);
-        Routes.Update(state.Configuration, now);
+        _census.Update(state.Identity, report, history, now);
+        _gate.Step(state, now);
+
+        report = report with { Phase = Phase(state), IsEstablished = _gate.IsEstablished };
+        _census.Update(state.Identity, report, history, now);
+        _routes.Update(state.Configuration, now);
         if (state.Configuration is { } configuration)
         {
             _presence.Update(configuration, state.Progress, now);
+            _zones.Update(configuration);
         }
 
         SendReports(state, report, now);
-        _conflict = now - _conflict?.SeenAt < ConflictMemory ? _conflict : null;
-        Readiness readiness = _judge.Judge(state, report, _conflict?.Text, now);
+        Readiness readiness = _judge.Judge(state, report, _gate.Conflict, now);
         Readiness = readiness == Readiness ? Readiness : readiness;
         Remind(state, readiness, now);
-        return retirement;
+        if (!IsHeld && state is { Node: { Role: Role.Leader } leader, IsConfigurationSettled: true })
+        {
+            _parts.Retirement.MembershipConfirmed();
+            _parts.Changes.Suggest(Plan(leader, state.Configuration!), leader, state.Configuration!, now);
+        }
     }
 
-    /// <summary>What a leader should change about the members, most urgent first.</summary>
-    public IEnumerable<PlannedChange> Plan(RaftNode leader, ClusterConfiguration current)
+    private IEnumerable<PlannedChange> Plan(RaftNode leader, ClusterConfiguration current)
     {
         ulong clusterId = current.ClusterId;
         PlannedMember[] members = [.. current.Members.Select(member =>
         {
             CensusEntry? node = _presence.NodeOf(member, clusterId);
             bool isLocated = node is { Identity: not null }
-                && PeerAddress.AreSame(node.Address, Routes.Addresses.GetValueOrDefault(member.Id, ""));
+                && PeerAddress.AreSame(node.Address, _routes.Addresses.GetValueOrDefault(member.Id, ""));
             return new PlannedMember(member, _presence.Of(member, clusterId))
             {
                 IsSpare = member.IsLearner && isLocated && node!.IsAvailable && leader.HasCaughtUp(member.Id),
                 MovedTo = isLocated && !member.IsAt(node!.Address) ? node.Node : null,
+                Zone = Zones.GetValueOrDefault(member.Id),
             };
         })];
 
@@ -185,102 +263,28 @@ internal sealed class ClusterDiscovery
         return MemberPlanner.Plan(current, leader.Id, members, newcomers, (wanted.Max(), most));
     }
 
-    private NodeReport Report(ReplicaState state, TimeSpan now)
+    // A candidate may have won already, and learn of it when its own vote is durable.
+    private NodePhase Phase(ReplicaState state) => _gate.IsServing ? NodePhase.Serving
+        : !IsHeld || state.Node is { Role: Role.Candidate } ? NodePhase.Released
+        : NodePhase.Held;
+
+    private NodeReport Report(ReplicaState state, TimeSpan now) => new(Phase(state))
     {
-        // A candidate may have won already, and learn of it when its own vote is durable.
-        NodePhase phase = _hasServed && !_hasEnded ? NodePhase.Serving
-            : !IsHeld || state.Node is { Role: Role.Candidate } ? NodePhase.Released
-            : NodePhase.Held;
-        return new NodeReport(phase)
-        {
-            HasQuorum = now - _leaderKnownAt < QuorumMemory,
-            IsLeaving = _isLeaving,
-            HasMoved = state.HasMoved,
-            Joins = _options.Joins,
-            KnowsDatabase = _knowsDatabase || now - _outsiderHeardAt < 3 * Census.ReportInterval,
-            ExpectedVoters = _expectedVoters,
-            MemberCount = state.Configuration?.Members.Count ?? 0,
-            Lineage = state.Configuration?.Lineage,
-            LastIndex = state.Node?.LastIndex.Value ?? 0,
-            StoreBytes = _storeBytes,
-        };
-    }
-
-    private string? Decide(ReplicaState state, TimeSpan now)
-    {
-        ulong clusterId = state.Identity.ClusterId;
-        if (_census.Self is not { } self)
-        {
-            IsHeld &= !_wasVouchedFor;
-            return null;
-        }
-
-        if (Rivals.Original(_census) is { } original)
-        {
-            End(Rivals.CopyMessage(state.Identity, original));
-            return null;
-        }
-
-        CensusEntry[] rivals = Rivals.Of(_census, clusterId);
-        CensusEntry winner = Rivals.Winner(_census);
-        if (winner.Identity!.ClusterId != clusterId)
-        {
-            return Lose(self, winner, now);
-        }
-
-        NodeReport best = _census.Nodes.Select(entry => entry.Identity?.ClusterId == clusterId ? entry.Report : null)
-            .FirstOrDefault(report => report?.Lineage is not null) ?? self.Report!;
-        if (rivals.FirstOrDefault(rival => !Rivals.IsRedundant(rival.Report!, best)) is { } stray
-            && _census.IsComplete(now))
-        {
-            NoteConflict(Rivals.ConflictMessage(winner, stray, _options.UnixMilliseconds(now)), now);
-        }
-
-        bool isInPlace = !state.HasMoved || !Routes.MayBeAt(state.Self!.RaftAddress, state.Self, clusterId);
-        bool isCleared = self.Node.Status != ClusterNodeStatus.Joining
-            && isInPlace
-            && _census.IsComplete(now)
-            && rivals.All(rival => rival.Report!.Phase == NodePhase.Held);
-        IsHeld &= !(isCleared || _wasVouchedFor || _hasServed);
-        return null;
-    }
-
-    private string? Lose(CensusEntry self, CensusEntry winner, TimeSpan now)
-    {
-        // A node that has not responded yet may serve this node's database.
-        IsHeld |= !_hasServed;
-        if (!_census.IsComplete(now))
-        {
-            return null;
-        }
-
-        if (!_hasServed && Rivals.IsRedundant(self.Report!, winner.Report!))
-        {
-            _hasEnded = true;
-            return $"This data directory and cluster {winner.Identity!.ClusterId:x16} at {winner.Address} were "
-                + "restored from the same backup.";
-        }
-
-        End(Rivals.ConflictMessage(winner, self, _options.UnixMilliseconds(now)));
-        return null;
-    }
-
-    private void End(string reason)
-    {
-        _hasEnded = true;
-        IsHeld = true;
-        _emit(new StopEffect(reason));
-    }
-
-    private void NoteConflict(string text, TimeSpan now)
-    {
-        bool isDue = _conflict is not { } known || now - known.LoggedAt >= ReminderInterval;
-        _conflict = (text, now, isDue ? now : _conflict!.Value.LoggedAt);
-        if (isDue)
-        {
-            _emit(new NoticeEffect(NoticeKind.Conflict, true, text));
-        }
-    }
+        HasQuorum = now - _leaderKnownAt < QuorumMemory,
+        IsEstablished = _gate.IsEstablished,
+        IsLeaving = _isLeaving,
+        HasMoved = state.HasMoved,
+        Joins = !_options.MayBootstrap,
+        KnowsDatabase = _knowsDatabase || now - _outsiderHeardAt < 3 * Census.ReportInterval,
+        ExpectedVoters = _expectedVoters,
+        Zone = _options.Discovery!.Zone,
+        MemberCount = state.Configuration?.Members.Count ?? 0,
+        Voters = { state.Node?.Configuration.Voters.Select(voter => voter.Value) ?? [] },
+        ConfigurationIndex = state.Node?.ConfigurationIndex.Value ?? 0,
+        Lineage = state.Configuration?.Lineage,
+        LastIndex = state.Node?.LastIndex.Value ?? 0,
+        StoreBytes = _storeBytes,
+    };
 
     private void SendReports(ReplicaState state, NodeReport report, TimeSpan now)
     {
@@ -292,16 +296,16 @@ internal sealed class ClusterDiscovery
         };
         foreach (SendEffect send in _census.Due(hello, now))
         {
-            _emit(send);
+            _parts.Emit(send);
         }
 
         if (now >= _nextOutsideReport)
         {
             _nextOutsideReport = now + (state.HasLeader ? Census.ReportInterval : _stepInterval);
-            foreach (string address in Routes.Addresses.Values.Order(StringComparer.Ordinal)
+            foreach (string address in _routes.Addresses.Values.Order(StringComparer.Ordinal)
                 .Where(route => _census.At(route) is null && !PeerAddress.AreSame(route, state.Identity.RaftAddress)))
             {
-                _emit(new SendEffect(address, hello));
+                _parts.Emit(new SendEffect(address, hello));
             }
         }
     }
@@ -309,12 +313,12 @@ internal sealed class ClusterDiscovery
     private void Remind(ReplicaState state, Readiness readiness, TimeSpan now)
     {
         HealthVerdict health = state.HasLeader ? readiness.IfReadable : readiness.IfNotReadable;
-        bool isNews = health.Text is not null && health.Text != _conflict?.Text;
+        bool isNews = health.Text is not null && health.Text != _gate.Conflict;
         _nextReminder = isNews ? _nextReminder ?? now + FirstReminderAfter : null;
         if (now >= _nextReminder)
         {
             _nextReminder = now + ReminderInterval;
-            _emit(new NoticeEffect(NoticeKind.Membership, true, health.Text!));
+            _parts.Emit(new NoticeEffect(NoticeKind.Membership, true, health.Text!));
         }
     }
 }
@@ -326,23 +330,4 @@ internal sealed record DiscoveryOptions(int ExpectedVoters, TimeSpan ReplaceAfte
 {
     /// <summary>This node's failure domain; empty if it has none.</summary>
     public string Zone { get; init; } = "";
-}
-
-/// <summary>What <see cref="ClusterDiscovery"/> reads of its replica.</summary>
-/// <param name="Identity">This node's identity.</param>
-/// <param name="Node">The Raft core; null while the node is uninitialized.</param>
-/// <param name="Configuration">The configuration in force, if there is one.</param>
-/// <param name="Progress">The leader's report on the members; empty if there is none.</param>
-internal readonly record struct ReplicaState(
-    NodeIdentity Identity, RaftNode? Node, ClusterConfiguration? Configuration, IReadOnlyList<MemberProgress> Progress)
-{
-    /// <summary>This member in the configuration; null if that does not name it.</summary>
-    public ClusterMember? Self => Configuration?.Find(new MemberId(Identity.MemberId));
-
-    public bool HasLeader => Node is { Leader.IsNone: false };
-
-    public bool HasMoved => Self?.IsAt(Identity.RaftAddress) == false;
-
-    /// <summary>Whether the configuration is committed, and not joint.</summary>
-    public bool IsConfigurationSettled => Node?.ConfigurationIndex <= Node?.Commit && Configuration?.IsJoint == false;
 }

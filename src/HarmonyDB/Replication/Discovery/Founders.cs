@@ -36,8 +36,8 @@ internal static class Founders
 
         return census.Nodes.Count(entry => entry.IsAvailable) >= expected && Choose(census, expected).Length < expected
             ? "No node of this Akka.Cluster has a database, and harmony.cluster.join = on (AllowBootstrap = false) "
-                + "forbids a new one. Check the volumes and the seed nodes, or restore a backup on one node. For a "
-                + "first start, turn that setting off."
+                + "or harmony.cluster.id forbids a new one. Check the volumes and the seed nodes, or restore a backup "
+                + "on one node. For a first start, remove those settings."
             : null;
     }
 }

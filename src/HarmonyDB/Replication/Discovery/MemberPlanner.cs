@@ -34,15 +34,13 @@ internal static class MemberPlanner
         // The leader comes last, since it leads no more once it has given its vote away.
         PlannedMember[] voters =
             [.. members.Where(m => !m.Member.IsLearner).OrderByDescending(m => (m.Id != leader, m.Presence))];
-        PlannedMember? spare = members.FirstOrDefault(m => m.IsSpare);
+        PlannedMember[] staying = [.. voters.Where(m => m.Presence < MemberPresence.Departed)];
+
+        // A member without a zone may be in any, so it ranks between an empty zone and one that has a voter.
+        PlannedMember? spare = members.Where(m => m.IsSpare).MinBy(m => (VotersBeside(m), m.Zone is null));
         foreach (PlannedMember voter in voters.Where(m => spare is not null && m.Presence >= MemberPresence.Departed))
         {
-            yield return new PlannedChange(
-                current.WithVoter(spare!.Id).WithoutVote(voter.Id), $"{spare} takes over the vote of {voter}")
-            {
-                LosesVote = voter.Id,
-                GainsVote = spare.Id,
-            };
+            yield return MoveVote(voter, spare!, "");
         }
 
         int promised = members.Count(
@@ -54,12 +52,19 @@ internal static class MemberPlanner
 
         if (voters.Length > wanted.Max)
         {
-            PlannedMember surplus = voters.OrderByDescending(m => (m.Presence, m.Id != leader, m.Id.Value)).First();
+            PlannedMember surplus = voters.MaxBy(m => (m.Presence, VotersBeside(m), m.Id != leader, m.Id.Value))!;
             yield return new PlannedChange(
                 current.WithoutVote(surplus.Id), $"{surplus} becomes a spare, since {wanted.Max} voters are expected")
             {
                 LosesVote = surplus.Id,
             };
+        }
+
+        // Each move narrows the gap between two zones, so the moves end. It can wait until no voter is in trouble.
+        if (spare is { Zone: not null } && voters.All(m => m.Presence == MemberPresence.Present)
+            && voters.MaxBy(VotersBeside) is { } crowded && VotersBeside(crowded) > VotersBeside(spare) + 1)
+        {
+            yield return MoveVote(crowded, spare, $", to move it from zone {crowded.Zone} to zone {spare.Zone}");
         }
 
         bool isFull = members.Count >= MemberChanges.MembersMaximum;
@@ -76,6 +81,15 @@ internal static class MemberPlanner
             yield return new PlannedChange(
                 target.WithBinding(id, newcomer), $"{newcomer.RaftAddress} joins as member {id}");
         }
+
+        int VotersBeside(PlannedMember member) => member.Zone is null ? 0 : staying.Count(m => m.Zone == member.Zone);
+
+        PlannedChange MoveVote(PlannedMember from, PlannedMember to, string purpose) =>
+            new(current.WithVoter(to.Id).WithoutVote(from.Id), $"{to} takes over the vote of {from}{purpose}")
+            {
+                LosesVote = from.Id,
+                GainsVote = to.Id,
+            };
     }
 }
 
@@ -88,6 +102,9 @@ internal sealed record PlannedMember(ClusterMember Member, MemberPresence Presen
 
     /// <summary>Whether it is a learner that has caught up, on a node that is Up and stays.</summary>
     public bool IsSpare { get; init; }
+
+    /// <summary>Its zone; null if it has none, or if that is not known.</summary>
+    public string? Zone { get; init; }
 
     /// <summary>The node that runs it, if the configuration has another address.</summary>
     public ClusterNode? MovedTo { get; init; }

@@ -7,7 +7,7 @@ namespace HarmonyDB.Replication;
 /// A node is Unhealthy while a rollout must not continue without it, and never while it waits for a node that an
 /// ordered rollout starts only after this one is ready.
 /// </remarks>
-internal sealed class ReadinessJudge(Census census, PresenceTracker presence, TimeSpan startedAt)
+internal sealed class ReadinessJudge(Census census, PresenceTracker presence, MemberZones zones, TimeSpan startedAt)
 {
     // Until it has joined, a node cannot know of a database. But Cluster Bootstrap may need the next node to join.
     private static readonly TimeSpan JoinGrace = TimeSpan.FromSeconds(30);
@@ -40,11 +40,13 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Ti
         bool hasToCatchUp = _wasReady
             ? state.HasLeader
             : mustWait || othersHaveQuorum || own.HasQuorum || (census.Self is not null && !census.IsComplete(now));
+        string? warning =
+            conflict ?? Split(state, now) ?? SingleVoter(state) ?? zones.NeedlessMajority(state.Configuration);
         return new Readiness(
-            !_wasReady ? waiting
-                : (conflict ?? Split(state, now) ?? SingleVoter(state)) is { } text ? new(HealthLevel.Degraded, text)
-                : new(HealthLevel.Healthy),
+            !_wasReady ? waiting : new(warning is null ? HealthLevel.Healthy : HealthLevel.Degraded, warning),
             state.Identity.IsBlank ? Blank(own, mustWait ? waiting : null)
+                : conflict is not null && own.Phase == NodePhase.Held ? Contested(conflict, othersHaveQuorum)
+                : IgnoredMove(state) is { } move ? new(HealthLevel.Unhealthy, move)
                 : hasToCatchUp ? waiting
                 : new(HealthLevel.Degraded, NoQuorum(state)))
         {
@@ -53,6 +55,21 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Ti
             MayStop = own.IsLeaving && !(own.HasQuorum && AwaitsSuccessor(state)),
         };
     }
+
+    // Without a majority, the nodes that an ordered start has yet to create may decide the contest.
+    private HealthVerdict Contested(string conflict, bool othersHaveQuorum) => new(
+        othersHaveQuorum || (census.Self is { } self && Rivals.HasMajority(census, self))
+            ? HealthLevel.Unhealthy
+            : HealthLevel.Degraded,
+        conflict);
+
+    // Those releases report no quorum either, so this node cannot tell whether they serve.
+    private string? IgnoredMove(ReplicaState state) => state is { HasMoved: true, HasLeader: false }
+        && census.Responding.FirstOrDefault(entry => entry.Identity!.ClusterId == state.Identity.ClusterId
+            && entry.Identity.SupportedVersion < ClusterVersion.V3) is { } older
+            ? $"This member has moved from {state.Self!.RaftAddress}, and {older.Address} runs a release before 0.3.0, "
+                + "which ignores a move. Start it at its old address, or call UpdateMemberAsync on another node."
+            : null;
 
     private HealthVerdict Blank(NodeReport own, HealthVerdict? joining)
     {

@@ -9,18 +9,31 @@ namespace HarmonyDB.Replication;
 /// </summary>
 internal static class Rivals
 {
-    /// <summary>The nodes of other databases than this node's.</summary>
-    public static CensusEntry[] Of(Census census, ulong clusterId) =>
-        [.. census.Responding.Where(entry => entry.Identity is { IsBlank: false } id && id.ClusterId != clusterId)];
+    /// <summary>
+    /// This node's contests with the nodes of other databases, the worst outcome first. A history that conflicts with
+    /// this node's counts as another database. This node must be initialized, and in the Akka.Cluster.
+    /// </summary>
+    public static Contest[] Of(Census census) =>
+    [
+        .. from rival in Members(census)
+           where AreRivals(census.Self!, rival)
+           let contest = Judge(census, Best(census, census.Self!, rival), Best(census, rival, census.Self!), rival)
+           orderby contest.Outcome
+           select contest,
+    ];
 
-    /// <summary>The node whose database prevails. This node must be initialized, and in the Akka.Cluster.</summary>
-    public static CensusEntry Winner(Census census)
+    /// <summary>Whether a majority of a node's voters is in the Akka.Cluster, or was while it served.</summary>
+    public static bool HasMajority(Census census, CensusEntry node)
     {
-        CensusEntry[] initialized = [.. census.Nodes.Where(e => e is { Identity.IsBlank: false, Report: not null })];
+        NodeReport report = node.Report!;
+        IEnumerable<ulong> present =
+            Members(census).Where(other => !AreRivals(node, other)).Select(other => other.Identity!.MemberId);
 
-        // If two serve, one has come from elsewhere. It joined later, so the oldest node is the other's.
-        return initialized.FirstOrDefault(entry => entry.Report!.Phase == NodePhase.Serving)
-            ?? initialized.MaxBy(entry => Rank(entry.Identity!, entry.Report!))!;
+        // Release 0.3.0 and earlier do not name their voters.
+        return node.History is null
+            ? report.Phase == NodePhase.Serving || (report.MemberCount > 0
+                && 2 * present.Count() > Math.Min(report.MemberCount, report.ExpectedVoters))
+            : report.IsEstablished || 2 * report.Voters.Intersect(present).Count() > report.Voters.Count;
     }
 
     /// <summary>Whether a node holds nothing but the backup that another database was restored from, too.</summary>
@@ -32,6 +45,7 @@ internal static class Rivals
         ? census.Responding.FirstOrDefault(entry => entry.Identity!.BirthId == own.BirthId
             && entry is { IsLeaving: false, Node.IsReachable: true }
             && census.HasResponded(entry)
+            && !AreRivals(self, entry)
             && Claim(census, entry).CompareTo(Claim(census, self)) > 0)
         : null;
 
@@ -39,41 +53,77 @@ internal static class Rivals
     public static string CopyMessage(NodeIdentity self, CensusEntry original) =>
         $"This node's data directory is a copy of that of member {self.MemberId:x} of cluster {self.ClusterId:x16}, "
         + $"which runs at {original.Address} in the same Akka.Cluster. Two copies could vote twice, so this node "
-        + "stops. To add it as a member, start it with an empty data directory. To move the member, stop the "
-        + "original first.";
+        + "stays out. To add it as a member, start it with an empty data directory. To move the member, stop the "
+        + "original before you copy it.";
 
     /// <summary>Describes two databases, and how to keep either.</summary>
-    /// <param name="winner">A node of the database that prevails.</param>
-    /// <param name="loser">A node of the other.</param>
+    /// <param name="contest">The two.</param>
     /// <param name="unixMilliseconds">The time of day.</param>
-    public static string ConflictMessage(CensusEntry winner, CensusEntry loser, long unixMilliseconds)
+    public static string ConflictMessage(Contest contest, long unixMilliseconds)
     {
-        string kept = $"{winner.Identity!.ClusterId:x16}";
-        string other = $"{loser.Identity!.ClusterId:x16}";
-        string reason = winner.Report!.Phase == NodePhase.Serving ? "it already serves"
-            : winner.Report.Lineage?.CreatedAt != loser.Report!.Lineage?.CreatedAt ? "it is the older one"
-            : winner.Report.Lineage?.Restores > loser.Report.Lineage?.Restores ? "it was restored later"
-            : "it ranks first";
-        return $"Two databases are in one Akka.Cluster: {Describe(winner, unixMilliseconds)} and "
-            + $"{Describe(loser, unixMilliseconds)}. {kept} goes on, because {reason}. The nodes of {other} stop, "
-            + $"and their files stay as they are. To keep {kept}, start those nodes with empty data directories. To "
-            + $"keep {other}, stop all nodes of {kept}, move their data directories away, and start all nodes.";
+        (CensusEntry first, CensusEntry second) =
+            contest.Outcome == ContestOutcome.Lost ? (contest.Other, contest.Own) : (contest.Own, contest.Other);
+        bool isClone = first.Identity!.ClusterId == second.Identity!.ClusterId;
+        string kept = isClone ? $"the one at {first.Address}" : $"{first.Identity.ClusterId:x16}";
+        string other = isClone ? $"the one at {second.Address}" : $"{second.Identity.ClusterId:x16}";
+        string finding = $"Two databases are in one Akka.Cluster: {Describe(first, unixMilliseconds)} and "
+            + $"{Describe(second, unixMilliseconds)}. "
+            + (isClone ? "Their histories differ: a volume was cloned, or restored from a snapshot. " : "");
+        string pin = isClone ? "" : ", or set harmony.cluster.id (ClusterId) on all nodes to the id to keep";
+        return finding + (contest.Outcome == ContestOutcome.Undecided
+            ? $"Neither serves, because {contest.Reason}. To choose, stop the nodes of one and move their data "
+                + $"directories away{pin}."
+            : $"The first goes on, because {contest.Reason}. The nodes of {other} stop, and their files are kept. To "
+                + $"keep {kept}, start those nodes with empty data directories. To keep {other}, stop all nodes of "
+                + $"{kept}, move their data directories away, and start all nodes.");
     }
 
-    // A restore keeps the age of its source, and so outranks exactly that. Of two restores the later backup wins.
-    private static (bool, long, uint, ulong, bool, ulong) Rank(NodeIdentity identity, NodeReport report) => (
-        report.Lineage is not null,
-        -(report.Lineage?.CreatedAt ?? 0),
-        report.Lineage?.Restores ?? 0,
-        report.Lineage?.RestoredIndex ?? 0,
-        !report.IsUnusedRestore,
-        identity.ClusterId);
+    private static IEnumerable<CensusEntry> Members(Census census) =>
+        census.Nodes.Where(entry => entry is { Identity.IsBlank: false, Report: not null });
 
-    private static (bool, bool, ulong, int) Claim(Census census, CensusEntry entry) => (
+    private static bool AreRivals(CensusEntry one, CensusEntry other) =>
+        one.Identity!.ClusterId != other.Identity!.ClusterId
+        || (one.History is not null && other.History is not null && one.History.ConflictsWith(other.History));
+
+    // The node that speaks for one side: of equals, the oldest. A member that is behind a fork is on neither side.
+    private static CensusEntry Best(Census census, CensusEntry node, CensusEntry rival) => Members(census)
+        .Where(other => !AreRivals(node, other) && AreRivals(rival, other))
+        .MaxBy(other => (HasMajority(census, other), Serves(other), other.Report!.Lineage is not null))!;
+
+    private static bool Serves(CensusEntry node) => node.Report!.Phase == NodePhase.Serving;
+
+    private static Contest Judge(Census census, CensusEntry own, CensusEntry other, CensusEntry rival)
+    {
+        bool isOwnRedundant = IsRedundant(own.Report!, other.Report!);
+        bool isOtherRedundant = IsRedundant(other.Report!, own.Report!);
+        bool hasMajority = HasMajority(census, own);
+        (bool? wins, string reason) =
+            hasMajority != HasMajority(census, other) ? (hasMajority, "only it has a majority of its voters here")
+            : !hasMajority ? (null, "neither has a majority of its voters here")
+            : Serves(own) != Serves(other) ? (Serves(own), "it already serves")
+
+            // One has come from elsewhere, and so has joined later.
+            : Serves(own) ? (Age(census, own) > Age(census, other), "it has served here for longer")
+            : isOwnRedundant || isOtherRedundant
+                ? (isOtherRedundant && (!isOwnRedundant || own.Identity!.ClusterId > other.Identity!.ClusterId),
+                    "both were restored from the same backup")
+                : ((bool?)null, "each has a majority of its voters here");
+        ContestOutcome outcome =
+            wins is null ? ContestOutcome.Undecided : wins.Value ? ContestOutcome.Won : ContestOutcome.Lost;
+        return new Contest(own, other, rival, outcome, reason);
+    }
+
+    // A clone that has run elsewhere may have the longer log, but the other members do not share its configuration.
+    private static (bool, bool, int, ulong, int) Claim(Census census, CensusEntry entry) => (
         entry.Report!.HasQuorum,
         !entry.Report.HasMoved,
+        Members(census).Count(
+            other => !AreRivals(entry, other) && other.Report!.ConfigurationIndex == entry.Report.ConfigurationIndex),
         entry.Report.LastIndex,
-        -census.Nodes.TakeWhile(older => older != entry).Count());
+        Age(census, entry));
+
+    private static int Age(Census census, CensusEntry entry) =>
+        -census.Nodes.TakeWhile(older => older != entry).Count();
 
     private static string Describe(CensusEntry entry, long unixMilliseconds)
     {
@@ -89,4 +139,26 @@ internal static class Rivals
             $"{entry.Identity!.ClusterId:x16} at {entry.Address} ({age}{restored}, "
             + $"{report.StoreBytes / 1048576.0:F1} MiB, {report.LastIndex} log entries)");
     }
+}
+
+/// <summary>The decision between this node's database and another.</summary>
+/// <param name="Own">The node that speaks for this database.</param>
+/// <param name="Other">The node that speaks for the other.</param>
+/// <param name="Rival">A node of the other; each has a contest.</param>
+/// <param name="Outcome">The outcome for this database.</param>
+/// <param name="Reason">Why, as the end of a sentence.</param>
+internal sealed record Contest(
+    CensusEntry Own, CensusEntry Other, CensusEntry Rival, ContestOutcome Outcome, string Reason);
+
+/// <summary>The outcomes of a <see cref="Contest"/>, the worst first.</summary>
+internal enum ContestOutcome
+{
+    /// <summary>The other database goes on.</summary>
+    Lost,
+
+    /// <summary>Neither begins to serve.</summary>
+    Undecided,
+
+    /// <summary>This database goes on.</summary>
+    Won,
 }

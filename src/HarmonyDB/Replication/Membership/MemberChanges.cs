@@ -155,8 +155,8 @@ internal sealed class MemberChanges
         if (node.ProposeConfiguration(target.ToPayload()).Status == ProposeStatus.Accepted)
         {
             _emit(new NoticeEffect(
-                NoticeKind.Membership, true, $"The files of member {lost.Id} ({lost.Name}) were corrupt: it is "
-                    + $"removed, and its node rejoins as member {target.Members[^1].Id}."));
+                NoticeKind.Membership, true, $"The files of member {lost.Id} ({lost.Name}) were corrupt or of no "
+                    + $"use: it is removed, and its node rejoins as member {target.Members[^1].Id}."));
         }
     }
 

@@ -1,0 +1,149 @@
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Replication;
+
+/// <summary>
+/// Holds a member out of Raft until the census shows that its database, and this copy of its data directory, may serve
+/// in the Akka.Cluster. Stops it if they may not. Pure.
+/// </summary>
+internal sealed class ServingGate(ReplicaOptions options, Census census, MemberRoutes routes, MembershipParts parts)
+{
+    private static readonly TimeSpan ConflictMemory = TimeSpan.FromMinutes(1);
+
+    private bool _hasServed;
+    private bool _hasEnded;
+    private bool _wasVouchedFor;
+    private TimeSpan? _disputedSince;
+    private (string Text, TimeSpan SeenAt, TimeSpan LoggedAt)? _conflict;
+
+    /// <inheritdoc cref="IMembershipMode.IsHeld"/>
+    public bool IsHeld { get; private set; } = true;
+
+    /// <summary>Whether the member has known a leader, and has not been stopped.</summary>
+    public bool IsServing => _hasServed && !_hasEnded;
+
+    /// <inheritdoc cref="NodeReport.IsEstablished"/>
+    public bool IsEstablished { get; private set; }
+
+    /// <summary>The message about another database or a copy that was seen lately; else null.</summary>
+    public string? Conflict => _conflict?.Text;
+
+    /// <summary>The replica knows a leader.</summary>
+    public void LeaderKnown() => _hasServed = true;
+
+    /// <summary>A member that serves has addressed this node where the configuration has it.</summary>
+    /// <remarks>That member has compared the cluster ids, so this node need not wait for Akka.Cluster.</remarks>
+    public void VouchedFor(ReplicaState state) =>
+        _wasVouchedFor |= state.Self is not null && !state.HasMoved && !IsSoleVoter(state);
+
+    /// <summary>Evaluates the census, which has this member's current report.</summary>
+    public void Step(ReplicaState state, TimeSpan now)
+    {
+        _conflict = now - _conflict?.SeenAt < ConflictMemory ? _conflict : null;
+        if (state.Identity.IsBlank || _hasEnded)
+        {
+            return;
+        }
+
+        if (census.Self is not { } self)
+        {
+            IsHeld &= !_wasVouchedFor;
+            return;
+        }
+
+        if (Rivals.Original(census) is { } original)
+        {
+            Yield(original, Rivals.CopyMessage(state.Identity, original), state, now);
+            return;
+        }
+
+        // A node that has not responded yet may change the outcome.
+        bool isComplete = census.IsComplete(now);
+        Contest[] contests = Rivals.Of(census);
+        if (isComplete && contests is [{ Outcome: ContestOutcome.Lost } lost, ..])
+        {
+            Lose(lost, state, now);
+            return;
+        }
+
+        if (isComplete && contests.FirstOrDefault(c => !Rivals.IsRedundant(c.Rival.Report!, c.Own.Report!)) is { } open)
+        {
+            NoteConflict(Rivals.ConflictMessage(open, options.UnixMilliseconds(now)), now);
+        }
+
+        IsEstablished = IsEstablished || (_hasServed && Rivals.HasMajority(census, self));
+        if (_hasServed || contests is [{ Outcome: not ContestOutcome.Won }, ..] || IsDisputed(self, now))
+        {
+            IsHeld = !_hasServed;
+            return;
+        }
+
+        ulong clusterId = state.Identity.ClusterId;
+        bool isInPlace = !state.HasMoved || !routes.MayBeAt(state.Self!.RaftAddress, state.Self, clusterId);
+        bool isCleared = self.Node.Status != ClusterNodeStatus.Joining
+            && isInPlace
+            && isComplete
+            && contests.All(contest => contest.Rival.Report!.Phase == NodePhase.Held);
+        IsHeld &= !(isCleared || _wasVouchedFor);
+    }
+
+    // It would elect itself, whatever the member that vouches for it has.
+    private static bool IsSoleVoter(ReplicaState state) =>
+        state.Node!.Configuration.Voters is [var voter] && voter == state.Node.Id;
+
+    private bool IsDisputed(CensusEntry self, TimeSpan now)
+    {
+        CensusEntry? other = census.Responding.FirstOrDefault(entry =>
+            entry.Identity!.ClusterId == self.Identity!.ClusterId && entry.History?.Disputes(self.History!) == true);
+        _disputedSince = other is null ? null : _disputedSince ?? now;
+        if (now - _disputedSince >= 3 * Census.ReportInterval)
+        {
+            NoteConflict($"This member has committed entries that the quorum at {other!.Address} does not know: its "
+                + "volume has run in a copy of the cluster. Start it with an empty data directory.", now);
+        }
+
+        return other is not null;
+    }
+
+    private void Lose(Contest contest, ReplicaState state, TimeSpan now)
+    {
+        CensusEntry winner = contest.Other;
+        if (_hasServed || !Rivals.IsRedundant(census.Self!.Report!, winner.Report!))
+        {
+            string reason = Rivals.ConflictMessage(contest, options.UnixMilliseconds(now));
+            Yield(winner, reason, state, now);
+            return;
+        }
+
+        IsHeld = true;
+        _hasEnded = parts.Retirement.Decide(RetirementStep.RecordRemoval, winner.Quorum(now), state, "This data "
+            + $"directory and cluster {winner.Identity!.ClusterId:x16} at {winner.Address} were restored from the same "
+            + "backup.");
+    }
+
+    // Without the winner's quorum nothing is recorded. A member that has not served waits for it, and any other stops.
+    private void Yield(CensusEntry winner, string reason, ReplicaState state, TimeSpan now)
+    {
+        IsHeld = true;
+        _hasEnded = parts.Retirement.Decide(RetirementStep.RecordRefusal, winner.Quorum(now), state, reason);
+        if (!_hasEnded && _hasServed)
+        {
+            _hasEnded = true;
+            parts.Emit(new StopEffect(reason));
+        }
+        else if (!_hasEnded)
+        {
+            NoteConflict(reason, now);
+        }
+    }
+
+    private void NoteConflict(string text, TimeSpan now)
+    {
+        bool isDue = _conflict is not { } known || now - known.LoggedAt >= ConflictMemory;
+        _conflict = (text, now, isDue ? now : _conflict!.Value.LoggedAt);
+        if (isDue)
+        {
+            parts.Emit(new NoticeEffect(NoticeKind.Conflict, true, text));
+        }
+    }
+}
