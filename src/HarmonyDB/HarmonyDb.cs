@@ -95,6 +95,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// <summary>What the node's health check reports.</summary>
     internal Readiness Readiness => _node.View.Readiness;
 
+    /// <summary>The replica's latest state.</summary>
+    internal ReplicaView View => _node.View;
+
     /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(
         _limits.RequestBytesMaximum,
@@ -435,6 +438,14 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// <inheritdoc/>
     Task IMemberDatabase.RequireVersionAsync(int version, CancellationToken cancellationToken) =>
         _node.Versions.RequireAsync(version, _options.Timeout, cancellationToken);
+
+    /// <inheritdoc/>
+    async Task<VoterSets> IMemberDatabase.ConfirmVotersAsync(CancellationToken cancellationToken)
+    {
+        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
+            .ConfigureAwait(false);
+        return VoterSets.Of(View, isConfirmed: true) ?? throw WriteOutcomes.NotServing();
+    }
 
     private async Task<MemberChangeResult> ChangeAsync(MemberChange change, CancellationToken cancellationToken)
     {

@@ -7,7 +7,7 @@ namespace HarmonyDB.Configuration;
 /// <summary>The settings that make the split brain resolver keep the side with the Raft quorum.</summary>
 internal static class DowningDefaults
 {
-    /// <summary>The default strategy.</summary>
+    /// <summary>The resolver's settings, and the strategy for when Akka.NET's resolver runs in its place.</summary>
     public const string Strategy = $$"""
         {{Resolver}} {
           active-strategy = lease-majority
@@ -22,8 +22,10 @@ internal static class DowningDefaults
         }
         """;
 
+    /// <summary>The section that names the database, and says how long to wait for its quorum.</summary>
+    public const string Lease = "akka.coordination.lease.harmony-quorum";
+
     private const string Resolver = "akka.cluster.split-brain-resolver";
-    private const string Lease = "akka.coordination.lease.harmony-quorum";
     private const string ProviderPath = "akka.cluster.downing-provider-class";
     private const string Provider = "HarmonyDB.Coordination.QuorumSplitBrainResolverProvider, HarmonyDB";
 
@@ -33,6 +35,16 @@ internal static class DowningDefaults
         {ProviderPath} = "{Provider}"
         {Lease}.database = "{database}"
         """;
+
+    /// <summary>Adds <see cref="Strategy"/> below the application's settings.</summary>
+    /// <returns>Whether the application has set neither a strategy nor a lease.</returns>
+    public static bool AddStrategy(Settings settings)
+    {
+        string before = settings.Config.GetString($"{Resolver}.active-strategy");
+        settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(Strategy));
+        return settings.Config.GetString($"{Resolver}.active-strategy") != before
+            && settings.Config.GetString($"{Resolver}.lease-majority.lease-implementation") == Lease;
+    }
 
     /// <summary>The downing provider that would be in force without <see cref="For"/>; empty for none.</summary>
     public static string ProviderOf(Config config)

@@ -2,14 +2,14 @@ using System.ComponentModel;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.SBR;
-using Akka.Configuration;
+using Akka.Event;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Coordination;
 
 /// <summary>
-/// Akka.NET's split brain resolver with another default strategy: <c>lease-majority</c> with the
-/// <see cref="QuorumLease"/>. A strategy or a provider that the application has set stays in force.
+/// A split brain resolver that keeps a fully connected set of nodes with the Raft quorum. A strategy, a lease or a
+/// provider that the application has set stays in force.
 /// </summary>
 /// <remarks>
 /// A default in HOCON would hide what the application appends later. This one is added when Akka.Cluster starts, below
@@ -19,6 +19,7 @@ namespace HarmonyDB.Coordination;
 public sealed class QuorumSplitBrainResolverProvider : IDowningProvider
 {
     private readonly IDowningProvider _provider;
+    private readonly Props? _resolver;
 
     /// <summary>Called by Akka.Cluster.</summary>
     public QuorumSplitBrainResolverProvider(ActorSystem system, Cluster cluster)
@@ -26,9 +27,17 @@ public sealed class QuorumSplitBrainResolverProvider : IDowningProvider
         ArgumentNullException.ThrowIfNull(system);
         string name = DowningDefaults.ProviderOf(system.Settings.Config);
         Type type = name.Length == 0 ? typeof(NoDowning) : Type.GetType(name, throwOnError: true)!;
-        if (type == typeof(SplitBrainResolverProvider))
+        if (type == typeof(SplitBrainResolverProvider) && DowningDefaults.AddStrategy(system.Settings))
         {
-            system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(DowningDefaults.Strategy));
+            if (ClusterReader.IsSupported)
+            {
+                _resolver = Props.Create(() => new DowningActor(cluster));
+            }
+            else
+            {
+                system.Log.Warning("HarmonyDB cannot read this Akka.NET version's reachability, and falls back to "
+                    + "lease-majority, under which one broken link can down all nodes. Upgrade HarmonyDB.");
+            }
         }
 
         _provider = (IDowningProvider)Activator.CreateInstance(type, system, cluster)!;
@@ -38,5 +47,5 @@ public sealed class QuorumSplitBrainResolverProvider : IDowningProvider
     public TimeSpan DownRemovalMargin => _provider.DownRemovalMargin;
 
     /// <inheritdoc/>
-    public Props DowningActorProps => _provider.DowningActorProps;
+    public Props DowningActorProps => _resolver ?? _provider.DowningActorProps;
 }

@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
+using HarmonyDB.Replication;
 
 namespace HarmonyDB.Dataless;
 
@@ -88,6 +89,9 @@ internal static class RemoteMethods
 
     public static RemoteMethod<Nothing, bool> IsAuthEnabled { get; } =
         Unary<Nothing, bool>(nameof(IsAuthEnabled), (db, _, _) => Task.FromResult(db.IsAuthEnabled));
+
+    public static RemoteMethod<Nothing, VoterSets> Voters { get; } =
+        Unary<Nothing, VoterSets>(nameof(Voters), (db, _, token) => db.ConfirmVotersAsync(token));
 
     /// <summary>The operation of a name; null if this release does not have it.</summary>
     public static RemoteMethod? Find(string name) => ByName.GetValueOrDefault(name);

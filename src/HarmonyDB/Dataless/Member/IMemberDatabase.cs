@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
+using HarmonyDB.Replication;
 using HarmonyDB.Streams;
 
 namespace HarmonyDB.Dataless;
@@ -16,6 +17,9 @@ internal interface IMemberDatabase : IHarmonyDb
 
     /// <summary>Runs a transaction that only reads.</summary>
     Task<CommandResult> ReadAsync(TxnCommand txn, ReadConsistency consistency, CancellationToken cancellationToken);
+
+    /// <summary>The voters, after a quorum has confirmed that this member is up to date.</summary>
+    Task<VoterSets> ConfirmVotersAsync(CancellationToken cancellationToken);
 
     /// <summary>Completes if the cluster is at this version or a newer one.</summary>
     /// <exception cref="ClusterVersionException">It is not.</exception>
