@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Text.Json;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
@@ -9,6 +10,17 @@ namespace HarmonyDB.Testing;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ClusterLayout : IDisposable
 {
+    // Only a node that stalls for 5 s is downed by mistake.
+    private static readonly string QuickResolver = $$"""
+        {{DowningDefaults.For(null)}}
+        {{DowningDefaults.Lease}}.lease-operation-timeout = 2s
+        akka.cluster {
+          failure-detector { heartbeat-interval = 200ms, acceptable-heartbeat-pause = 1500ms }
+          unreachable-nodes-reaper-interval = 200ms
+          split-brain-resolver.stable-after = 3s
+        }
+        """;
+
     private readonly TestClusterOptions _options;
     private readonly Config _given;
     private readonly string[] _founders;
@@ -23,7 +35,9 @@ internal sealed class ClusterLayout : IDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Members, 7);
         ArgumentOutOfRangeException.ThrowIfNegative(options.NodesWithoutData);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.NodesWithoutData, 32);
-        if (options.Databases.Select(DatabaseSetup.ProblemOfName).FirstOrDefault(p => p is not null) is { } problem)
+        ArgumentOutOfRangeException.ThrowIfNegative(options.Spares);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Spares, 8);
+        if (ProblemOf(options) is { } problem)
         {
             throw new ArgumentException(problem, nameof(options));
         }
@@ -54,10 +68,10 @@ internal sealed class ClusterLayout : IDisposable
     {
         IEnumerable<string> databases = _options.Databases.Select(database =>
             $"{DatabaseSetup.Databases}.{database} {SectionOf(name, DirectoryOf($"{name}-{database}"))}");
-        string cluster = !_options.UsesAkkaCluster ? "" : $$"""
+        string cluster = !_options.HasAkkaCluster ? "" : $$"""
             akka.actor.provider = cluster
             akka.cluster {
-              roles = [{{(_withoutData.Contains(name) ? "" : "harmony")}}]
+              roles = {{JsonSerializer.Serialize(RolesOf(name))}}
               split-brain-resolver { keep-majority.role = harmony, lease-majority.role = harmony }
               gossip-interval = 100ms
               leader-actions-interval = 100ms
@@ -65,12 +79,31 @@ internal sealed class ClusterLayout : IDisposable
               seed-node-timeout = 1s
               retry-unsuccessful-join-after = 1s
             }
+            {{(_options.MembersFromAkkaCluster ? QuickResolver : "")}}
             """;
         return _given.WithFallback(HarmonyConfig.Parse(
             string.Join('\n', [$"harmony {SectionOf(name, DirectoryOf(name))}", cluster, .. databases])));
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    private static string? ProblemOf(TestClusterOptions options) => options switch
+    {
+        { MembersFromAkkaCluster: false } and ({ Spares: > 0 } or { Zones.Count: > 0 }) =>
+            "Listed members have neither spares nor zones. Set MembersFromAkkaCluster.",
+        { MembersFromAkkaCluster: true } when options.Members % 2 == 0 =>
+            "With MembersFromAkkaCluster, Members must be odd. Add other nodes as Spares.",
+        _ when options.Zones.Any(string.IsNullOrWhiteSpace) => "A zone is empty. Give each a name.",
+        _ => options.Databases.Select(DatabaseSetup.ProblemOfName).FirstOrDefault(problem => problem is not null),
+    };
+
+    private string[] RolesOf(string name)
+    {
+        int index = int.Parse(name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
+        return _withoutData.Contains(name) ? []
+            : _options.Zones is [] ? ["harmony"]
+            : ["harmony", $"zone-{_options.Zones[index % _options.Zones.Count]}"];
+    }
 
     private string Reserve(string name)
     {
@@ -84,15 +117,17 @@ internal sealed class ClusterLayout : IDisposable
         bool joins = !InitialNodes.Contains(name);
         IEnumerable<string> members = (joins ? _founders.Append(name) : _founders)
             .Select(member => $$"""{ name = {{member}}, raft-address = "{{AddressOf(member)}}" }""");
+        string membership = _options.MembersFromAkkaCluster
+            ? $"members-from-akka-cluster = on, expected-members = {_options.Members}"
+            : $"join = {(joins ? "on" : "off")}, members = [{string.Join(", ", members)}]";
         return $$"""
             {
-              name = "{{(_withoutData.Contains(name) ? "" : name)}}"
+              name = "{{(_options.MembersFromAkkaCluster || _withoutData.Contains(name) ? "" : name)}}"
               data-dir = {{JsonSerializer.Serialize(directory)}}
               cluster {
                 actor-system = {{JsonSerializer.Serialize(_options.SystemName)}}
                 birth-probe-interval = 50ms
-                join = {{(joins ? "on" : "off")}}
-                members = [{{string.Join(", ", members)}}]
+                {{membership}}
               }
               raft { election-timeout-min = 500ms, election-timeout-max = 1s }
               log.segment-bytes = 4MiB

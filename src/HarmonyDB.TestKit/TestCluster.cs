@@ -86,11 +86,45 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Cuts one node off from all others, replacing any earlier partition.</summary>
     public void Isolate(string name) => Partition([name]);
 
-    /// <summary>Ends the partition.</summary>
-    public void Heal() => Partition();
+    /// <summary>
+    /// Drops all traffic between two nodes, which still reach the others. Adds to earlier cuts and to the partition.
+    /// </summary>
+    /// <exception cref="ArgumentException">Both names are the same.</exception>
+    public void CutLink(string first, string second) => _network.CutLink(
+        Layout.PortOf(first),
+        first != second ? Layout.PortOf(second) : throw new ArgumentException("Name two nodes.", nameof(second)));
+
+    /// <summary>Ends the partition, and repairs all links.</summary>
+    public void Heal() => _network.Heal();
 
     /// <summary>
-    /// Starts a node that was stopped or crashed, at its address and with its data. It catches up later.
+    /// Waits until the running nodes all reach each other, are Up, and are the only members of their Akka.Cluster.
+    /// After a crash, a partition or a cut link, that is when the split brain resolver has finished.
+    /// </summary>
+    /// <returns>The running nodes, ordered by name; none if all were downed.</returns>
+    /// <exception cref="InvalidOperationException">The nodes form no Akka.Cluster.</exception>
+    public async Task<IReadOnlyList<TestNode>> SettleAsync()
+    {
+        if (!_options.HasAkkaCluster)
+        {
+            throw new InvalidOperationException("There is no Akka.Cluster. Set MembersFromAkkaCluster.");
+        }
+
+        TestNode[] running = [];
+        await UntilAsync("the running nodes are up in one Akka.Cluster", () =>
+        {
+            running = [.. Nodes.Where(node => node.IsRunning)];
+            HashSet<(UniqueAddress, MemberStatus)> expected =
+                [.. running.Select(node => (Cluster.Get(node.System).SelfUniqueAddress, MemberStatus.Up))];
+            return Task.FromResult(running.All(node => running.All(other => Connects(node, other))
+                && Cluster.Get(node.System).State is { Unreachable.Count: 0 } state
+                && expected.SetEquals(state.Members.Select(member => (member.UniqueAddress, member.Status)))));
+        }).ConfigureAwait(false);
+        return running;
+    }
+
+    /// <summary>
+    /// Starts a node that was stopped, crashed or downed, at its address and with its data. It catches up later.
     /// </summary>
     /// <param name="name">The node.</param>
     /// <param name="hocon">Settings of this incarnation alone.</param>
@@ -121,7 +155,7 @@ public sealed class TestCluster : IAsyncDisposable
                 _ = HarmonyDb.Connect(node.System, database);
             }
 
-            if (_options.UsesAkkaCluster)
+            if (_options.HasAkkaCluster)
             {
                 Cluster.Get(node.System).JoinSeedNodes(seeds is [] ? [node.Address] : seeds);
             }
@@ -162,11 +196,19 @@ public sealed class TestCluster : IAsyncDisposable
         return await StartNodeAsync(name).ConfigureAwait(false);
     }
 
-    /// <summary>Adds a member to all databases and starts it. It votes once it has caught up.</summary>
+    /// <summary>
+    /// Adds a member to all databases and starts it. It votes once it has caught up. With
+    /// <see cref="TestClusterOptions.MembersFromAkkaCluster"/> it joins later by itself, as a spare.
+    /// </summary>
     /// <exception cref="HarmonyException">The cluster rejected the change, or has no quorum.</exception>
     public async Task<TestNode> AddMemberAsync()
     {
         string name = Layout.ReserveMember();
+        if (_options.MembersFromAkkaCluster)
+        {
+            return await StartNodeAsync(name).ConfigureAwait(false);
+        }
+
         TestNode leader = await LeaderAsync().ConfigureAwait(false);
         foreach (string? database in _options.Databases.Prepend<string?>(null))
         {
@@ -253,7 +295,7 @@ public sealed class TestCluster : IAsyncDisposable
         {
             // Leaving an Akka.Cluster that is partitioned, or lacks a node, would wait for several timeouts.
             await Task.WhenAll(
-                Nodes.Select(node => _options.UsesAkkaCluster ? CrashAsync(node.Name) : StopAsync(node.Name)))
+                Nodes.Select(node => _options.HasAkkaCluster ? CrashAsync(node.Name) : StopAsync(node.Name)))
                 .ConfigureAwait(false);
             Layout.Dispose();
         }
@@ -266,15 +308,27 @@ public sealed class TestCluster : IAsyncDisposable
             await StartNodeAsync(name).ConfigureAwait(false);
         }
 
+        // The spares start after the bootstrap, so that the first nodes vote.
+        await AllServeAsync().ConfigureAwait(false);
+        for (int i = 0; i < _options.Spares; i++)
+        {
+            await AddMemberAsync().ConfigureAwait(false);
+        }
+
+        await (_options.Spares > 0 ? AllServeAsync() : Task.CompletedTask).ConfigureAwait(false);
+        await (_options.HasAkkaCluster ? SettleAsync() : Task.CompletedTask).ConfigureAwait(false);
+    }
+
+    private async Task AllServeAsync()
+    {
         foreach (string? database in _options.Databases.Prepend<string?>(null))
         {
             await LeaderAsync(database).ConfigureAwait(false);
+            if (_options.MembersFromAkkaCluster)
+            {
+                await ConvergeAsync(database).ConfigureAwait(false);
+            }
         }
-
-        await UntilAsync("all nodes are up in Akka.Cluster", () => Task.FromResult(!_options.UsesAkkaCluster
-                || Nodes.All(node =>
-                    Cluster.Get(node.System).State.Members.Count(m => m.Status == MemberStatus.Up) == _nodes.Count)))
-            .ConfigureAwait(false);
     }
 
     private TestNode Remove(string name)
@@ -296,6 +350,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         for (var waited = Stopwatch.StartNew(); waited.Elapsed < _options.Timeout;)
         {
+            TestNode[] running = [.. Nodes.Where(node => node.IsRunning)];
             try
             {
                 if (await condition().ConfigureAwait(false))
@@ -306,6 +361,10 @@ public sealed class TestCluster : IAsyncDisposable
             catch (RequestTimeoutException)
             {
                 // A member is rebuilding its store, or catching up.
+            }
+            catch (NodeStoppedException) when (running.Any(node => !node.IsRunning))
+            {
+                // A member has just been downed.
             }
 
             await Task.Delay(PollInterval).ConfigureAwait(false);

@@ -15,6 +15,25 @@ public sealed record TestClusterOptions
     /// </summary>
     public bool UsesAkkaCluster { get; init; }
 
+    /// <summary>
+    /// Whether the members come from Akka.Cluster, as under <c>WithHarmonyDb</c>, instead of a list. Implies
+    /// <see cref="UsesAkkaCluster"/>, but with HarmonyDB's split brain resolver, which decides about 5 s after a fault.
+    /// <see cref="Members"/> must be odd. Default: false.
+    /// </summary>
+    public bool MembersFromAkkaCluster { get; init; }
+
+    /// <summary>
+    /// How many more nodes hold data, and take over votes, 0 to 8. They are numbered after the voters. Needs
+    /// <see cref="MembersFromAkkaCluster"/>. Default: 0.
+    /// </summary>
+    public int Spares { get; init; }
+
+    /// <summary>
+    /// The zones of n1, n2 and so on, repeated if there are more nodes. Each node gets the role <c>zone-NAME</c>. Needs
+    /// <see cref="MembersFromAkkaCluster"/>. Default: none.
+    /// </summary>
+    public IReadOnlyList<string> Zones { get; init; } = [];
+
     /// <summary>The name of the ActorSystems. Default: <c>harmony</c>.</summary>
     public string SystemName { get; init; } = "harmony";
 
@@ -32,4 +51,6 @@ public sealed record TestClusterOptions
 
     /// <summary>How long the cluster's methods wait for a condition. Default: 50 s.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(50);
+
+    internal bool HasAkkaCluster => UsesAkkaCluster || MembersFromAkkaCluster;
 }

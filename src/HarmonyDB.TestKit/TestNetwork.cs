@@ -8,11 +8,22 @@ namespace HarmonyDB.Testing;
 internal sealed class TestNetwork : Setup
 {
     private readonly ConcurrentDictionary<int, bool> _crashed = new();
+    private readonly ConcurrentDictionary<(int, int), bool> _cutLinks = new();
     private volatile Dictionary<int, int> _sides = [];
 
     /// <summary>Replaces the partition. The ports that no group lists are on one more side.</summary>
     public void Partition(IEnumerable<IEnumerable<int>> groups) =>
         _sides = groups.SelectMany((group, index) => group.Select(port => (port, index + 1))).ToDictionary();
+
+    /// <summary>Cuts the link between two ports whatever the partition is.</summary>
+    public void CutLink(int first, int second) => _cutLinks[(first, second)] = _cutLinks[(second, first)] = true;
+
+    /// <summary>Ends the partition, and repairs all links.</summary>
+    public void Heal()
+    {
+        _sides = [];
+        _cutLinks.Clear();
+    }
 
     /// <summary>Cuts a port off whatever the partition is, or ends that.</summary>
     public void SetCrashed(int port, bool isCrashed) => _crashed[port] = isCrashed;
@@ -22,6 +33,7 @@ internal sealed class TestNetwork : Setup
     {
         Dictionary<int, int> sides = _sides;
         return sides.GetValueOrDefault(first) == sides.GetValueOrDefault(second)
+            && !_cutLinks.ContainsKey((first, second))
             && !_crashed.GetValueOrDefault(first) && !_crashed.GetValueOrDefault(second);
     }
 }

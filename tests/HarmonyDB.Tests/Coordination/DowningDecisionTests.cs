@@ -145,7 +145,7 @@ public sealed class DowningDecisionTests
     private static string[] Letters(string text) => [.. text.Select(letter => $"{letter}")];
 
     private static Connectivity View(string self, string nodes, string marks) => new(
-        self, Letters(nodes), marks.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(m => (m[..1], m[1..])), []);
+        self, Letters(nodes), marks.Split(' ').Except([""]).Select(m => (m[..1], m[1..])), []);
 
     private static VoterSets Voters(string sets) =>
         new([.. sets.Split(' ').Select(Letters)]) { IsConfirmed = true, Leader = "a" };
