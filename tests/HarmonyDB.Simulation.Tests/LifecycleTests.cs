@@ -1,29 +1,36 @@
+using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace HarmonyDB.Simulation.Tests;
 
 /// <summary>Deployments whose members come from Akka.Cluster: the situations that the random operator avoids.</summary>
-public sealed class LifecycleTests
+public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
 {
-    private static readonly TimeSpan AWhile = TimeSpan.FromSeconds(40);
+    private const int AWhile = 40;
 
-    private readonly Deployment _world = new(seed: 1) { ReplaceAfter = TimeSpan.FromSeconds(20) };
+    private readonly Orchestrator _world = Scripts.Begin(seed: 1);
 
-    [Fact]
-    public void RandomOperator_SameSeed_SameTrace() => Assert.Equal(RandomOperator.Run(7), RandomOperator.Run(7));
+    private NodeProfile Profile => _world.Simulation.NewProfile(_world.Production) with { Zone = "" };
+
+    private SimulatedNetwork Network => _world.Simulation.Network;
+
+    private AkkaClusterModel Cluster => _world.Production.Cluster;
+
+    public void Dispose() => Scripts.End(_world, output);
 
     [Fact]
     public void EmptyNodesStartWithTheOnlyDirectoryLeft_NoneBootstraps_EvenAfterItHasStopped()
     {
-        Pod[] old = _world.Bootstrap(3);
+        SimulatedNode[] old = _world.Bootstrap(3);
         _world.Stop(old);
-        _world.Cluster.MinMembers = 4;
-        Pod[] empty = [_world.Start(), _world.Start(), _world.Start()];
-        _world.Run(TimeSpan.FromSeconds(5));
-        Pod survivor = _world.Start(old[0].Volume);
+        Cluster.MinMembers = 4;
+        SimulatedNode[] empty = [_world.Start(), _world.Start(), _world.Start()];
+        _world.Run(seconds: 5);
+        SimulatedNode survivor = _world.Start(old[0].Unmount());
         _world.Run(AWhile);
 
         Assert.All(empty, pod => Assert.Equal(HealthLevel.Unhealthy, pod.Health.Level));
@@ -31,79 +38,81 @@ public sealed class LifecycleTests
         Assert.Contains(
             survivor.Notices, notice => notice.Text.Contains("DataDirectoryRecovery", StringComparison.Ordinal));
 
+        VolumeImage restored = _world.Restore(survivor);
         _world.Stop(survivor);
         _world.Run(AWhile);
         Assert.All(empty, pod => AssertHealth(pod, HealthLevel.Unhealthy, "A database has existed"));
 
-        _world.Start(Volume.Restore(survivor.Volume, _world.NewBirthId(), _world.NextId()));
-        _world.RunUntil("the empty nodes to join", () => empty.All(pod => pod.CanRead));
+        _world.Production.EndTimeline();
+        _world.Start(restored);
+        _world.Await("the empty nodes to join", () => empty.All(pod => pod.CanRead));
     }
 
     [Fact]
     public void AnUpNodeDoesNotRespond_NoneBootstraps()
     {
-        Pod silent = _world.Start();
-        _world.Delivers = (from, _) => from != silent;
-        _world.Cluster.MinMembers = 4;
-        Pod[] others = [_world.Start(), _world.Start(), _world.Start()];
+        SimulatedNode silent = _world.Start();
+        Network.Delivers = (from, _, _) => from != silent;
+        Cluster.MinMembers = 4;
+        SimulatedNode[] others = [_world.Start(), _world.Start(), _world.Start()];
 
         _world.Run(AWhile);
 
         Assert.All(others, pod => AssertHealth(pod, HealthLevel.Unhealthy, $"until {silent.Address} responded"));
-        _world.Delivers = (_, _) => true;
-        _world.CheckServes();
+        Network.Delivers = null;
+        _world.AwaitWrite();
     }
 
     [Fact]
     public void AllNodesJoin_NoneBootstraps_AndTheyAreReadyOnlyUntilAllHaveStarted()
     {
-        var settings = new PodSettings { Joins = true };
-        Pod first = _world.Start(settings: settings);
-        _world.RunUntil("readiness", () => first.IsReady, seconds: 10);
-        _world.Start(settings: settings);
-        _world.Start(settings: settings);
+        NodeProfile settings = Profile with { Joins = true };
+        SimulatedNode first = _world.Start(profile: settings);
+        _world.Await("readiness", () => first.IsReady, seconds: 10);
+        _world.Start(profile: settings);
+        _world.Start(profile: settings);
 
         _world.Run(AWhile);
 
-        Assert.All(_world.Pods, pod => AssertHealth(pod, HealthLevel.Unhealthy, "join = on"));
+        Assert.All(_world.Running, pod => AssertHealth(pod, HealthLevel.Unhealthy, "join = on"));
     }
 
     [Fact]
     public void OrderedRestart_TheFirstVolumeIsLost_DoesNotDeadlock()
     {
-        Pod[] old = _world.Bootstrap(3);
+        SimulatedNode[] old = _world.Bootstrap(3);
         _world.Stop(old);
 
-        foreach (Volume? volume in new[] { null, old[1].Volume, old[2].Volume })
+        foreach (VolumeImage? volume in new[] { null, old[1].Unmount(), old[2].Unmount() })
         {
             _world.Start(volume);
-            _world.RunUntil("readiness", () => _world.Pods.All(pod => pod.IsReady));
+            _world.Await("readiness", () => _world.Running.All(pod => pod.IsReady));
         }
 
-        _world.CheckServes();
+        _world.AwaitWrite();
     }
 
     [Fact]
     public void NodeCannotJoinAkkaCluster_IsUnhealthyAtFirst_AndThenLetsTheNextPodStart()
     {
-        Pod pod = _world.Start(settings: new PodSettings { JoinsAkkaCluster = false });
+        SimulatedNode pod = _world.Start(profile: Profile with { Cluster = null });
 
-        _world.Run(TimeSpan.FromSeconds(25));
+        _world.Run(seconds: 25);
         Assert.False(pod.IsReady);
-        _world.Run(TimeSpan.FromSeconds(10));
+        _world.Run(seconds: 10);
         Assert.True(pod.IsReady);
     }
 
     [Fact]
     public void LaggingNode_IsUnhealthy()
     {
-        Pod[] pods = _world.Bootstrap(3);
-        Pod follower = pods.First(pod => !pod.View.IsLeader);
+        SimulatedNode[] pods = _world.Bootstrap(3);
+        SimulatedNode follower = pods.First(pod => !pod.View.IsLeader);
         _world.Stop(follower);
-        _world.Delivers = (_, send) => send is not { Message: PeerFrame { Message: Raft.Messages.AppendEntries } }
-            || send.Address != follower.Address;
+        Network.Delivers = (_, to, message) =>
+            to != follower || message is not (SnapshotChunk or PeerFrame { Message: Raft.Messages.AppendEntries });
 
-        Pod back = _world.Start(follower.Volume, follower.Address);
+        SimulatedNode back = _world.Start(follower.Unmount(), follower);
         _world.Run(AWhile);
 
         AssertHealth(back, HealthLevel.Unhealthy, "catching up");
@@ -112,14 +121,14 @@ public sealed class LifecycleTests
     [Fact]
     public void OlderDatabaseArrivesLater_ItStops_AndProductionIsDegradedForAWhile()
     {
-        Volume older = SingleVoterVolume();
-        Pod[] production = _world.Bootstrap(3);
+        VolumeImage older = SingleVoterVolume();
+        SimulatedNode[] production = _world.Bootstrap(3);
 
-        Pod stray = _world.Start(older);
-        _world.RunUntil("the stray to stop", () => !stray.IsRunning);
-        _world.Run(TimeSpan.FromSeconds(1));
+        SimulatedNode stray = _world.Start(older);
+        _world.Await("the stray to stop", () => !stray.IsUp);
+        _world.Run(seconds: 1);
 
-        Assert.Contains($"To keep {older.Identity.ClusterId:x16}", stray.StopReason, StringComparison.Ordinal);
+        Assert.Contains($"To keep {older.Identity!.ClusterId:x16}", stray.StopReason, StringComparison.Ordinal);
         Assert.Contains("minutes old, 1.0 MiB", stray.StopReason, StringComparison.Ordinal);
         Assert.All(production, pod => AssertHealth(pod, HealthLevel.Degraded, "Two databases"));
         Assert.All(production, pod => Assert.Single(pod.Notices, notice => notice.Kind == NoticeKind.Conflict));
@@ -130,49 +139,59 @@ public sealed class LifecycleTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void DatabasesArriveTogether_TheOlderWins_AndARestoredOneOutranksItsSource(bool isRestored)
+    public void DatabasesWithAMajorityEach_NeitherServes_UntilTheClusterIdIsPinned(bool isRestored)
     {
-        Volume source = SingleVoterVolume();
-        Volume other = isRestored ? Volume.Restore(source, _world.NewBirthId(), _world.NextId()) : SingleVoterVolume();
-        _world.Cluster.MinMembers = 2;
+        SimulatedNode node = _world.Bootstrap(1, Profile with { ExpectedVoters = 1 })[0];
+        VolumeImage restored = _world.Restore(node);
+        VolumeImage source = End(node);
+        VolumeImage other = isRestored ? restored : SingleVoterVolume();
+        Cluster.MinMembers = 2;
 
-        Pod first = _world.Start(source);
-        Pod second = _world.Start(other);
+        SimulatedNode first = _world.Start(source);
+        SimulatedNode second = _world.Start(other);
         _world.Run(AWhile);
 
-        (Pod winner, Pod loser) = isRestored ? (second, first) : (first, second);
-        Assert.Contains(isRestored ? "restored later" : "the older one", loser.StopReason, StringComparison.Ordinal);
-        Assert.True(winner.IsRunning);
+        Assert.All([first, second], AssertWaitsForAChoice);
+
+        _world.Kill(first, second);
+        Cluster.MinMembers = 1;
+        NodeProfile pinned = Profile with { PinnedClusterId = other.Identity!.ClusterId };
+        _world.Start(first.Unmount(), first, pinned);
+        _world.AwaitReads(_world.Start(second.Unmount(), second, pinned));
+        Assert.Contains("harmony.cluster.id", first.StopReason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void TwoDifferentBackupsAreRestored_TheLaterOneWins_AndTheOtherIsNotSetAside()
+    public void TwoDifferentBackupsAreRestored_NeitherServes_UntilOneIsStopped()
     {
-        Pod source = _world.Bootstrap(1, new PodSettings { ExpectedVoters = 1 })[0];
-        var early = Volume.Restore(source.Volume, _world.NewBirthId(), _world.NextId());
+        SimulatedNode source = _world.Bootstrap(1, Profile with { ExpectedVoters = 1 })[0];
+        VolumeImage early = _world.Restore(source);
         _world.Run(AWhile);
-        _world.Stop(source);
-        _world.Cluster.MinMembers = 2;
+        VolumeImage late = _world.Restore(source);
+        End(source);
+        Cluster.MinMembers = 2;
 
-        Pod loser = _world.Start(early);
-        _world.Start(Volume.Restore(source.Volume, _world.NewBirthId(), _world.NextId()));
+        SimulatedNode loser = _world.Start(early);
+        SimulatedNode winner = _world.Start(late);
         _world.Run(AWhile);
 
-        Assert.Contains("Two databases", loser.StopReason, StringComparison.Ordinal);
-        Assert.False(early.IsRemoved);
+        Assert.All([loser, winner], AssertWaitsForAChoice);
+        _world.Stop(loser);
+        _world.AwaitReads(winner);
+        Assert.False(loser.Snapshot().Identity!.IsRemoved);
     }
 
     [Fact]
     public void SeedRestartsInAnAkkaClusterOfItsOwn_AllAreDegraded_AndItIsNeverReplaced()
     {
-        Pod[] pods = _world.Bootstrap(4);
-        Pod seed = pods.First(pod => pod.View is { IsLeader: false } view && view.Identity.MemberId <= 3);
-        seed.Kill();
+        SimulatedNode[] pods = _world.Bootstrap(4);
+        SimulatedNode seed = pods.First(pod => pod.View is { IsLeader: false } view && view.Identity.MemberId <= 3);
+        _world.Kill(seed);
 
-        Pod alone = _world.Start(seed.Volume, seed.Address, new PodSettings { Cluster = new AkkaClusterModel() });
+        SimulatedNode alone = _world.Start(seed.Unmount(), seed, Profile with { Cluster = new(_world.Simulation) });
         _world.Run(2 * AWhile);
 
-        Assert.All(_world.Pods, pod => AssertHealth(pod, HealthLevel.Degraded, "different Akka.Clusters"));
+        Assert.All(_world.Running, pod => AssertHealth(pod, HealthLevel.Degraded, "different Akka.Clusters"));
         Assert.True(alone.CanRead);
         Assert.Contains(seed.Address, Voters());
     }
@@ -180,13 +199,13 @@ public sealed class LifecycleTests
     [Fact]
     public void SeedRestartsAloneWithAnEmptyDisk_ItBootstrapsNothing()
     {
-        var one = new PodSettings { ExpectedVoters = 1 };
-        Pod[] pods = _world.Bootstrap(2, one);
-        Pod seed = pods.First(pod => !pod.View.IsLeader);
-        seed.Kill();
+        NodeProfile one = Profile with { ExpectedVoters = 1 };
+        SimulatedNode[] pods = _world.Bootstrap(2, one);
+        SimulatedNode seed = pods.First(pod => !pod.View.IsLeader);
+        _world.Kill(seed);
 
-        Pod alone = _world.Start(null, seed.Address, one with { Cluster = new AkkaClusterModel() });
-        _world.Run(TimeSpan.FromSeconds(15));
+        SimulatedNode alone = _world.Start(null, seed, one with { Cluster = new(_world.Simulation) });
+        _world.Run(seconds: 15);
 
         Assert.True(alone.View.Identity.IsBlank);
     }
@@ -194,26 +213,26 @@ public sealed class LifecycleTests
     [Fact]
     public void ExpectedVotersAreLowered_TheVotersFollowOnceAllNodesAgree_AndOneOfThreeIsDegraded()
     {
-        Pod[] pods = _world.Bootstrap(3);
-        foreach (Pod pod in pods)
+        SimulatedNode[] pods = _world.Bootstrap(3);
+        foreach (SimulatedNode pod in pods)
         {
             Assert.Equal(3, Voters().Length);
             _world.Stop(pod);
-            _world.Start(pod.Volume, pod.Address, new PodSettings { ExpectedVoters = 1 });
-            _world.Run(TimeSpan.FromSeconds(10));
+            _world.Start(pod.Unmount(), pod, Profile with { ExpectedVoters = 1 });
+            _world.Run(seconds: 10);
         }
 
         Assert.Single(Voters());
-        Assert.All(_world.Pods, pod => AssertHealth(pod, HealthLevel.Degraded, "one voter among 3 nodes"));
+        Assert.All(_world.Running, pod => AssertHealth(pod, HealthLevel.Degraded, "one voter among 3 nodes"));
 
-        _world.Stop(_world.Leader!);
-        _world.CheckServes();
+        _world.Stop(_world.Leader);
+        _world.AwaitWrite();
     }
 
     [Fact]
     public void VoterLeavesWithoutASpare_ItStaysAVoter()
     {
-        Pod[] pods = _world.Bootstrap(3);
+        SimulatedNode[] pods = _world.Bootstrap(3);
 
         _world.Stop(pods[0]);
         _world.Run(2 * AWhile);
@@ -224,13 +243,13 @@ public sealed class LifecycleTests
     [Fact]
     public void R9_EmptyDiskAtAMembersAddress_VotesWithinSeconds_UnderANewId()
     {
-        var world = new Deployment(seed: 2);
-        Pod lost = world.Bootstrap(3)[0];
-        lost.Kill();
+        NodeProfile patient = Profile with { ReplaceAfter = TimeSpan.FromMinutes(10) };
+        SimulatedNode lost = _world.Bootstrap(3, patient)[0];
+        _world.Kill(lost);
 
-        Pod back = world.Start(null, lost.Address);
+        SimulatedNode back = _world.Start(null, lost, patient);
 
-        world.RunUntil("its vote", () => world.Leader?.View.Configuration!.Members
+        _world.Await("its vote", () => _world.Leader.View.Configuration!.Members
             is [{ IsLearner: false }, { IsLearner: false }, { IsLearner: false, Id.Value: 4 }], seconds: 15);
         Assert.Equal(4ul, back.View.Identity.MemberId);
     }
@@ -238,71 +257,84 @@ public sealed class LifecycleTests
     [Fact]
     public void R5_RunningMemberIsRemoved_ItStops_AndRejoinsWhenItIsStartedAgain()
     {
-        Pod removed = _world.Bootstrap(3).First(pod => !pod.View.IsLeader);
+        SimulatedNode removed = _world.Bootstrap(3).First(pod => !pod.View.IsLeader);
 
-        _world.Leader!.Change(new RemoveMember(new MemberId(removed.View.Identity.MemberId)));
-        _world.RunUntil("it to stop", () => !removed.IsRunning);
-        Pod back = _world.Start(removed.Volume);
+        Remove(removed);
+        _world.Await("it to stop", () => !removed.IsUp);
+        SimulatedNode back = _world.Start(removed.Unmount());
 
-        _world.RunUntil("its vote", () => Voters().Contains(back.Address));
+        _world.Await("its vote", () => Voters().Contains(back.Address));
     }
 
     // Akka.Remote keeps the messages for an address while it connects, and delivers them to the next process there.
     [Fact]
     public void R5_RemovedDirectoryGetsHeartbeatsFromBeforeItsRemoval_ItRejoins()
     {
-        Pod away = _world.Bootstrap(3).First(pod => !pod.View.IsLeader);
-        Pod leader = _world.Leader!;
+        SimulatedNode away = _world.Bootstrap(3).First(pod => !pod.View.IsLeader);
+        SimulatedNode leader = _world.Leader;
         var buffered = new List<IPeerMessage>();
         _world.Stop(away);
-        _world.Delivers = (from, send) =>
+        Network.Delivers = (from, to, message) =>
         {
-            buffered.AddRange(from == leader && send.Address == away.Address ? [send.Message] : []);
+            buffered.AddRange(from == leader && to == away ? [message] : []);
             return true;
         };
-        _world.Run(TimeSpan.FromSeconds(1));
-        leader.Change(new RemoveMember(new MemberId(away.View.Identity.MemberId)));
-        _world.Run(TimeSpan.FromSeconds(1));
+        _world.Run(seconds: 1);
+        Remove(away);
+        _world.Run(seconds: 1);
 
-        Pod back = _world.Start(away.Volume, away.Address);
-        buffered.ToList().ForEach(message => back.Receive(message, leader.Address));
+        SimulatedNode back = _world.Start(away.Unmount(), away);
+        buffered.ToList().ForEach(message => back.Tell(replica => replica.Receive(message, leader.Address)));
 
-        _world.RunUntil("its vote", () => Voters().Contains(back.Address));
-        Assert.NotEqual(away.View.Identity.MemberId, back.View.Identity.MemberId);
+        _world.Await("its vote", () => Voters().Contains(back.Address));
+        Assert.Equal(4ul, back.View.Identity.MemberId);
     }
 
     [Fact]
     public void W4_CorruptMemberFindsOnlyEmptyNodes_NoneBootstraps_AndItStopsAfterItsTimeout()
     {
-        Pod[] old = _world.Bootstrap(3);
+        SimulatedNode[] old = _world.Bootstrap(3);
         _world.Stop(old);
-        old[0].Volume.IsRemoved = true;
-        _world.Cluster.MinMembers = 4;
+        VolumeImage lost = old[0].Unmount();
+        IdentityFile.Write(lost.Disk, NodeSettings.DataDirectory, lost.Identity! with { IsRemoved = true });
+        Cluster.MinMembers = 4;
 
-        Pod corrupt = _world.Start(old[0].Volume);
-        Pod[] empty = [_world.Start(), _world.Start(), _world.Start()];
-        _world.Run(TimeSpan.FromSeconds(290));
+        SimulatedNode corrupt = _world.Start(lost);
+        SimulatedNode[] empty = [_world.Start(), _world.Start(), _world.Start()];
+        _world.Run(seconds: 290);
 
-        Assert.True(corrupt.IsRunning);
-        _world.Run(TimeSpan.FromSeconds(20));
+        Assert.True(corrupt.IsUp);
+        _world.Run(seconds: 20);
         Assert.Contains("has an empty directory", corrupt.StopReason, StringComparison.Ordinal);
         Assert.All(empty, pod => Assert.True(pod.View.Identity.IsBlank));
     }
 
-    private static void AssertHealth(Pod pod, HealthLevel level, string text)
+    private static void AssertWaitsForAChoice(SimulatedNode node)
+    {
+        Assert.Null(node.ReadAt);
+        Assert.Contains("Neither serves", node.Health.Text, StringComparison.Ordinal);
+    }
+
+    private static void AssertHealth(SimulatedNode pod, HealthLevel level, string text)
     {
         Assert.Contains(text, pod.Health.Text, StringComparison.Ordinal);
         Assert.Equal(level, pod.Health.Level);
     }
 
-    private string[] Voters() =>
-        [.. _world.Leader!.View.Configuration!.Members.Where(m => !m.IsLearner).Select(m => m.RaftAddress)];
+    private string[] Voters() => [.. _world.Voters.Select(voter => voter.RaftAddress)];
 
-    private Volume SingleVoterVolume()
+    private void Remove(SimulatedNode node)
     {
-        Pod pod = _world.Bootstrap(1, new PodSettings { ExpectedVoters = 1 })[0];
-        _world.Stop(pod);
-        _world.Acknowledged.Clear();
-        return pod.Volume;
+        node.Folder.RemovalAsked = true;
+        _world.Simulation.Operators.Change(_world.Leader, new RemoveMember(new MemberId(node.Folder.MemberId)));
+    }
+
+    private VolumeImage SingleVoterVolume() => End(_world.Bootstrap(1, Profile with { ExpectedVoters = 1 })[0]);
+
+    private VolumeImage End(SimulatedNode only)
+    {
+        _world.Stop(only);
+        _world.Production.EndTimeline();
+        return only.Unmount();
     }
 }

@@ -25,6 +25,19 @@ public sealed class SimulationTests
     }
 
     [Fact]
+    public void M4_SeedsInAkkaClusterRunTwice_HaveEqualTraces()
+    {
+        for (ulong seed = 1; seed <= 4; seed++)
+        {
+            var settings = SeedSettings.DrawForAkka(seed, 3, 3 * Duration, Canary.None);
+            (SeedResult? first, string? failure) = SeedRun.Run(settings);
+            Assert.True(first is not null, $"seed {seed}: {failure}");
+            Assert.Equal(3, first.Procedures.Count);
+            Assert.Equal(first.TraceHash, SeedRun.Run(settings, new Trace(20)).Result?.TraceHash);
+        }
+    }
+
+    [Fact]
     public void Seeds_OfEverySize_FindNothing()
     {
         var faults = new FaultCounters();

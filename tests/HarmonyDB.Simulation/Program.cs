@@ -8,8 +8,7 @@ if (args is ["--help" or "-h" or "help", ..])
 
 try
 {
-    var options = RunOptions.Parse(args);
-    return options.IsLifecycle ? LifecycleRun.Run(options, Console.Out) : new SimulationRun(options, Console.Out).Run();
+    return new SimulationRun(RunOptions.Parse(args), Console.Out).Run();
 }
 catch (FormatException exception)
 {

@@ -14,9 +14,10 @@ internal sealed record RunOptions
           --nodes A,B,...    sizes of clusters, taken in turn (1,3,5,7)
           --seconds N        simulated seconds with faults in each (30)
           --jobs N           threads, each with seeds of its own (as many as processors)
+          --failures N       stops after so many failed seeds (5); only the first is traced
           --canary NAME      runs with a deliberate defect and expects it to be found
           --streams          adds a command for the event streams to every batch
-          --lifecycle        a random operator deploys nodes whose members come from Akka.Cluster
+          --lifecycle        the members come from Akka.Cluster in all seeds, not only in every fifth
           --trace            prints all events of a seed that fails, or of the last one
         """;
 
@@ -35,6 +36,9 @@ internal sealed record RunOptions
     /// <summary>How many threads.</summary>
     public int Jobs { get; init; } = Environment.ProcessorCount;
 
+    /// <summary>After how many failed seeds the run stops.</summary>
+    public int MaxFailures { get; init; } = 5;
+
     /// <summary>The deliberate defect.</summary>
     public Canary Canary { get; init; }
 
@@ -44,7 +48,7 @@ internal sealed record RunOptions
     /// <summary>Whether the seeds also write to the event streams.</summary>
     public bool HasStreams { get; init; }
 
-    /// <summary>Whether the seeds are those of the <see cref="RandomOperator"/>.</summary>
+    /// <summary>Whether the members come from Akka.Cluster in all seeds.</summary>
     public bool IsLifecycle { get; init; }
 
     /// <summary>Takes the command line apart.</summary>
@@ -73,6 +77,7 @@ internal sealed record RunOptions
                 "--nodes" => options with { Nodes = [.. value.Split(',').Select(n => Number(name, n, 1, 7))] },
                 "--seconds" => options with { Duration = TimeSpan.FromSeconds(Number(name, value, 1, 100_000)) },
                 "--jobs" => options with { Jobs = Number(name, value, 1, 1024) },
+                "--failures" => options with { MaxFailures = Number(name, value, 1, 100_000) },
                 "--canary" => options with
                 {
                     Canary = Enum.TryParse(value, out Canary canary)

@@ -7,16 +7,17 @@ namespace HarmonyDB.Simulation;
 /// <summary>Runs many seeds, and says what they came to.</summary>
 internal sealed class SimulationRun(RunOptions options, TextWriter output)
 {
-    private const int FailuresMaximum = 5;
     private const int FloorSeeds = 100;
     private const int CanarySeeds = 20;
     private const int CanaryNodes = 3;
+    private const int AkkaSeedInterval = 5;
 
     private static readonly TimeSpan CanaryDuration = TimeSpan.FromSeconds(5);
 
     private readonly object _gate = new();
     private readonly FaultCounters _faults = new();
     private readonly List<ulong> _failed = [];
+    private readonly List<string> _procedures = [];
     private long _simulatedTicks;
     private long _operations;
     private long _acknowledged;
@@ -40,12 +41,13 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         Array.ForEach(threads, t => t.Start());
         Array.ForEach(threads, t => t.Join());
         clock.Stop();
+        TimeSpan cpuTime = Environment.CpuUsage.TotalTime;
         if (options.Traces && _failed.Count == 0)
         {
             SeedRun.Explain(SettingsOf(options.Seeds - 1), int.MaxValue, output);
         }
 
-        Report(clock.Elapsed);
+        Report(clock.Elapsed, cpuTime);
         if (options.Canary != Canary.None)
         {
             output.WriteLine(_failed.Count > 0
@@ -54,10 +56,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
             return _failed.Count > 0 ? 0 : 1;
         }
 
-        bool isGood = _failed.Count == 0;
-        isGood &= CanariesAreFound();
-        isGood &= FloorsAreMet();
-        return isGood ? 0 : 1;
+        return _failed.Count == 0 && (CanariesAreFound() & FloorsAreMet()) ? 0 : 1;
     }
 
     private static string Commit() =>
@@ -84,7 +83,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     // M3: nor does it if hardly anything happened. Small runs are for looking at one seed, and prove nothing.
     private bool FloorsAreMet()
     {
-        if (options.Seeds < FloorSeeds || _failed.Count > 0)
+        if (options.Seeds < FloorSeeds)
         {
             return true;
         }
@@ -95,8 +94,9 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
             & Floor("elections", _elections, seconds / 10)
             & Floor("crashes", _crashes, seconds / 10)
             & Floor("damage that was found", _damageFound, seconds / 150)
-            & Floor("folders that began anew", _beganAnew, seconds / 150);
-        foreach (FaultKind kind in Enum.GetValues<FaultKind>())
+            & Floor("folders that began anew", _beganAnew, seconds / 150)
+            & Floor("procedures of the operator", _procedures.Count, seconds / 50);
+        foreach (FaultKind kind in Enum.GetValues<FaultKind>().Except(options.IsLifecycle ? SeedSettings.Listed : []))
         {
             all &= Floor(Name(kind), _faults[kind], seconds / 150);
         }
@@ -117,8 +117,10 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     private SeedSettings SettingsOf(int number)
     {
         ulong seed = options.From + (ulong)number;
-        var settings = SeedSettings.Draw(
-            seed, options.Nodes[(int)(seed % (ulong)options.Nodes.Count)], options.Duration, options.Canary);
+        int nodes = options.Nodes[(int)(seed % (ulong)options.Nodes.Count)];
+        SeedSettings settings = options.IsLifecycle || seed % AkkaSeedInterval == 0
+            ? SeedSettings.DrawForAkka(seed, nodes, options.Duration, options.Canary)
+            : SeedSettings.Draw(seed, nodes, options.Duration, options.Canary);
         return options.HasStreams ? settings with { HasStreams = true } : settings;
     }
 
@@ -127,7 +129,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         while (true)
         {
             int number = Interlocked.Increment(ref _next) - 1;
-            if (number >= options.Seeds || _failed.Count >= FailuresMaximum)
+            if (number >= options.Seeds || _failed.Count >= options.MaxFailures)
             {
                 return;
             }
@@ -162,6 +164,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         _damageFound += result.DamageFound;
         _beganAnew += result.BeganAnew;
         _faults.Add(result.Faults);
+        _procedures.AddRange(result.Procedures);
 
         // Seeds end in any order.
         _traces = unchecked(_traces + result.TraceHash);
@@ -177,12 +180,16 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
             output.WriteLine(
                 $"  again: --seeds 1 --from {settings.Seed} --nodes {settings.Nodes} --seconds "
                 + $"{settings.DurationTicks / TimeSpan.TicksPerSecond}"
-                + (settings.HasStreams ? " --streams" : ""));
-            SeedRun.Explain(settings, options.Traces ? int.MaxValue : SeedRun.LastEvents, output);
+                + (settings.HasStreams ? " --streams" : "")
+                + (settings.Akka is null ? "" : " --lifecycle"));
+            if (_failed.Count == 1)
+            {
+                SeedRun.Explain(settings, options.Traces ? int.MaxValue : SeedRun.LastEvents, output);
+            }
         }
     }
 
-    private void Report(TimeSpan elapsed)
+    private void Report(TimeSpan elapsed, TimeSpan cpuTime)
     {
         var figures = new Figures();
         double hours = (double)_simulatedTicks / TimeSpan.TicksPerHour;
@@ -191,6 +198,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         figures.Add("sim-hours", hours, "h");
         figures.Add("sim-elapsed", elapsed.TotalSeconds, "s");
         figures.Add("sim-speed", hours * 3600 / elapsed.TotalSeconds / options.Jobs, "x");
+        figures.Add("sim-speed-cpu", hours / cpuTime.TotalHours, "x");
         figures.Add("sim-operations", _operations, "operations");
         figures.Add("sim-acknowledged", _acknowledged, "operations");
         figures.Add("sim-elections", _elections, "elections");
@@ -205,11 +213,18 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
             figures.Add($"sim-fault-{Name(kind)}", _faults[kind], "faults");
         }
 
+        foreach ((string name, int count) in _procedures.Order(StringComparer.Ordinal).CountBy(name => name))
+        {
+            figures.Add($"sim-operator-{Name(name)}", count, "times");
+        }
+
         figures.Print(output);
         output.WriteLine($"All that happened, as one hash: {_traces:x16}");
     }
 
-    private static string Name(FaultKind kind) =>
-        string.Concat(kind.ToString().Select(
+    private static string Name(FaultKind kind) => Name(kind.ToString());
+
+    private static string Name(string identifier) =>
+        string.Concat(identifier.Select(
             (c, i) => char.IsUpper(c) && i > 0 ? "-" + char.ToLowerInvariant(c) : char.ToLowerInvariant(c).ToString()));
 }

@@ -25,11 +25,11 @@ internal sealed class ClusterChecks
     // The last entry that was committed in each term, ascending, with the term that the entry itself is of.
     private readonly List<(Term Committed, LogIndex Index, Term Entry)> _commits = [];
 
-    /// <summary>Begins with nothing known.</summary>
-    public ClusterChecks(ClusterSimulation simulation)
+    /// <summary>Begins with nothing known but the entries that are committed already.</summary>
+    public ClusterChecks(ClusterSimulation simulation, CommittedLog committed)
     {
         _simulation = simulation;
-        CommittedLog = new CommittedLog();
+        CommittedLog = committed;
         OpenConfigurations = new OpenConfigurations(CommittedLog);
     }
 
@@ -38,6 +38,9 @@ internal sealed class ClusterChecks
 
     /// <summary>Configurations that the cluster may have to work with.</summary>
     public OpenConfigurations OpenConfigurations { get; }
+
+    /// <summary>The highest commit index that any node has had.</summary>
+    public LogIndex Commit => _commits.Count == 0 ? default : _commits[^1].Index;
 
     /// <summary>How many terms had a leader.</summary>
     public int ElectionCount => _leaders.Count;
@@ -220,7 +223,7 @@ internal sealed class ClusterChecks
     /// <summary>
     /// What costs the whole file: every page accounted for, checksums, and the state hash recomputed.
     /// </summary>
-    public void WholeStore(SimulatedNode node, NodeFiles files)
+    public static void WholeStore(SimulatedNode node, NodeFiles files)
     {
         CheckReport report = files.Store.Check();
         Require(report.IsHealthy, node, $"its store is damaged: {string.Join(' ', report.Problems)}");

@@ -11,6 +11,15 @@ internal sealed class CommittedLog
     private readonly List<Entry> _entries = [];
     private readonly List<(LogIndex Index, ClusterConfiguration Configuration)> _configurations = [];
 
+    /// <summary>Begins with the entries that it shares with another history.</summary>
+    public CommittedLog(IEnumerable<Entry> inherited)
+    {
+        foreach (Entry entry in inherited)
+        {
+            Apply(entry, node: -1);
+        }
+    }
+
     /// <summary>All entries; the first one has index 1.</summary>
     public IReadOnlyList<Entry> Entries => _entries;
 

@@ -19,6 +19,9 @@ internal sealed class NodeRecord
     /// <summary>The hard state that its disk holds.</summary>
     public LogHardState Durable { get; private set; }
 
+    /// <summary>Up to where its state comes from the history that its volume has brought.</summary>
+    public LogIndex Inherited { get; set; }
+
     /// <summary>The term it last had.</summary>
     public Term Term { get; set; }
 
@@ -57,6 +60,7 @@ internal sealed class NodeRecord
     public void Installing(InstallSnapshotEffect install)
     {
         Configurations.Clear();
+        Inherited = default;
         if (install.Index.Value >= _durableIndex)
         {
             _durableIndex = 0;

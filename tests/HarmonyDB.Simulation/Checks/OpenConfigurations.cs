@@ -25,10 +25,13 @@ internal sealed class OpenConfigurations(CommittedLog committed)
     }
 
     /// <summary>All of them.</summary>
-    public IReadOnlyList<ClusterConfiguration> List()
+    public IReadOnlyList<ClusterConfiguration> List() => ListThrough(new LogIndex(ulong.MaxValue));
+
+    /// <summary>The agreed one, and the later ones up to an index.</summary>
+    public IReadOnlyList<ClusterConfiguration> ListThrough(LogIndex last)
     {
         _proposed.RemoveAll(c => c.Index <= Since || IsReplaced(c.Index, c.Term));
-        IEnumerable<ClusterConfiguration> proposed = _proposed.Select(c => c.Configuration);
+        IEnumerable<ClusterConfiguration> proposed = _proposed.Where(c => c.Index <= last).Select(c => c.Configuration);
         return
         [
             .. committed.Configurations is [.., (_, ClusterConfiguration newest)] ? proposed.Prepend(newest) : proposed,

@@ -1,3 +1,5 @@
+using Google.Protobuf;
+
 namespace HarmonyDB.Simulation;
 
 /// <summary>
@@ -10,6 +12,7 @@ internal sealed class ClientLoad
     private const long ExpireEveryTicks = 50 * TimeSpan.TicksPerMillisecond;
 
     private readonly ClusterSimulation _simulation;
+    private readonly Site _site;
     private readonly LoadSettings _settings;
     private readonly SimulatedRandom _random;
     private readonly List<ClientOperation> _history = [];
@@ -21,15 +24,32 @@ internal sealed class ClientLoad
     private int _leader = -1;
     private long _begun;
     private bool _retryScheduled;
+    private int _rate;
+    private long _rateSince;
+    private int _phase;
     private bool _stopped;
 
     /// <summary>Creates clients that have asked for nothing yet.</summary>
-    public ClientLoad(ClusterSimulation simulation, SimulatedRandom random)
+    /// <param name="simulation">The run.</param>
+    /// <param name="site">The nodes that they use.</param>
+    /// <param name="number">Gives them keys of their own, which are empty whatever their database inherits.</param>
+    /// <param name="random">The source.</param>
+    public ClientLoad(ClusterSimulation simulation, Site site, int number, SimulatedRandom random)
     {
         _simulation = simulation;
-        _settings = simulation.Settings.Load;
+        _site = site;
         _random = random;
+
+        // The model does not know the session ids of a restored database.
+        _settings = number == 0 ? simulation.Settings.Load : simulation.Settings.Load with { Sessions = 0 };
+        Keys = [.. Enumerable.Range(0, _settings.Keys).Select(key => ByteString.CopyFromUtf8($"{number:d3}-{key:d3}"))];
     }
+
+    /// <summary>The bytes of each key.</summary>
+    public ByteString[] Keys { get; }
+
+    /// <summary>When the latest of the acknowledged writes began.</summary>
+    public long LastWriteBegin { get; private set; }
 
     /// <summary>Every operation, in the order of their beginnings.</summary>
     public IReadOnlyList<ClientOperation> History => _history;
@@ -40,11 +60,21 @@ internal sealed class ClientLoad
     /// <summary>Operations that still wait for their response.</summary>
     public int PendingCount => _pending.Count(o => o.Outcome == OperationOutcome.Pending);
 
-    /// <summary>Begins.</summary>
-    public void Begin()
+    /// <summary>Begins, or continues at another rate.</summary>
+    public void Begin(int operationsPerSecond)
     {
-        _simulation.Schedule(new SimulatedEvent(0, EventKind.Arrival));
-        _simulation.Schedule(new SimulatedEvent(0, EventKind.Expire));
+        (_rate, _rateSince, _begun, _stopped) = (operationsPerSecond, _simulation.Now, 0, false);
+        _phase++;
+        Schedule(_simulation.Now, EventKind.Arrival);
+        Schedule(_simulation.Now, EventKind.Expire);
+    }
+
+    /// <summary>The clients leave, and never learn the outcome of what is pending.</summary>
+    public void End()
+    {
+        _phase++;
+        _pending.ForEach(operation => operation.Deadline = 0);
+        Expire();
     }
 
     /// <summary>No new operations start, and none times out any more.</summary>
@@ -62,24 +92,23 @@ internal sealed class ClientLoad
     {
         switch (happening.Kind)
         {
-            case EventKind.Arrival when !_stopped:
-                int count = 1 + _random.Next(_settings.BurstMaximum);
+            case EventKind.Arrival when !_stopped && happening.Argument == _phase:
+                int count = 1 + _random.Next(Math.Min(_settings.BurstMaximum, _rate / 5));
                 Burst(count);
 
                 // Each early or late by itself: the rate is what it is over any longer time.
                 _begun += count;
-                long due = _begun * TimeSpan.TicksPerSecond / LoadSettings.OperationsPerSecond;
-                long early = count * TimeSpan.TicksPerSecond / LoadSettings.OperationsPerSecond / 2;
-                _simulation.Schedule(new SimulatedEvent(
-                    Math.Max(_simulation.Now, due + _random.Between(-early, early)), EventKind.Arrival));
+                long due = _rateSince + (_begun * TimeSpan.TicksPerSecond / _rate);
+                long early = count * TimeSpan.TicksPerSecond / _rate / 2;
+                Schedule(Math.Max(_simulation.Now, due + _random.Between(-early, early)), EventKind.Arrival);
                 break;
             case EventKind.Retry:
                 Retry();
                 break;
-            case EventKind.Expire:
+            case EventKind.Expire when happening.Argument == _phase:
                 Expire();
                 KeepSessions();
-                _simulation.Schedule(new SimulatedEvent(_simulation.Now + ExpireEveryTicks, EventKind.Expire));
+                Schedule(_simulation.Now + ExpireEveryTicks, EventKind.Expire);
                 break;
         }
     }
@@ -114,6 +143,7 @@ internal sealed class ClientLoad
             operation.Revision = revision;
             operation.Saw = saw;
             DoneCount++;
+            LastWriteBegin = Math.Max(LastWriteBegin, operation.Writes ? operation.Begin : 0);
             _simulation.Trace.Add(_simulation.Now, EventKind.Answered, node, operation.Id, saw);
         }
         else if (operation.Outcome == OperationOutcome.Done && (operation.Revision != revision || operation.Saw != saw))
@@ -147,6 +177,9 @@ internal sealed class ClientLoad
         RetryLater();
     }
 
+    private void Schedule(long time, EventKind kind) =>
+        _simulation.Schedule(new SimulatedEvent(time, kind, Argument: _phase, Payload: this));
+
     private void Repeat(ClientOperation operation)
     {
         operation.IsRepeated = true;
@@ -159,7 +192,7 @@ internal sealed class ClientLoad
         if (!_retryScheduled && _refused.Count > 0)
         {
             _retryScheduled = true;
-            _simulation.Schedule(new SimulatedEvent(_simulation.Now + _random.Ticks(2, 40), EventKind.Retry));
+            Schedule(_simulation.Now + _random.Ticks(2, 40), EventKind.Retry);
         }
     }
 
@@ -190,11 +223,11 @@ internal sealed class ClientLoad
     }
 
     private int PickNode() =>
-        _leader >= 0 && _random.Chance(700) ? _leader : _random.Pick(_simulation.NodesInUse).Number;
+        _site.Nodes.Count == 0 || (_leader >= 0 && _random.Chance(700)) ? _leader : _random.Pick(_site.Nodes).Number;
 
     private void Submit(ClientOperation operation, int node)
     {
-        if (!_simulation.Nodes[node].TrySubmit(operation))
+        if (node < 0 || _simulation.Nodes[node].Site != _site || !_simulation.Nodes[node].TrySubmit(operation))
         {
             _leader = -1;
             _refused.Add(operation);

@@ -6,6 +6,9 @@ internal sealed record LoadSettings
     /// <summary>Operations begun per simulated second.</summary>
     public const int OperationsPerSecond = 205;
 
+    /// <summary>The same while an operator works, which takes minutes.</summary>
+    public const int QuietOperationsPerSecond = 20;
+
     private LoadSettings()
     {
     }

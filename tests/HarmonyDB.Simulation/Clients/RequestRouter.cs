@@ -1,6 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
-using System.Text;
 using Google.Protobuf;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -20,14 +18,6 @@ internal sealed class RequestRouter
     private const int BatchesBetweenCompactions = 32;
     private const int RevisionsKept = 64;
 
-    private static readonly byte[][] Keys =
-    [
-        .. Enumerable.Range(0, 64)
-            .Select(i => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"key-{i:d3}"))),
-    ];
-
-    private static readonly ByteString[] KeyStrings = [.. Keys.Select(k => UnsafeByteOperations.UnsafeWrap(k))];
-
     private readonly ClusterSimulation _simulation;
     private readonly SimulatedNode _node;
     private readonly SimulatedRandom _random;
@@ -38,6 +28,7 @@ internal sealed class RequestRouter
     private List<ClientOperation> _reads = [];
     private ulong _lastId;
     private bool _scheduled;
+    private bool _probes;
 
     /// <summary>Opens the door of a node.</summary>
     public RequestRouter(ClusterSimulation simulation, SimulatedNode node, SimulatedRandom random)
@@ -47,8 +38,10 @@ internal sealed class RequestRouter
         _random = random;
     }
 
-    /// <summary>The bytes of a key.</summary>
-    public static ReadOnlyMemory<byte> KeyBytes(int key) => Keys[key];
+    /// <summary>When it last served a linearizable read; null if it has not.</summary>
+    public long? ReadAt { get; private set; }
+
+    private ClientLoad Load => _node.Site.Timeline.Load;
 
     /// <summary>The operation that wrote a value.</summary>
     public static long WriterOf(ReadOnlySpan<byte> value) => BinaryPrimitives.ReadInt64LittleEndian(value);
@@ -57,11 +50,14 @@ internal sealed class RequestRouter
     public void Submit(ClientOperation operation)
     {
         (operation.Writes ? _writes : _reads).Add(operation);
-        if (!_scheduled)
-        {
-            _scheduled = true;
-            _node.Schedule(_simulation.Now + _random.Ticks(0, 1), EventKind.HandOver);
-        }
+        HandOverSoon();
+    }
+
+    /// <summary>Requests a read index even if no client reads.</summary>
+    public void Probe()
+    {
+        _probes = true;
+        HandOverSoon();
     }
 
     /// <summary>Hands what has gathered to the replica.</summary>
@@ -85,8 +81,9 @@ internal sealed class RequestRouter
         }
 
         _reads.RemoveAll(static o => o.Outcome != OperationOutcome.Pending);
-        if (_reads.Count > 0)
+        if (_reads.Count > 0 || _probes)
         {
+            _probes = false;
             List<ClientOperation> asking = _reads;
             _reads = [];
             if (_simulation.Settings.Canary == Canary.StaleRead)
@@ -127,12 +124,12 @@ internal sealed class RequestRouter
 
                 if (hasStream)
                 {
-                    _simulation.Streams!.Done(stream.Index, stream.Command, answer.Results[batch.Length].Stream);
+                    _simulation.Streams?.Done(stream.Index, stream.Command, answer.Results[batch.Length].Stream);
                 }
 
                 break;
             case BatchOutcome.Unknown:
-                _simulation.Load.Unknown(batch);
+                Load.Unknown(batch);
                 break;
             default:
                 // Nothing happened: it may be asked elsewhere.
@@ -141,7 +138,7 @@ internal sealed class RequestRouter
                     operation.HandedOver = operation.IsRepeated;
                 }
 
-                _simulation.Load.Refused(batch, LeaderHint());
+                Load.Refused(batch, LeaderHint());
                 break;
         }
     }
@@ -161,29 +158,38 @@ internal sealed class RequestRouter
         }
         else
         {
-            _simulation.Load.Refused(reads, LeaderHint());
+            Load.Refused(reads, LeaderHint());
         }
     }
 
     /// <summary>The process is gone: clients know no more than that.</summary>
     public void ConnectionsLost()
     {
-        _simulation.Load.Refused(_writes, -1);
-        _simulation.Load.Refused(_reads, -1);
+        Load.Refused(_writes, -1);
+        Load.Refused(_reads, -1);
         foreach (List<ClientOperation> reads in _asked.Values)
         {
-            _simulation.Load.Refused(reads, -1);
+            Load.Refused(reads, -1);
         }
 
         foreach (ClientOperation[] batch in _proposed.Values)
         {
-            _simulation.Load.Unknown(batch);
+            Load.Unknown(batch);
         }
     }
 
     // As an operator or the database itself would, now and then: the history would else be most of what every snapshot
     // carries.
     private static bool Compacts(ulong batchId) => batchId % BatchesBetweenCompactions == 0;
+
+    private void HandOverSoon()
+    {
+        if (!_scheduled)
+        {
+            _scheduled = true;
+            _node.Schedule(_simulation.Now + _random.Ticks(0, 1), EventKind.HandOver);
+        }
+    }
 
     // A node that does not lead refuses a batch without looking at it. Most of those that clients try in vain are for
     // such, and need no content.
@@ -205,7 +211,7 @@ internal sealed class RequestRouter
                 {
                     DeleteRange = new DeleteRangeCommand
                     {
-                        Key = KeyStrings[operation.Key],
+                        Key = Load.Keys[operation.Key],
                         PreviousKeyValues = operation.AsksForPrevious,
                     },
                     Session = Request(operation),
@@ -226,7 +232,7 @@ internal sealed class RequestRouter
             {
                 Put = new PutCommand
                 {
-                    Key = KeyStrings[operation.Key],
+                    Key = Load.Keys[operation.Key],
                     Value = UnsafeByteOperations.UnsafeWrap(value),
                     PreviousKeyValue = operation.AsksForPrevious,
                 },
@@ -320,12 +326,18 @@ internal sealed class RequestRouter
             saw = result.Deleted == 0 ? 0 : ClientOperation.SawSomething;
         }
 
-        _simulation.Load.Done(operation, result.Revision, saw, _node.Number);
+        Load.Done(operation, result.Revision, saw, _node.Number);
     }
 
     // On the caller's thread in a real node, in a snapshot taken after the response.
     private void Read(List<ClientOperation> reads)
     {
+        ReadAt = _simulation.Now;
+        if (_node.Checks is null)
+        {
+            Rules.Serves(_node);
+        }
+
         try
         {
             ReadNow(reads);
@@ -333,7 +345,7 @@ internal sealed class RequestRouter
         catch (StoreDamagedException)
         {
             // The caller gets the exception in place of a value, and the node stops.
-            _simulation.Load.Refused(reads, -1);
+            Load.Refused(reads, -1);
             throw;
         }
     }
@@ -344,11 +356,11 @@ internal sealed class RequestRouter
         long revision = KeyspaceReader.Revision(snapshot);
         foreach (ClientOperation read in reads)
         {
-            long saw = KeyspaceReader.TryGet(snapshot, Keys[read.Key], out KeyRecord record)
+            long saw = KeyspaceReader.TryGet(snapshot, Load.Keys[read.Key].Span, out KeyRecord record)
                 ? WriterOf(record.Value)
                 : 0;
             read.Index = new LogIndex(snapshot.Mark);
-            _simulation.Load.Done(read, revision, saw, _node.Number);
+            Load.Done(read, revision, saw, _node.Number);
         }
     }
 

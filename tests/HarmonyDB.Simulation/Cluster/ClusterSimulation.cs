@@ -1,5 +1,6 @@
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
 
@@ -8,7 +9,7 @@ namespace HarmonyDB.Simulation;
 /// <summary>
 /// Simulates a cluster with its network, clients and faults on one thread, in simulated time. A seed always gives the
 /// same run. After a phase with faults everything is healed, and the cluster must elect a leader, respond to every
-/// client and converge.
+/// client and converge. Then the <see cref="RandomOperator"/> works on it.
 /// </summary>
 internal sealed class ClusterSimulation : IDisposable
 {
@@ -20,39 +21,50 @@ internal sealed class ClusterSimulation : IDisposable
     /// 10,000 seeds.
     /// </summary>
     private const int ElectionTimeoutsWithoutPreVote = 40;
+
+    // Akka.Cluster must first down the addresses of moved members, and admit the nodes that it has downed.
+    private const int ElectionTimeoutsInAkkaCluster = 200;
+    private const long DiskFileBytesMaximum = 64 << 20;
     private const long SettleTicksMaximum = 30 * TimeSpan.TicksPerSecond;
+
+    private static readonly string[] Zones = ["a", "b", "c"];
 
     private readonly EventQueue _events = new();
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
     private readonly FaultSchedule _faultSchedule;
-    private readonly SimulatedNode[] _nodes;
-    private SimulatedNode[] _inUse = [];
+    private readonly SimulatedRandom _random;
+    private readonly List<SimulatedNode> _nodes = [];
+    private readonly List<SimulatedDisk> _images = [];
 
     /// <summary>Prepares a seed.</summary>
     public ClusterSimulation(SeedSettings settings, Trace trace)
     {
         Settings = settings;
         Trace = trace;
-        var random = new SimulatedRandom(settings.Seed);
-        Checks = new ClusterChecks(this);
+        _random = new SimulatedRandom(settings.Seed);
         Quorums = new Quorums(this);
         Operators = new Operators(this);
-        Network = new SimulatedNetwork(this, settings.Network, random.Fork(), settings.Nodes + settings.Spares);
-        Load = new ClientLoad(this, random.Fork());
+        Network = new SimulatedNetwork(this, settings.Network, _random.Fork());
+        Production = new Site(this, _random.Fork());
         Streams = settings.HasStreams ? new StreamLoad(new SimulatedRandom(~settings.Seed)) : null;
-        _faultSchedule = new FaultSchedule(this, random.Fork());
-        _nodes = new SimulatedNode[settings.Nodes + settings.Spares];
-        for (int i = 0; i < _nodes.Length; i++)
+        _faultSchedule = new FaultSchedule(this, _random.Fork());
+        for (int i = 0; i < settings.Nodes + settings.Spares; i++)
         {
-            _nodes[i] = new SimulatedNode(this, i, random.Fork());
-            _numbers.Add(NodeSettings.AddressOf(i), i);
+            FreeNode();
         }
 
-        foreach (SimulatedNode node in NodesInUse)
+        foreach (SimulatedNode node in _nodes.Take(settings.Nodes))
         {
-            node.StartIn(random.Ticks(0, 50));
+            node.Mount(null, NewProfile(Production));
+            node.StartIn(_random.Ticks(0, 50));
         }
     }
+
+    /// <summary>The site that the faults strike.</summary>
+    public Site Production { get; }
+
+    /// <summary>All histories so far, on all sites.</summary>
+    public List<Timeline> Timelines { get; } = [];
 
     /// <summary>The settings of this seed.</summary>
     public SeedSettings Settings { get; }
@@ -61,16 +73,16 @@ internal sealed class ClusterSimulation : IDisposable
     public Trace Trace { get; }
 
     /// <summary>The invariants that must hold at every step.</summary>
-    public ClusterChecks Checks { get; }
+    public ClusterChecks Checks => Production.Timeline.Checks;
 
     /// <summary>The links.</summary>
     public SimulatedNetwork Network { get; }
 
     /// <summary>The clients.</summary>
-    public ClientLoad Load { get; }
+    public ClientLoad Load => Production.Timeline.Load;
 
-    /// <summary>The commands for the event streams; null if the seed has none.</summary>
-    public StreamLoad? Streams { get; }
+    /// <summary>The commands for the event streams; null if there are none, or no more.</summary>
+    public StreamLoad? Streams { get; private set; }
 
     /// <summary>Determines which nodes the cluster can lose.</summary>
     public Quorums Quorums { get; }
@@ -81,21 +93,8 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>The nodes, including those that have not been set up.</summary>
     public IReadOnlyList<SimulatedNode> Nodes => _nodes;
 
-    /// <summary>The nodes that were set up, in the same order.</summary>
-    public IReadOnlyList<SimulatedNode> NodesInUse
-    {
-        get
-        {
-            int count = 0;
-            foreach (SimulatedNode node in _nodes)
-            {
-                count += node.Folder.IsInUse ? 1 : 0;
-            }
-
-            // A node that was set up stays in use.
-            return _inUse.Length == count ? _inUse : _inUse = [.. _nodes.Where(n => n.Folder.IsInUse)];
-        }
-    }
+    /// <summary>The nodes of production that have a volume.</summary>
+    public IReadOnlyList<SimulatedNode> NodesInUse => Production.Nodes;
 
     /// <summary>How often each fault was injected.</summary>
     public FaultCounters Faults { get; } = new();
@@ -112,8 +111,13 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>Whether the faults are over and everything is being healed.</summary>
     public bool IsHealed { get; private set; }
 
+    /// <summary>Whether downed nodes restart by themselves. That ends when an operator takes over.</summary>
+    public bool IsSupervised { get; private set; } = true;
+
     /// <summary>Whether all initial members have joined the cluster.</summary>
-    public bool IsBootstrapped => Nodes.Take(Settings.Nodes).All(n => n.Record.WasBootstrapped);
+    public bool IsBootstrapped => Settings.Akka is null
+        ? Nodes.Take(Settings.Nodes).All(n => n.Record.WasBootstrapped)
+        : Checks.CommittedLog.Entries.Count > 1;
 
     /// <summary>How many nodes stopped, or did not start, because their files were corrupt.</summary>
     public int DamageFoundCount { get; set; }
@@ -124,10 +128,44 @@ internal sealed class ClusterSimulation : IDisposable
     public int RejoinCount { get; set; }
 
     /// <summary>Reusable buffers of snapshots that are no longer read.</summary>
-    public Stack<MemoryStream> SpareStreams { get; } = new();
+    public Stack<MemoryStream> SpareStreams { get; private set; } = new();
 
-    /// <summary>Address space of one file on a simulated disk.</summary>
-    public long DiskFileBytesMaximum { get; } = 64 << 20;
+    /// <summary>An empty disk. In every third seed the nodes run on Windows.</summary>
+    public SimulatedDisk NewDisk(SimulatedRandom random) =>
+        new(random.NextUInt64(), DiskFileBytesMaximum) { HasWindowsRules = Settings.Seed % 3 == 2 };
+
+    /// <summary>Keeps the disk of an image until the run ends.</summary>
+    public SimulatedDisk Keep(SimulatedDisk image)
+    {
+        _images.Add(image);
+        return image;
+    }
+
+    /// <summary>A node without a volume, at a new address as long as there are any.</summary>
+    public SimulatedNode FreeNode()
+    {
+        if (_nodes.Count == NodeSettings.NodesMaximum)
+        {
+            return _nodes.First(node => !node.Folder.IsInUse);
+        }
+
+        _numbers.Add(NodeSettings.AddressOf(_nodes.Count), _nodes.Count);
+        _nodes.Add(new SimulatedNode(this, _nodes.Count, _random.Fork()));
+        return _nodes[^1];
+    }
+
+    /// <summary>The seed's settings for a site's next node, in the zone with the fewest nodes.</summary>
+    public NodeProfile NewProfile(Site site) => new(site)
+    {
+        ExpectedVoters = Settings.Akka?.Voters ?? Settings.Nodes,
+        ReplaceAfter = Settings.Akka?.ReplaceAfter ?? default,
+        Zone = Settings.Akka is { HasZones: true } ? Zones.MinBy(z => site.Nodes.Count(n => n.Profile.Zone == z))! : "",
+    };
+
+    /// <summary>Whether each of two nodes would respond to the other now.</summary>
+    public bool AreConnected(SimulatedNode a, SimulatedNode b) =>
+        a is { IsUp: true, IsPaused: false } && b is { IsUp: true, IsPaused: false }
+        && Network.IsOpen(a.Number, b.Number) && Network.IsOpen(b.Number, a.Number);
 
     /// <summary>Adds an event.</summary>
     public void Schedule(in SimulatedEvent scheduled) => _events.Add(scheduled);
@@ -151,25 +189,55 @@ internal sealed class ClusterSimulation : IDisposable
     /// <exception cref="SimulationFailedException">Something was found.</exception>
     public SeedResult Run()
     {
-        Load.Begin();
+        Load.Begin(LoadSettings.OperationsPerSecond);
         _faultSchedule.Begin();
         RunUntil(Settings.DurationTicks);
         Heal();
         AwaitLeader();
         AwaitEqualReplicas();
-        HistoryChecks.Check(Load.History, Checks.CommittedLog);
         CheckStreams();
         Operators.CheckAnswers();
+        int streamResults = Streams?.Acknowledged.Count ?? 0;
+
+        BeginOperations();
+        var randomOperator = new RandomOperator(this, _random.Fork());
+        randomOperator.Run();
         Finish();
         return new SeedResult(
-            Now, Load.History.Count, Load.DoneCount, Checks.ElectionCount, CrashCount, Network.Sent, Checks.StepCount,
-            Checks.StateCount, Trace.Hash, Faults)
+            Now, Timelines.Sum(t => t.Load.History.Count), Timelines.Sum(t => t.Load.DoneCount),
+            Timelines.Sum(t => t.Checks.ElectionCount), CrashCount, Network.Sent,
+            Timelines.Sum(t => t.Checks.StepCount), Timelines.Sum(t => t.Checks.StateCount), Trace.Hash, Faults)
         {
             DamageFound = DamageFoundCount,
             BeganAnew = RejoinCount,
-            StreamResults = Streams?.Acknowledged.Count ?? 0,
+            StreamResults = streamResults,
+            Procedures = randomOperator.Completed,
         };
     }
+
+    /// <summary>Leaves the nodes to an operator, under a light load and with few lost messages.</summary>
+    public void BeginOperations()
+    {
+        IsHealed = true;
+        IsSupervised = false;
+        Streams = null;
+        Network.ResumeMildly();
+        Load.Begin(LoadSettings.QuietOperationsPerSecond);
+    }
+
+    /// <summary>Waits until the members are equal, and checks all histories and stores.</summary>
+    /// <exception cref="SimulationFailedException">Something was found.</exception>
+    public void Finish()
+    {
+        Network.Heal();
+        AwaitEqualReplicas();
+        Timelines.ForEach(timeline => HistoryChecks.Check(timeline.Load.History, timeline.Log));
+        CheckStores();
+    }
+
+    /// <summary>The state of each node and the leader's members, for a failure's message.</summary>
+    public string States() => string.Concat(_nodes.Where(n => n.Folder.IsInUse).Select(n => $"\n  {Describe(n)}"))
+        + $"\n  members: {Production.Leader?.Raft!.Configuration}";
 
     /// <inheritdoc/>
     public void Dispose()
@@ -178,6 +246,8 @@ internal sealed class ClusterSimulation : IDisposable
         {
             node.Dispose();
         }
+
+        _images.ForEach(image => image.Dispose());
     }
 
     /// <summary>Continues the simulation.</summary>
@@ -186,15 +256,8 @@ internal sealed class ClusterSimulation : IDisposable
     /// <returns>Whether the condition was met.</returns>
     internal bool RunUntil(long end, Func<bool>? condition = null)
     {
-        while (_events.TryTake(out SimulatedEvent next))
+        while (_events.NextTime <= end && _events.TryTake(out SimulatedEvent next))
         {
-            if (next.Time > end)
-            {
-                Now = end;
-                _events.Add(next);
-                return false;
-            }
-
             Now = next.Time;
             Trace.Add(Now, next.Kind, next.Node, next.Argument);
             Happen(next);
@@ -204,7 +267,8 @@ internal sealed class ClusterSimulation : IDisposable
             }
         }
 
-        throw new SimulationFailedException("Nothing will ever happen again.");
+        Now = end;
+        return false;
     }
 
     private void Happen(in SimulatedEvent next)
@@ -219,7 +283,7 @@ internal sealed class ClusterSimulation : IDisposable
         }
         else
         {
-            Load.Handle(next);
+            ((ClientLoad)next.Payload!).Handle(next);
         }
     }
 
@@ -229,7 +293,7 @@ internal sealed class ClusterSimulation : IDisposable
         IsHealed = true;
         _faultSchedule.End();
         Network.Heal();
-        foreach (SimulatedNode node in NodesInUse)
+        foreach (SimulatedNode node in Nodes)
         {
             node.Speed.Reset();
             node.ClearPowerCut();
@@ -254,7 +318,9 @@ internal sealed class ClusterSimulation : IDisposable
     // D2: a leader that can commit must emerge within ten election timeouts after all faults are healed.
     private void AwaitLeader()
     {
-        int count = Settings.Raft.PreVote ? ElectionTimeoutsUntilLeader : ElectionTimeoutsWithoutPreVote;
+        int count = Settings.Akka is not null ? ElectionTimeoutsInAkkaCluster
+            : Settings.Raft.PreVote ? ElectionTimeoutsUntilLeader
+            : ElectionTimeoutsWithoutPreVote;
         if (!RunUntil(
             Now + (count * Settings.Raft.ElectionTimeoutMaximum.Ticks),
             () => Nodes.Any(n => n.Raft is { Role: Role.Leader } raft && raft.Log.Matches(raft.Commit, raft.Term))))
@@ -273,24 +339,34 @@ internal sealed class ClusterSimulation : IDisposable
         }
 
         Load.Submit(OperationKind.Swap, 0, 0, long.MaxValue);
-        if (!RunUntil(Now + SettleTicksMaximum, () => Load.PendingCount == 0 && AreEqual()))
+        for (long end = Now + (SettleTicksMaximum * (Settings.Akka is null ? 1 : 2));
+            Load.PendingCount > 0 || !AreEqual() || !HasAkkaConverged();
+            RunUntil(Now + (10 * TimeSpan.TicksPerMillisecond)))
         {
-            ClusterConfiguration? members = FindLeader()?.Replica!.View.Configuration;
-            throw new SimulationFailedException(
-                $"{Load.PendingCount} operations wait and the replicas are not equal long after the faults ended: "
-                + $"{States()}; members: {members?.ToMessage()}.");
+            if (Now >= end)
+            {
+                throw new SimulationFailedException(
+                    $"{Load.PendingCount} operations wait and the replicas are not equal long after the faults ended: "
+                    + States());
+            }
         }
     }
 
-    private string States() =>
-        string.Join("; ", NodesInUse.Select(n => $"n{n.Number + 1} " + (n.Raft is { } r
+    private static string Describe(SimulatedNode node) => $"n{node.Number + 1}{node.Profile.Zone} "
+        + (node.Raft is { } r
             ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}"
-            : n.IsUp ? "blank" : "down")));
+            : node.IsUp ? "blank" : $"down. {node.StopReason}")
+        + (node.Akka is { } akka ? $", sees {akka.View.Count} nodes, {node.Health.Level}. {node.Health.Text}" : "");
+
+    private bool HasAkkaConverged() => Settings.Akka is null || NodesInUse.All(node =>
+        node is { IsLeaving: false, Disk.IsDamaged: false }
+        && node.Akka?.View.Count == NodesInUse.Count
+        && node.Akka.View.All(member => member is { Status: ClusterNodeStatus.Up, IsReachable: true }));
 
     // Whether every member that has its data directory has joined, caught up and been promoted as intended.
     private bool AreEqual()
     {
-        if (FindLeader() is not { } leader || leader.Raft!.ConfigurationIndex > leader.Raft.Commit
+        if (Production.Leader is not { } leader || leader.Raft!.ConfigurationIndex > leader.Raft.Commit
             || leader.Raft.Configuration.IsJoint)
         {
             return false;
@@ -306,7 +382,7 @@ internal sealed class ClusterSimulation : IDisposable
                     return false;
                 }
             }
-            else if (Nodes.Any(n => n.Folder.IsBlank && n.Folder.Replaces == member.Id.Value))
+            else if (NodesInUse.Any(n => n.Folder.IsBlank && n.Folder.Replaces == member.Id.Value))
             {
                 return false;
             }
@@ -319,17 +395,15 @@ internal sealed class ClusterSimulation : IDisposable
         return true;
     }
 
-    private SimulatedNode? FindLeader() => Nodes.Where(n => IsLeader(n.Number)).MaxBy(n => n.Raft!.Term.Value);
-
-    private void Finish()
+    private void CheckStores()
     {
         IsOver = true;
         ulong? hash = null;
-        foreach (SimulatedNode node in FindLeader()!.Replica!.View.Configuration!.Members.Select(Quorums.HolderOf)
+        foreach (SimulatedNode node in Production.Leader!.View.Configuration!.Members.Select(Quorums.HolderOf)
             .OfType<SimulatedNode>()
             .ToArray())
         {
-            Checks.WholeStore(node, node.Files!);
+            ClusterChecks.WholeStore(node, node.Files!);
             hash ??= node.Files!.Keyspace.StateHash.Value;
             if (node.Files!.Keyspace.StateHash.Value != hash)
             {

@@ -6,18 +6,23 @@ namespace HarmonyDB.Simulation;
 /// What became of the data directory of a node: whose it is, whether it is still the first one, and what an operator
 /// means to do with it.
 /// </summary>
-/// <param name="isFounder">Whether this node is an initial member.</param>
 /// <param name="isAlone">
 /// Whether it is the only initial member: with an empty directory and its old settings it would create another cluster.
 /// </param>
-internal sealed class FolderHistory(bool isFounder, bool isAlone)
+internal sealed class FolderHistory(bool isAlone)
 {
     private bool _wasLost;
 
     /// <summary>
     /// Whether the node has a directory: the others are machines that wait for an operator to set them up.
     /// </summary>
-    public bool IsInUse { get; private set; } = isFounder;
+    public bool IsInUse { get; set; }
+
+    /// <summary>Where its volume comes from.</summary>
+    public VolumeKind Kind { get; private set; }
+
+    /// <summary>Whether the node has decided to do without these files, and was allowed to.</summary>
+    public bool IsGivenUp { get; set; }
 
     /// <summary>Whether the node was configured to join a cluster that exists.</summary>
     public bool Joins { get; private set; }
@@ -38,7 +43,7 @@ internal sealed class FolderHistory(bool isFounder, bool isAlone)
     public bool IsBlank => MemberId == 0;
 
     /// <summary>Whether the cluster may say that it does not want it.</summary>
-    public bool MayBeRefused => RemovalAsked || (IsBlank && (_wasLost || Joins));
+    public bool MayBeRefused => RemovalAsked || IsGivenUp || (IsBlank && (_wasLost || Joins));
 
     /// <summary>The data directory was opened, or now records its member.</summary>
     public void Identified(StoredIdentity identity)
@@ -55,14 +60,22 @@ internal sealed class FolderHistory(bool isFounder, bool isAlone)
         MemberId = 0;
         Replaces = 0;
         RemovalAsked = false;
+        IsGivenUp = false;
+        Kind = VolumeKind.Original;
         _wasLost = true;
         Joins |= isAlone;
     }
 
-    /// <summary>The node, with an empty directory, is to join the cluster.</summary>
-    public void SetUp()
+    /// <summary>It is replaced by a copy of an image, or by an empty one.</summary>
+    public void Mounted(VolumeImage? image)
     {
+        Identified(image?.Identity ?? new StoredIdentity("", default, 0, 0));
         IsInUse = true;
-        Joins = true;
+        RemovalAsked = false;
+        IsGivenUp = image?.Identity?.IsRemoved ?? false;
+        Kind = image?.Kind ?? VolumeKind.Original;
     }
+
+    /// <summary>The node, with an empty directory, is to join the cluster.</summary>
+    public void SetUp() => Joins = true;
 }

@@ -40,10 +40,11 @@ internal sealed class NodeDisk : IDisposable
     public bool IsDamaged => _logIsDamaged || _storeIsDamaged || _readsMayFail;
 
     /// <summary>The directory is gone with all that was wrong with it.</summary>
-    public void Replace()
+    /// <param name="device">Its successor; null for an empty disk.</param>
+    public void Replace(SimulatedDisk? device = null)
     {
         Device.Dispose();
-        Device = _create();
+        Device = device ?? _create();
         BeganAnew();
     }
 

@@ -1,21 +1,20 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>
-/// The settings of simulated nodes, read as those of real ones are, but for the list of members. Reading takes long, so
-/// once for each.
-/// </summary>
+/// <summary>The settings of simulated nodes, read as those of real ones are, but for the list of members.</summary>
 internal static class NodeSettings
 {
     /// <summary>Largest entry that the log takes.</summary>
     public const int EntryBytesMaximum = (4 << 10) + LimitSettings.RequestOverheadBytes;
 
-    // Spare ones included.
-    private const int NodesMaximum = 64;
+    /// <summary>The same on all nodes, so that any node can mount any volume.</summary>
+    public const string DataDirectory = "/simulated/data";
+
+    /// <summary>How many addresses there are.</summary>
+    public const int NodesMaximum = 64;
 
     private static readonly string[] Addresses =
     [
@@ -23,11 +22,23 @@ internal static class NodeSettings
             .Select(i => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{4001 + i}")),
     ];
 
-    private static readonly ConcurrentDictionary<int, HarmonySettings> Known = new();
+    private static readonly HarmonySettings Shared = Read(clusterId: "");
 
     /// <summary>The settings of a node.</summary>
     /// <param name="number">Which one, from 0.</param>
-    public static HarmonySettings Of(int number) => Known.GetOrAdd(number, Read);
+    /// <param name="seed">The settings of its seed.</param>
+    /// <param name="clusterId">The pinned cluster id; 0 for none.</param>
+    public static HarmonySettings Of(int number, SeedSettings seed, ulong clusterId = 0)
+    {
+        string name = seed.Akka is null ? NameOf(number) : AddressOf(number);
+        return (clusterId == 0 ? Shared : Read($"{clusterId:x16}")) with
+        {
+            Name = name,
+            Self = Shared.Self with { Name = name, RaftAddress = AddressOf(number) },
+            Discovery = Shared.Discovery with { IsOn = seed.Akka is not null },
+            LogSegmentBytes = seed.LogSegmentBytes,
+        };
+    }
 
     /// <summary>The name of a node.</summary>
     public static string NameOf(int number) => string.Create(CultureInfo.InvariantCulture, $"n{number + 1}");
@@ -35,12 +46,13 @@ internal static class NodeSettings
     /// <summary>The address of a node.</summary>
     public static string AddressOf(int number) => Addresses[number];
 
-    private static HarmonySettings Read(int number) => HarmonySettings.From(ConfigurationFactory.ParseString($$"""
+    private static HarmonySettings Read(string clusterId) => HarmonySettings.From(ConfigurationFactory.ParseString($$"""
         harmony {
-          name = {{NameOf(number)}}
-          data-dir = "/simulated/{{NameOf(number)}}"
+          name = {{NameOf(0)}}
+          data-dir = "{{DataDirectory}}"
+          cluster.id = "{{clusterId}}"
           cluster.members = [
-            { name = {{NameOf(number)}}, raft-address = "{{AddressOf(number)}}" }
+            { name = {{NameOf(0)}}, raft-address = "{{AddressOf(0)}}" }
             { name = other, raft-address = "127.0.0.1:3999" }
           ]
           limits.max-request-bytes = 4KiB

@@ -31,4 +31,7 @@ internal sealed record SeedResult(
 
     /// <summary>How many commands for the event streams had a result.</summary>
     public required int StreamResults { get; init; }
+
+    /// <summary>What the <see cref="RandomOperator"/> did.</summary>
+    public required IReadOnlyList<string> Procedures { get; init; }
 }

@@ -15,6 +15,10 @@ internal sealed record SeedSettings
     {
     }
 
+    /// <summary>The faults that only listed members have: otherwise the leader decides who votes.</summary>
+    public static IReadOnlyList<FaultKind> Listed { get; } =
+        [FaultKind.Demotion, FaultKind.Promotion, FaultKind.JointChange];
+
     /// <summary>The seed.</summary>
     public required ulong Seed { get; init; }
 
@@ -71,6 +75,20 @@ internal sealed record SeedSettings
 
     /// <summary>Whether each batch also has a command for the event streams.</summary>
     public bool HasStreams { get; init; }
+
+    /// <summary>Set if the members come from Akka.Cluster; null if they are listed.</summary>
+    public AkkaSettings? Akka { get; init; }
+
+    /// <summary>Draws a seed whose members come from Akka.Cluster. Fewer than three nodes become four.</summary>
+    public static SeedSettings DrawForAkka(ulong seed, int nodes, TimeSpan duration, Canary canary)
+    {
+        SeedSettings drawn = Draw(seed, nodes < 3 ? 4 : nodes, duration, canary);
+        return drawn with
+        {
+            Faults = drawn.Faults.Except(Listed).ToHashSet(),
+            Akka = AkkaSettings.Draw(new SimulatedRandom(seed ^ 0xA44A_0000_0000), drawn.Nodes),
+        };
+    }
 
     /// <summary>Draws the settings of a seed.</summary>
     /// <param name="seed">The seed.</param>

@@ -154,6 +154,11 @@ internal sealed class SimulatedLogDevice
 
     private void SaveIdentity(SaveIdentityEffect save)
     {
+        if (save.IsRemoved)
+        {
+            Rules.GivesUpFiles(_node, lacksSpace: false);
+        }
+
         try
         {
             _files.SaveIdentity(save.Identity.ClusterId, save.Identity.MemberId, save.IsRemoved);
@@ -212,7 +217,7 @@ internal sealed class SimulatedLogDevice
         var append = (AppendEffect)effect;
         if (append.Entries.Count > 0)
         {
-            _simulation.Checks.Appending(_node, append, TermBefore(append.Entries[0].Index.Value));
+            _node.Checks?.Appending(_node, append, TermBefore(append.Entries[0].Index.Value));
         }
 
         _log.Append(_simulation.Settings.Canary == Canary.SkippedFlush ? append with { MustFlush = false } : append);

@@ -1,4 +1,5 @@
 using HarmonyDB.DataFolder;
+using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
@@ -14,21 +15,43 @@ internal sealed partial class SimulatedNode
     {
         _simulation.Trace.Add(_simulation.Now, EventKind.Down, Number, (long)kind);
         _simulation.CrashCount++;
-        if (_files is not null)
-        {
-            Record.Crashed(_files.Log);
-        }
-
-        RequestRouter? door = _door;
-        Release();
+        EndProcess();
         Disk.Crash(kind);
         if (_simulation.Settings.Canary == Canary.RottenTail)
         {
             Disk.DamageTail(Path.Combine(DataDirectory, "log"));
         }
+    }
 
+    /// <summary>Gives the stopped node a copy of an image as its volume, or an empty one.</summary>
+    public void Mount(VolumeImage? image, NodeProfile profile)
+    {
+        _simulation.Note(Number, $"mounts {image?.Kind.ToString() ?? "an empty volume"} {image?.Identity?.MemberId}");
+        Site.Nodes.Remove(this);
+        Profile = profile;
+        _settings = NodeSettings.Of(Number, _simulation.Settings, profile.PinnedClusterId);
+        Site.Nodes.Add(this);
+        Timeline = image?.Timeline ?? Site.Timeline;
+        Disk.Replace(image?.Disk.CrashedCopy(CrashKind.ProcessKilled, _random.NextUInt64()));
+        _folder.Mounted(image);
+        Record.Wiped();
+    }
+
+    /// <summary>Takes the volume of the stopped node, which frees its address.</summary>
+    public VolumeImage Unmount()
+    {
+        Site.Nodes.Remove(this);
+        _folder.IsInUse = false;
         _lifetime++;
-        door?.ConnectionsLost();
+        return Snapshot() with { Kind = _folder.Kind };
+    }
+
+    /// <summary>Its volume at this instant.</summary>
+    public VolumeImage Snapshot()
+    {
+        SimulatedDisk copy = _simulation.Keep(Disk.Device.CrashedCopy(CrashKind.ProcessKilled, seed: 0));
+        copy.CapacityBytes = long.MaxValue;
+        return new VolumeImage(copy, Timeline, VolumeKind.Copy);
     }
 
     /// <summary>The directory is lost with everything in it, and the process with it.</summary>
@@ -52,6 +75,10 @@ internal sealed partial class SimulatedNode
         if (_folder.IsInUse)
         {
             Wipe();
+        }
+        else
+        {
+            Mount(null, Profile);
         }
 
         _folder.SetUp();
@@ -93,7 +120,7 @@ internal sealed partial class SimulatedNode
     {
         if (!Disk.IsDamaged)
         {
-            _simulation.Checks.WholeStore(this, _files!);
+            ClusterChecks.WholeStore(this, _files!);
             return;
         }
 
@@ -108,8 +135,9 @@ internal sealed partial class SimulatedNode
     /// <summary>Its data directory records its member.</summary>
     internal void Identified(StoredIdentity identity)
     {
+        Timeline = _folder.IsBlank ? Site.Timeline : Timeline;
         _folder.Identified(identity);
-        _simulation.Checks.Identified(this, identity);
+        Checks?.Identified(this, identity);
     }
 
     // The disk failed in a permitted way, which ends the process. Its supervisor restarts it.
@@ -166,11 +194,32 @@ internal sealed partial class SimulatedNode
         where TException : Exception =>
             failure is not null && (failure is TException || Caused<TException>(failure.InnerException));
 
-    // In every third seed the nodes run on Windows.
-    private SimulatedDisk NewDisk() => new(_random.NextUInt64(), _simulation.DiskFileBytesMaximum)
+    private void EndProcess()
     {
-        HasWindowsRules = _simulation.Settings.Seed % 3 == 2,
-    };
+        EndIncarnation();
+        Akka = null;
+        _leavesSince = null;
+    }
+
+    private void EndIncarnation()
+    {
+        if (_files is not null)
+        {
+            Record.Crashed(_files.Log);
+        }
+
+        RequestRouter? door = _door;
+        Release();
+        _lifetime++;
+        door?.ConnectionsLost();
+    }
+
+    // As NodeLifecycle does, within the process.
+    private void Reopen(Func<NodeFiles> open)
+    {
+        EndIncarnation();
+        Begin(open());
+    }
 
     private NodeFiles Open() => NodeFiles.Open(_settings, Disk.Device, _random.NextGuid);
 
@@ -179,14 +228,14 @@ internal sealed partial class SimulatedNode
     {
         if (_folder.BirthId != default && files.Identity.BirthId != _folder.BirthId)
         {
-            if (!Disk.IsDamaged)
+            if (!Disk.IsDamaged && !_folder.IsGivenUp)
             {
                 throw new SimulationFailedException(
                     $"n{Number + 1} set its folder aside, although nothing in it was damaged.");
             }
 
-            _simulation.RejoinCount++;
-            _simulation.DamageFoundCount++;
+            _simulation.RejoinCount += Disk.IsDamaged ? 1 : 0;
+            _simulation.DamageFoundCount += Disk.IsDamaged ? 1 : 0;
             _folder.Lost();
             Record.Wiped();
             Disk.BeganAnew();
@@ -199,36 +248,68 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    private void Start()
+    private void Boot()
     {
-        if (IsUp || _simulation.IsOver)
+        if (IsUp || _simulation.IsOver || !_folder.IsInUse)
         {
             return;
         }
 
+        StopReason = null;
+        Notices.Clear();
         try
         {
-            _files = Open();
+            Begin(Open());
         }
-        catch (DataFolderException) when (_folder.RemovalAsked)
+        catch (DataFolderException refusal) when (!Disk.Explains(refusal))
         {
-            // It wrote down that it was removed, and is refused on that directory for good (R5).
-            return;
+            // It has recorded that it was removed or refused (R5).
+            Rules.Stops(this, refusal.Message);
+            StopReason = refusal.Message;
+            EndProcess();
+        }
+    }
+
+    private ReplicaOptions Options(NodeIdentity self)
+    {
+        if (_simulation.Settings.Akka is null)
+        {
+            return _options with { Members = _simulation.Operators.MembersListedBy(this), Joins = _folder.Joins };
         }
 
+        // A database that is bootstrapped outside production is the older one.
+        DateTimeOffset now = DateTimeOffset.UnixEpoch.AddDays(Site == _simulation.Production ? 2 : 1);
+        return _options with
+        {
+            Members = [self],
+            BirthProbeInterval = _settings.BirthProbeInterval,
+            Discovery = new DiscoveryOptions(Profile.ExpectedVoters, Profile.ReplaceAfter) { Zone = Profile.Zone },
+            PinnedClusterId = Profile.PinnedClusterId,
+            Joins = Profile.Joins,
+            Epoch = now.AddTicks(_simulation.Now) - Clock.At(_simulation.Now),
+        };
+    }
+
+    private void Begin(NodeFiles files)
+    {
+        _files = files;
         Opened(_files);
         ReplicaRestore restore = _files.Restore(_settings.Self);
         Record.Restarted(_files, this);
+        Record.Inherited = restore.HardState.Commit;
         Identified(_files.Identity);
         Clock.Reset(_simulation.Now, _random.Ticks(0, 10_000));
-        ReplicaOptions options =
-            _options with { Members = _simulation.Operators.MembersListedBy(this), Joins = _folder.Joins };
-        _replica = new Replica(options, restore, _random.Fork(), Clock.At(_simulation.Now));
+        _replica = new Replica(Options(restore.Identity), restore, _random.Fork(), Clock.At(_simulation.Now));
         _log = new SimulatedLogDevice(_simulation, this, _files, _random);
         _store = new SimulatedStore(_simulation, this, _files, _random);
         _snapshots = new SimulatedSnapshots(_simulation, this, _files, _random);
         _door = new RequestRouter(_simulation, this, _random);
         _store.Begin();
+        if (_simulation.Settings.Akka is not null)
+        {
+            BeginGossip();
+        }
+
         _timerAt = long.MaxValue;
         AfterEvent();
     }

@@ -20,10 +20,10 @@ internal sealed partial class SimulatedNode : IDisposable
 
     private readonly ClusterSimulation _simulation;
     private readonly SimulatedRandom _random;
-    private readonly HarmonySettings _settings;
     private readonly ReplicaOptions _options;
     private readonly List<SimulatedEvent> _backlog = [];
     private readonly FolderHistory _folder;
+    private HarmonySettings _settings;
     private NodeFiles? _files;
     private Replica? _replica;
     private SimulatedLogDevice? _log;
@@ -34,25 +34,49 @@ internal sealed partial class SimulatedNode : IDisposable
     private long _timerAt;
     private long _timerToken;
 
-    /// <summary>Creates a node with an empty data directory; <see cref="EventKind.Start"/> starts it.</summary>
+    /// <summary>Creates a machine without a volume.</summary>
     public SimulatedNode(ClusterSimulation simulation, int number, SimulatedRandom random)
     {
         _simulation = simulation;
         Number = number;
         _random = random;
         SeedSettings seed = simulation.Settings;
-        _settings = NodeSettings.Of(number) with { LogSegmentBytes = seed.LogSegmentBytes };
+        _settings = NodeSettings.Of(number, seed);
         _options = new ReplicaOptions([], TimeSpan.FromMilliseconds(100), id => seed.Raft with { Id = id })
         {
+            MayEvict = true,
             RetainLogBytes = seed.RetainLogBytes,
             RetainLogForFollowersBytes = seed.RetainLogForFollowersBytes,
         };
-        _folder = new FolderHistory(isFounder: number < seed.Nodes, isAlone: seed.Nodes == 1);
-        Disk = new NodeDisk(NewDisk);
+        _folder = new FolderHistory(isAlone: seed.Nodes == 1);
+        Disk = new NodeDisk(() => simulation.NewDisk(random));
+        Profile = simulation.NewProfile(simulation.Production);
+        Timeline = Site.Timeline;
     }
 
     /// <summary>The node's number, from 0.</summary>
     public int Number { get; }
+
+    /// <summary>What the operator has configured.</summary>
+    public NodeProfile Profile { get; private set; }
+
+    /// <summary>Where it runs.</summary>
+    public Site Site => Profile.Site;
+
+    /// <summary>The history that its volume belongs to.</summary>
+    public Timeline Timeline { get; set; }
+
+    /// <summary>Raft's invariants; null while its history is not known to be the one that its site serves.</summary>
+    public ClusterChecks? Checks => Timeline == Site.Timeline && !Site.IsUndecided ? Timeline.Checks : null;
+
+    /// <summary>The state of its running replica.</summary>
+    public ReplicaView View => _replica!.View;
+
+    /// <summary>Why its last process stopped by itself, or did not start; otherwise null.</summary>
+    public string? StopReason { get; private set; }
+
+    /// <summary>What its last process has logged.</summary>
+    public List<NoticeEffect> Notices { get; } = [];
 
     /// <summary>Its clock.</summary>
     public SimulatedClock Clock { get; } = new();
@@ -135,7 +159,7 @@ internal sealed partial class SimulatedNode : IDisposable
         {
             if (happening.Kind == EventKind.Start)
             {
-                Start();
+                Boot();
             }
             else if (happening.Kind == EventKind.Wake)
             {
@@ -155,6 +179,9 @@ internal sealed partial class SimulatedNode : IDisposable
             Failed(exception);
         }
     }
+
+    /// <summary>Starts it now, unless it runs.</summary>
+    public void Start() => Handle(new SimulatedEvent(_simulation.Now, EventKind.Start));
 
     /// <summary>Schedules a start.</summary>
     public void StartIn(long ticks) =>
@@ -246,6 +273,9 @@ internal sealed partial class SimulatedNode : IDisposable
                 _replica!.SetTime(Clock.At(_simulation.Now));
                 _replica.Receive((IPeerMessage)happening.Payload!, NodeSettings.AddressOf((int)happening.Argument));
                 break;
+            case EventKind.Gossip:
+                Gossip();
+                return;
             case EventKind.LogDone:
                 _log!.Done(_replica!);
                 break;
@@ -283,7 +313,7 @@ internal sealed partial class SimulatedNode : IDisposable
         Execute();
         if (IsUp)
         {
-            _simulation.Checks.AfterEvent(this);
+            Checks?.AfterEvent(this);
             ArmTimer();
         }
     }
@@ -291,7 +321,12 @@ internal sealed partial class SimulatedNode : IDisposable
     private void Execute()
     {
         IReadOnlyList<ReplicaEffect> effects = _replica!.TakeEffects();
-        _simulation.Checks.Decided(this);
+        if (Checks is null && Raft?.Role == Role.Leader)
+        {
+            Rules.Serves(this);
+        }
+
+        Checks?.Decided(this);
         for (int i = 0; i < effects.Count; i++)
         {
             ReplicaEffect effect = effects[i];
@@ -304,8 +339,9 @@ internal sealed partial class SimulatedNode : IDisposable
                     _log!.Add(effect);
                     break;
                 case MeasureDiskEffect:
-                    // The simulator has no eviction, so its members keep their files.
-                    _replica.DiskMeasured(StoreEviction.Measure(_files!) with { MaxSnapshotBytes = 0 });
+                    // No leader can know of the latent corruption that the random faults leave on other nodes.
+                    DiskMeasure disk = StoreEviction.Measure(_files!);
+                    _replica.DiskMeasured(_simulation.IsSupervised ? disk with { MaxSnapshotBytes = 0 } : disk);
                     break;
                 case ApplyEffect apply:
                     _store!.Add(apply);
@@ -328,9 +364,25 @@ internal sealed partial class SimulatedNode : IDisposable
                     break;
                 case NoticeEffect notice:
                     _simulation.Note(Number, notice.Text);
+                    Notices.Add(notice);
                     break;
                 case StopEffect stop:
-                    Stop(stop.Reason);
+                    Stop(stop);
+                    return;
+                case RejoinEffect rejoin:
+                    _simulation.Note(Number, rejoin.Reason);
+                    if (!_folder.IsGivenUp)
+                    {
+                        Rules.GivesUpFiles(this, lacksSpace: false);
+                    }
+
+                    _files!.NoteFailure(new RejoinException(rejoin.Reason));
+                    Reopen(Open);
+                    return;
+                case EvictEffect evict:
+                    _simulation.Note(Number, evict.Reason);
+                    Rules.GivesUpFiles(this, lacksSpace: true);
+                    Reopen(() => StoreEviction.Run(Disk.Device, DataDirectory, Open));
                     return;
                 default:
                     throw new InvalidOperationException(
@@ -345,7 +397,7 @@ internal sealed partial class SimulatedNode : IDisposable
         IPeerMessage message = send.Message;
         if (message is PeerFrame frame)
         {
-            _simulation.Checks.Sent(this, frame.Message);
+            Checks?.Sent(this, frame.Message);
             if (_simulation.Settings.UsesWireForm)
             {
                 // Serialize as between real nodes, so that anything the wire format omits is missing here too.
@@ -365,22 +417,30 @@ internal sealed partial class SimulatedNode : IDisposable
         }
     }
 
-    private void Stop(string reason)
+    private void Stop(StopEffect stop)
     {
+        string reason = stop.Reason;
         _simulation.Note(Number, reason);
-        if (!_folder.MayBeRefused)
+        Rules.Stops(this, reason);
+        StopReason = reason;
+        _files!.NoteFailure(stop.RefusedBy == 0 ? null : new DirectoryRefusedException(stop.RefusedBy, reason));
+        EndProcess();
+        if (_simulation.Settings.Akka is not null)
         {
-            throw new SimulationFailedException(
-                $"n{Number + 1} stopped, although it lost nothing and nobody removed it: {reason}");
+            RestartIfSupervised();
         }
-
-        RequestRouter door = _door!;
-        Release();
-        _lifetime++;
-        door.ConnectionsLost();
-        if (_folder.IsBlank && (_folder.Joins || _folder.Replaces != 0))
+        else if (_folder.IsBlank && (_folder.Joins || _folder.Replaces != 0))
         {
             // The node started before the cluster knew of it, or could decide without it: its supervisor restarts it.
+            StartIn(_random.Ticks(300, 1500));
+        }
+    }
+
+    private void RestartIfSupervised()
+    {
+        // A member can return just as the leader removes it. It joins at its next start.
+        if (_simulation.IsSupervised || _folder is { IsGivenUp: true, RemovalAsked: false })
+        {
             StartIn(_random.Ticks(300, 1500));
         }
     }

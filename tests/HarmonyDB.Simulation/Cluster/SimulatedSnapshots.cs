@@ -62,7 +62,7 @@ internal sealed class SimulatedSnapshots : IDisposable
                 Report(_incoming.Resume(resume), replica);
                 break;
             case CheckSnapshotEffect check:
-                replica.SnapshotChecked(_incoming.Check(check));
+                replica.SnapshotChecked(_incoming.Check(check), _incoming.LackedSpace);
                 break;
             case DiscardSnapshotEffect:
                 _incoming.Discard();
@@ -103,7 +103,7 @@ internal sealed class SimulatedSnapshots : IDisposable
         }
         else
         {
-            replica.SnapshotChecked(problem);
+            replica.SnapshotChecked(problem, _incoming.LackedSpace);
         }
     }
 

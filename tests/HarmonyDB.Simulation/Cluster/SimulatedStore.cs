@@ -74,7 +74,8 @@ internal sealed class SimulatedStore : IDisposable
     /// <summary>Takes committed entries.</summary>
     public void Add(ApplyEffect apply)
     {
-        _simulation.Checks.Committed(_node, apply.Entries);
+        // Until a leader has decided the site's history, a node replays the one that it has brought.
+        (_node.Site.IsUndecided ? _node.Timeline.Checks : _node.Checks)?.Committed(_node, apply.Entries);
         _applier.Add(_simulation.Settings.Canary switch
         {
             Canary.DivergentApply when _node.Number == 0 => Diverge(apply),
@@ -112,7 +113,7 @@ internal sealed class SimulatedStore : IDisposable
             ScheduleApply();
         }
 
-        _simulation.Checks.Applied(_node, _files.Keyspace);
+        _node.Checks?.Applied(_node, _files.Keyspace);
         replica.Applied(applied);
     }
 
@@ -123,7 +124,7 @@ internal sealed class SimulatedStore : IDisposable
         _node.Disk.StoreReplaced();
         _applier = new EntryApplier(_files.Keyspace);
         _simulation.Faults.Count(FaultKind.Snapshot);
-        _simulation.Checks.Applied(_node, _files.Keyspace);
+        _node.Checks?.Applied(_node, _files.Keyspace);
         _node.Schedule(_simulation.Now, EventKind.Swapped);
     }
 

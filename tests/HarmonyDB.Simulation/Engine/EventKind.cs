@@ -39,6 +39,9 @@ internal enum EventKind
     /// <summary>A node hands gathered requests to its replica.</summary>
     HandOver,
 
+    /// <summary>A node gossips with the other members of its Akka.Cluster.</summary>
+    Gossip,
+
     /// <summary>A paused node resumes.</summary>
     Wake,
 

@@ -17,6 +17,9 @@ internal sealed class EventQueue
     /// <summary>Number of events.</summary>
     public int Count { get; private set; }
 
+    /// <summary>When the next event is due; the end of time if there is none.</summary>
+    public long NextTime => Count == 0 ? long.MaxValue : _heap[0].Time;
+
     /// <summary>Adds an event.</summary>
     public void Add(in SimulatedEvent added)
     {

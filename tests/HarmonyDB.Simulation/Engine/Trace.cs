@@ -9,6 +9,9 @@ namespace HarmonyDB.Simulation;
 internal sealed class Trace
 {
     private readonly Queue<(long Time, EventKind Kind, int Node, long A, long B, string? Text)> _last = new();
+
+    // The notes from before those events: a cause is often many seconds older than its effect.
+    private readonly Queue<(long Time, EventKind Kind, int Node, long A, long B, string? Text)> _notes = new();
     private readonly int _keep;
 
     /// <summary>Creates an empty trace.</summary>
@@ -43,7 +46,7 @@ internal sealed class Trace
     /// <summary>Writes the events that were kept, oldest first.</summary>
     public void WriteTo(TextWriter output)
     {
-        foreach ((long time, EventKind kind, int node, long a, long b, string? text) in _last)
+        foreach ((long time, EventKind kind, int node, long a, long b, string? text) in _notes.Concat(_last))
         {
             string seconds = ((double)time / TimeSpan.TicksPerSecond).ToString("F6", CultureInfo.InvariantCulture);
             string who = node < 0 ? "  " : $"n{node + 1}";
@@ -55,9 +58,13 @@ internal sealed class Trace
     {
         if (_keep > 0)
         {
-            if (_last.Count == _keep)
+            if (_last.Count == _keep && _last.Dequeue() is { Text: not null } note)
             {
-                _last.Dequeue();
+                _notes.Enqueue(note);
+                if (_notes.Count > _keep)
+                {
+                    _notes.Dequeue();
+                }
             }
 
             _last.Enqueue((time, kind, node, a, b, text));

@@ -48,7 +48,7 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
     // One, and now and then all of them, as where they share their storage.
     private void Fill(SimulatedNode node)
     {
-        IReadOnlyList<SimulatedNode> nodes = random.Chance(100) ? simulation.NodesInUse : [node];
+        IReadOnlyList<SimulatedNode> nodes = random.Chance(100) ? [.. simulation.NodesInUse] : [node];
         foreach (SimulatedNode full in nodes)
         {
             full.Disk.Fill(random.Chance(300) ? 0 : random.Next(256 << 10));

@@ -86,10 +86,13 @@ internal enum FaultKind
     /// <summary>A node with an empty directory is added, joins, catches up and mostly gets a vote.</summary>
     Join,
 
-    /// <summary>A member is removed for good; the leader itself, now and then.</summary>
+    /// <summary>A member is removed for good, even the leader. In an Akka.Cluster it restarts gracefully.</summary>
     Removal,
 
-    /// <summary>A new node takes the place of a member, of one whose directory is lost if there is one.</summary>
+    /// <summary>
+    /// A new node takes the place of a member, of one whose directory is lost if there is one. In an Akka.Cluster a
+    /// volume moves to a new address.
+    /// </summary>
     Replacement,
 
     /// <summary>

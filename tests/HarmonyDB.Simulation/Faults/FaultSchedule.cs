@@ -311,7 +311,7 @@ internal sealed class FaultSchedule
     private bool LeavesAFounder(SimulatedNode node)
     {
         int founders = _simulation.Settings.Nodes;
-        return founders == 1 || node.Number >= founders
+        return _settings.Akka is not null || founders == 1 || node.Number >= founders
             || _simulation.Nodes.Take(founders).Any(n => n != node && !n.Folder.IsBlank);
     }
 

@@ -1,5 +1,6 @@
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Simulation;
 
@@ -16,6 +17,12 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
     /// <summary>Begins one.</summary>
     public void Strike(FaultKind kind)
     {
+        if (simulation.Settings.Akka is not null && kind != FaultKind.Transfer)
+        {
+            Reschedule(kind, random.Pick(simulation.NodesInUse));
+            return;
+        }
+
         if (kind == FaultKind.Replacement)
         {
             Replace();
@@ -48,6 +55,36 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
                 return isToBeTried ? random.Ticks(20, 300) : null;
             },
             () => { });
+    }
+
+    // In an Akka.Cluster the operator only starts and stops processes, and the leader changes the members.
+    private void Reschedule(FaultKind kind, SimulatedNode node)
+    {
+        SeedSettings settings = simulation.Settings;
+        switch (kind)
+        {
+            case FaultKind.Join when simulation.NodesInUse.Count < settings.Nodes + settings.Spares:
+                Start(null);
+                break;
+            case FaultKind.Removal when node.IsUp:
+                node.Leave();
+                break;
+            case FaultKind.Replacement when node is { IsUp: true, Disk.IsDamaged: false }:
+                node.Crash(CrashKind.PowerLost);
+                Start(node.Unmount());
+                break;
+            default:
+                return;
+        }
+
+        simulation.Faults.Count(kind);
+
+        void Start(VolumeImage? volume)
+        {
+            SimulatedNode free = simulation.FreeNode();
+            free.Mount(volume, simulation.NewProfile(simulation.Production));
+            free.StartIn(random.Ticks(0, 500));
+        }
     }
 
     private OperatorRequest? Ask(FaultKind kind, SimulatedNode leader, out bool isOver)

@@ -11,7 +11,8 @@ namespace HarmonyDB.Simulation;
 internal sealed class Quorums(ClusterSimulation simulation)
 {
     /// <summary>Whether the cluster can do for ever without the directory that a node has now.</summary>
-    public bool CanLose(SimulatedNode node) => simulation.Checks.OpenConfigurations.List().All(c => Remains(c, node));
+    public bool CanLose(SimulatedNode node) => simulation.Checks.OpenConfigurations.List()
+        .All(c => Remains(c, node) && (simulation.Settings.Akka is null || RemainsWhoeverVotes(c, node)));
 
     /// <summary>
     /// Whether a quorum of a configuration has its directories, and will have it when those have a vote that are to get
@@ -28,7 +29,7 @@ internal sealed class Quorums(ClusterSimulation simulation)
     /// <summary>The node that has the directory of a member; null if it is lost, or not bound yet.</summary>
     public SimulatedNode? HolderOf(ClusterMember member)
     {
-        foreach (SimulatedNode node in simulation.Nodes)
+        foreach (SimulatedNode node in simulation.NodesInUse)
         {
             if (member.IsBound && Has(node, member.BirthId, member.Id.Value))
             {
@@ -44,6 +45,11 @@ internal sealed class Quorums(ClusterSimulation simulation)
     private static bool Has(SimulatedNode node, Guid birthId, ulong memberId) =>
         node.Folder.BirthId == birthId && (node.Folder.IsBlank || node.Folder.MemberId == memberId);
 
+    // A leader that chooses the voters itself may give votes to all that are lost, before it can know that.
+    private bool RemainsWhoeverVotes(ClusterConfiguration configuration, SimulatedNode without) =>
+        2 * configuration.Members.Count(m => HolderOf(m) is not { Disk.IsDamaged: false } node || node == without)
+            < configuration.Members.Count(m => !m.IsLearner);
+
     private bool IsMajority(RepeatedField<ClusterMemberMessage> members, SimulatedNode? without, bool promotesTheLost)
     {
         int voters = 0;
@@ -51,8 +57,8 @@ internal sealed class Quorums(ClusterSimulation simulation)
         foreach (ClusterMemberMessage member in members)
         {
             var birthId = new Guid(member.BirthId.Span, bigEndian: true);
-            bool remains = birthId != default
-                && simulation.Nodes.Any(n => n != without && !n.Disk.IsDamaged && Has(n, birthId, member.MemberId));
+            bool remains = birthId != default && simulation.NodesInUse.Any(
+                n => n != without && !n.Disk.IsDamaged && Has(n, birthId, member.MemberId));
             if (!member.IsLearner || (promotesTheLost && member.WantsVote && birthId != default && !remains))
             {
                 voters++;

@@ -9,25 +9,21 @@ namespace HarmonyDB.Simulation;
 internal sealed class SimulatedNetwork
 {
     private readonly ClusterSimulation _simulation;
-    private readonly NetworkSettings _settings;
     private readonly SimulatedRandom _random;
-    private readonly Link[] _links;
-    private readonly int _nodes;
+    private readonly Link?[] _links = new Link?[NodeSettings.NodesMaximum * NodeSettings.NodesMaximum];
+    private NetworkSettings _settings;
     private bool _healed;
 
     /// <summary>Creates a network on which everything arrives.</summary>
-    public SimulatedNetwork(ClusterSimulation simulation, NetworkSettings settings, SimulatedRandom random, int nodes)
+    public SimulatedNetwork(ClusterSimulation simulation, NetworkSettings settings, SimulatedRandom random)
     {
         _simulation = simulation;
         _settings = settings;
         _random = random;
-        _nodes = nodes;
-        _links = new Link[nodes * nodes];
-        for (int i = 0; i < _links.Length; i++)
-        {
-            _links[i] = new Link();
-        }
     }
+
+    /// <summary>Sees each message with its sender and receiver; false drops it.</summary>
+    public Func<SimulatedNode, SimulatedNode, IPeerMessage, bool>? Delivers { get; set; }
 
     /// <summary>Messages sent so far.</summary>
     public long Sent { get; private set; }
@@ -36,6 +32,11 @@ internal sealed class SimulatedNetwork
     public void Send(int from, int to, IPeerMessage message)
     {
         Sent++;
+        if (Delivers?.Invoke(_simulation.Nodes[from], _simulation.Nodes[to], message) == false)
+        {
+            return;
+        }
+
         Link link = LinkOf(from, to);
         if (link.Cuts > 0)
         {
@@ -97,6 +98,21 @@ internal sealed class SimulatedNetwork
     /// </summary>
     public void Heal() => _healed = true;
 
+    /// <summary>From now on the seed's faults of single messages are back, but each hits at most 1 %.</summary>
+    public void ResumeMildly()
+    {
+        _healed = false;
+        _settings = _settings with
+        {
+            DropPermille = Math.Min(_settings.DropPermille, 10),
+            DuplicatePermille = Math.Min(_settings.DuplicatePermille, 10),
+            LatePermille = Math.Min(_settings.LatePermille, 10),
+        };
+    }
+
+    /// <summary>Whether a link is neither cut nor clogged.</summary>
+    public bool IsOpen(int from, int to) => LinkOf(from, to) is { Cuts: 0, Clogs: 0 };
+
     private void Carry(Link link, int from, int to, IPeerMessage message)
     {
         if (link.Clogs > 0)
@@ -140,7 +156,7 @@ internal sealed class SimulatedNetwork
         _simulation.Schedule(new SimulatedEvent(arrival, EventKind.Deliver, to, Argument: from, Payload: message));
     }
 
-    private Link LinkOf(int from, int to) => _links[(from * _nodes) + to];
+    private Link LinkOf(int from, int to) => _links[(from * NodeSettings.NodesMaximum) + to] ??= new Link();
 
     private sealed class Link
     {

@@ -214,6 +214,10 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     }
 
     /// <inheritdoc/>
+    public override long FreeBytesOf(string directory) =>
+        CapacityBytes == long.MaxValue ? long.MaxValue : Math.Max(0, CapacityBytes - UsedBytes);
+
+    /// <inheritdoc/>
     public override bool FileExists(string path)
     {
         lock (Gate)

@@ -1,0 +1,128 @@
+using Xunit;
+using Xunit.Abstractions;
+
+namespace HarmonyDB.Simulation.Tests;
+
+/// <summary>
+/// The situations that threaten the three rules, on the smallest cluster that shows each. The procedures and the
+/// simulator's checks throw if a rule is broken.
+/// </summary>
+public sealed class RulesTests(ITestOutputHelper output)
+{
+    private const int Seeds = 3;
+
+    private readonly SimulatedRandom _random = new(1);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void VolumesOfDifferentMoments_TheNewestServesNothing(bool isListed) => Run(isListed, world =>
+    {
+        Guid[] before = BirthIds(world);
+
+        new VolumeMishaps(world, _random).RevertAll();
+
+        Assert.Equal(2, BirthIds(world).Intersect(before).Count());
+    }, compacts: false);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void RevertedFollower_RejoinsUnderANewId(bool isListed) => Run(isListed, world =>
+    {
+        new VolumeMishaps(world, _random).RevertFollower();
+
+        world.AwaitVoters();
+        Assert.Contains(world.Voters, voter => voter.Id.Value == 4);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void FollowerWithoutRoomForASnapshot_EvictsItsStoreAndRejoins(bool isListed) => Run(isListed, world =>
+    {
+        new Outages(world, _random).FullFollower();
+
+        world.AwaitVoters();
+        Assert.Contains(world.Voters, voter => voter.Id.Value == 4);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void FollowerWithoutRoomIsPartOfTheQuorum_KeepsItsFiles(bool isListed) =>
+        KeepsAllFiles(isListed, world => new Outages(world, _random).FullFollowerInQuorum());
+
+    [Fact]
+    public void StagingCloneReturns_OnlyTheCloneStops() =>
+        KeepsAllFiles(isListed: false, world => new VolumeMishaps(world, _random).StagingReturns());
+
+    [Fact]
+    public void StrayVolumeAtAFullRestart_OnlyTheStrayStops() =>
+        KeepsAllFiles(isListed: false, world => new VolumeMishaps(world, _random).StrayAtFullRestart());
+
+    [Fact]
+    public void FollowerCrashesWhileANewcomerCopies_TheOthersLive() => Run(isListed: false, world =>
+    {
+        new Outages(world, _random).CrashWhileNewcomerCopies();
+
+        Assert.Equal(1, world.Simulation.CrashCount);
+    });
+
+    [Fact]
+    public void LinkBetweenFollowersBreaks_OnlyOneOfThemIsDowned() => Run(isListed: false, world =>
+    {
+        world.AwaitReads(world.Start(at: world.Simulation.Nodes[0]));
+
+        new Outages(world, _random).BrokenLink();
+
+        Assert.Equal(1, world.Simulation.CrashCount);
+    });
+
+    [Fact]
+    public void VoterRestartsAndAZoneFails_TheOtherZonesLive() => Run(isListed: false, world =>
+    {
+        world.AwaitReads(world.Start(), world.Start());
+
+        new Outages(world, _random).ZoneOutage();
+
+        world.AwaitHealth();
+        world.AwaitVoters();
+        Assert.Distinct(world.Followers.Append(world.Leader).Select(node => node.Profile.Zone));
+    });
+
+    private static Guid[] BirthIds(Orchestrator world) => [.. world.Running.Select(node => node.Folder.BirthId)];
+
+    private void KeepsAllFiles(bool isListed, Action<Orchestrator> script) => Run(isListed, world =>
+    {
+        Guid[] before = BirthIds(world);
+        script(world);
+        Assert.Equal(before, BirthIds(world));
+    });
+
+    private void Run(bool isListed, Action<Orchestrator> script, bool compacts = true)
+    {
+        for (ulong seed = 1; seed <= Seeds; seed++)
+        {
+            Orchestrator world = Scripts.Begin(seed, isListed ? 3 : 0, compacts);
+            try
+            {
+                if (!isListed)
+                {
+                    // The lowest address stays free for a later node, which then leads Akka.Cluster.
+                    world.Simulation.FreeNode();
+                    world.Bootstrap(3);
+                }
+
+                world.AwaitVoters();
+                script(world);
+                world.AwaitWrite();
+                world.Simulation.Finish();
+            }
+            finally
+            {
+                Scripts.End(world, output);
+            }
+        }
+    }
+}
