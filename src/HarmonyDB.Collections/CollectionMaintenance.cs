@@ -9,18 +9,22 @@ namespace HarmonyDB.Collections;
 internal sealed class CollectionMaintenance(TransactionRunner runner, StoredCollection stored, CancellationToken token)
 {
     // An entry takes one guard, and one more in a unique index.
-    private const int BuildStepEntries = (ReadSet.MaxGuards - 1) / 2;
+    private const int BuildStepEntries = (CommitRequest.MaxPlainGuards - 1) / 2;
+    private const int SampleEntries = 256;
     private const int StepBytes = 256 * 1024;
     private const int DropStepKeys = 1000;
 
     public async Task BuildAsync(IndexDefinition index, IProgress<long>? progress)
     {
         IndexDescriptor building = index.Descriptor with { State = IndexState.Building, Build = Guid.NewGuid() };
+        bool isStale = await FindUnindexedAsync(runner.BeginRead(), index).ConfigureAwait(false) is not null;
         Descriptor? registered = await UpdateAsync(descriptor => descriptor switch
         {
             null => stored.Initial,
             { Dropping: true } => throw stored.Mismatch(null, "it is being dropped. Call DropAsync to finish that."),
-            _ => descriptor.FindIndex(index.Name) is null ? descriptor.With(building) : descriptor,
+            _ when descriptor.FindIndex(index.Name) is { } found && !(isStale && found.State == IndexState.Ready) =>
+                descriptor,
+            _ => descriptor.With(building),
         }).ConfigureAwait(false);
         Guid build = registered!.FindIndex(index.Name)!.Build;
         if (StateOf(registered, index, build) == IndexState.Ready)
@@ -51,6 +55,25 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
             .ConfigureAwait(false);
     }
 
+    /// <inheritdoc cref="HarmonyCollections.CheckIndexAsync"/>
+    public async Task<string?> CheckAsync(IndexDefinition index)
+    {
+        try
+        {
+            Transaction tx = runner.BeginRead();
+            stored.ReadyIndex(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index);
+            string problem = $"the index \"{index.Name}\" lacks this entry, so its selector has changed. Searches miss "
+                + "entries until you call BuildIndexAsync.";
+            return await FindUnindexedAsync(tx, index).ConfigureAwait(false) is { } key
+                ? stored.Mismatch(key, problem).Message
+                : null;
+        }
+        catch (CollectionException e)
+        {
+            return e.Message;
+        }
+    }
+
     public async Task DropAsync(IndexDefinition index)
     {
         await UpdateAsync(descriptor => descriptor?.FindIndex(index.Name) is { State: not IndexState.Dropping } found
@@ -68,6 +91,35 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
             .ConfigureAwait(false);
         KeyRange contents = KeyRange.Of(stored.Keys.Prefix).Past(stored.Keys.Definition, descending: false);
         await DeleteAsync(contents, descriptor => descriptor.Dropping, _ => null).ConfigureAwait(false);
+    }
+
+    // The key of an entry that a built index lacks, among the first ones; null if there is none.
+    private async Task<byte[]?> FindUnindexedAsync(Transaction tx, IndexDefinition index)
+    {
+        Descriptor? descriptor = await stored.ReadAsync(tx, null, token).ConfigureAwait(false);
+        if (descriptor is not { Dropping: false } || descriptor.FindIndex(index.Name) != index.Descriptor)
+        {
+            return null;
+        }
+
+        var next = await stored.OpenScanAsync(tx, null, default(Bounds<byte[]>), token).ConfigureAwait(false);
+        for (int i = 0; i < SampleEntries && await next().ConfigureAwait(false) is (true, var entry); i++)
+        {
+            try
+            {
+                byte[][] keys = stored.IndexKeys(index, entry.Key.Span, entry.Value.Span);
+                if (!await keys.LeadToAsync(tx, entry.Key, token).ConfigureAwait(false))
+                {
+                    return entry.Key.ToArray();
+                }
+            }
+            catch (CollectionDecodeException)
+            {
+                // It says nothing about the selector, and must not keep an application from starting.
+            }
+        }
+
+        return null;
     }
 
     private IndexState StateOf(Descriptor? descriptor, IndexDefinition index, Guid build)
@@ -91,7 +143,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         long registered = (await tx.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false))!.ModRevision;
         var entries = new RangeCursor(tx, range, guards: ScanGuards.None);
         int count = 0;
-        for (; count < BuildStepEntries && tx.Writes.Bytes < StepBytes; count++)
+        for (; Math.Max(count, tx.Writes.Count) < BuildStepEntries && tx.Writes.Bytes < StepBytes; count++)
         {
             if (await entries.NextAsync(token).ConfigureAwait(false) is not { } entry)
             {
@@ -102,7 +154,9 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
             byte[] key = entry.Key[stored.Keys.Entries.Length..].ToArray();
 
             // A later write has indexed its entry itself. So each conflict leaves less to do, however hot the keys.
-            if (entry.ModRevision <= registered && stored.IndexKey(index, key, entry.Value.Span) is { } indexKey)
+            bool isDue = entry.ModRevision <= registered
+                && !await stored.Keys.HasExpiredAsync(tx, entry, [], token).ConfigureAwait(false);
+            foreach (byte[] indexKey in isDue ? stored.IndexKeys(index, key, entry.Value.Span) : [])
             {
                 tx.Reads.Add(entry.Key.ToArray(), entry);
                 await stored.ThrowIfTakenAsync(tx, index, indexKey, key, token).ConfigureAwait(false);

@@ -45,32 +45,20 @@ public sealed class HarmonyCollections : ICollectionScope
     /// <summary>Runs a strictly serializable transaction over any collections, and returns its result.</summary>
     /// <remarks>
     /// The body reads one revision and its own writes. It runs again after a conflict, so it must have no other
-    /// effects. If it throws, nothing is written. Only handles that are opened from its scope take part.
+    /// effects. If it throws, nothing is written. Handles from <see cref="Open"/> and further transactions take part
+    /// too while the body calls them. Each attempt starts on the caller's task scheduler or synchronization context.
     /// </remarks>
     /// <param name="body">The transaction.</param>
     /// <param name="cancellationToken">Ends the retries, and the wait for a commit, which may still happen.</param>
     /// <exception cref="TransactionTooLargeException">
-    /// It writes more than 3,072 keys or one request's bytes, or writes and reads more than 96 keys and ranges.
+    /// It writes more than 6,144 keys or one request's bytes, or writes and reads more than 4,096 keys and ranges.
     /// </exception>
     /// <exception cref="TransactionConflictException">It conflicted until its timeout.</exception>
     /// <exception cref="OutcomeUnknownException">It may or may not have committed; it is not run again.</exception>
     public Task<T> TransactAsync<T>(Func<ICollectionScope, Task<T>> body, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(body);
-        return _runner.RunAsync(AttemptAsync, cancellationToken).AsTask();
-
-        async ValueTask<T> AttemptAsync(Transaction transaction)
-        {
-            var scope = new TransactionScope(_scope.Catalog, transaction, _runner);
-            try
-            {
-                return await body(scope).ConfigureAwait(false);
-            }
-            finally
-            {
-                await scope.EndAsync().ConfigureAwait(false);
-            }
-        }
+        return new UserTransaction(_scope.Catalog, _runner).RunAsync(body, cancellationToken);
     }
 
     /// <summary>Runs a strictly serializable transaction over any collections.</summary>
@@ -91,10 +79,11 @@ public sealed class HarmonyCollections : ICollectionScope
     public Task<long> NextAsync(string sequence, CancellationToken cancellationToken = default) =>
         Open(new SequenceDefinition(sequence)).NextAsync(cancellationToken).AsTask();
 
-    /// <summary>Registers an index and fills it while others read and write. Returns at once if it is built.</summary>
+    /// <summary>Registers an index and fills it while others read and write.</summary>
     /// <remarks>
     /// From the registration on, programs that lack the index cannot write to its dictionary, so deploy it everywhere
-    /// first. After an interruption, call this again. A new dictionary needs no build.
+    /// first. After an interruption, call this again. A new dictionary needs no build. An index that is built is filled
+    /// again only if a sample of the entries shows that its selector has changed.
     /// </remarks>
     /// <param name="index">One of the indexes that were given to the constructor.</param>
     /// <param name="progress">Receives the number of entries passed so far.</param>
@@ -125,6 +114,10 @@ public sealed class HarmonyCollections : ICollectionScope
         ArgumentNullException.ThrowIfNull(index);
         return Maintain(index.Collection, cancellationToken).DropAsync(index);
     }
+
+    /// <summary>What is wrong with a stored index, with the remedy; null if a sample shows nothing.</summary>
+    internal Task<string?> CheckIndexAsync(IndexDefinition index, CancellationToken cancellationToken) =>
+        Maintain(index.Collection, cancellationToken).CheckAsync(index);
 
     private CollectionMaintenance Maintain(CollectionDefinition definition, CancellationToken cancellationToken) =>
         new(_runner, _scope.Catalog.Of(definition), cancellationToken);

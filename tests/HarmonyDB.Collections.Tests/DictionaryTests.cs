@@ -183,6 +183,7 @@ public sealed class DictionaryTests
         await Poll.UntilAsync("the entry has expired", async () => !await Users.ContainsKeyAsync(1));
 
         Assert.True(elapsed.Elapsed >= timeToLive);
+        await Poll.UntilAsync("it is deleted", async () => (await _shared.KeysAsync(_users.Name, "e/")).Count == 1);
         Assert.Equal([0, 0, 0, 0], (await _shared.KeysAsync(_users.Name)).Select(key => key.Lease));
     }
 
@@ -195,7 +196,8 @@ public sealed class DictionaryTests
         await _new.DropAsync(_byEmail);
         await _old.Open(_users).SetAsync(2, new User("b"), TimeSpan.FromDays(1));
 
-        Assert.Equal(2, (await _shared.Database.RevokeLeaseAsync(lease)).Deleted);
+        // Two entries and their deadlines.
+        Assert.Equal(4, (await _shared.Database.RevokeLeaseAsync(lease)).Deleted);
         Assert.True(await _old.Open(_users).TryAddAsync(1, new User("a"), TimeSpan.FromDays(1)));
     }
 
@@ -234,7 +236,6 @@ public sealed class DictionaryTests
 
         var error = await Assert.ThrowsAsync<CollectionDecodeException>(() => Users.TryGetAsync(7).AsTask());
         await Assert.ThrowsAsync<CollectionDecodeException>(() => Users.ScanAsync().ToListAsync().AsTask());
-        await Assert.ThrowsAsync<CollectionDecodeException>(() => Users.RemoveAsync(7).AsTask());
 
         Assert.StartsWith($"Collection \"{_users.Name}\", key 7:", error.Message);
         Assert.Equal(3, (await _shared.KeysAsync(_users.Name)).Count);

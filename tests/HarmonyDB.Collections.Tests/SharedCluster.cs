@@ -20,6 +20,15 @@ public sealed class SharedCluster : IAsyncLifetime
     public static byte[] Key(string collection, string rest) =>
         Encoding.UTF8.GetBytes($"/harmony/collections/{collection}/{rest}");
 
+    /// <summary>Runs a call as a concurrent caller would, outside of the transaction whose body this is.</summary>
+    public static Task Concurrently(Func<Task> call)
+    {
+        using (ExecutionContext.SuppressFlow())
+        {
+            return Task.Run(call);
+        }
+    }
+
     /// <summary>The collections of every node, as separate programs have them.</summary>
     public HarmonyCollections[] OnEachNode(params IndexDefinition[] indexes) =>
         [.. Cluster.Nodes.Select(node => new HarmonyCollections(node.Database, indexes))];

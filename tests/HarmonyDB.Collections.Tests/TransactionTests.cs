@@ -28,7 +28,7 @@ public sealed class TransactionTests(SharedCluster shared)
             await scope.Open(_numbers).ScanAsync(Bounds.From(10)).Take(2).ToListAsync();
             if (++runs == 1)
             {
-                await (change switch
+                await Concurrently(() => change switch
                 {
                     "update of a key that was read" => FillAsync(1),
                     "insert of a key that was missing" => FillAsync(3),
@@ -52,7 +52,7 @@ public sealed class TransactionTests(SharedCluster shared)
         long counted = await _collections.TransactAsync(async scope =>
         {
             long count = await scope.Open(_numbers).CountAsync();
-            await Numbers.RemoveAsync(1);
+            await Concurrently(() => Numbers.RemoveAsync(1).AsTask());
             await scope.Open(_numbers).SetAsync(9, 9);
             return count;
         });
@@ -68,7 +68,7 @@ public sealed class TransactionTests(SharedCluster shared)
         await _collections.TransactAsync(async scope =>
         {
             await scope.Open(_numbers).TryGetAsync(1);
-            await Numbers.RemoveAsync(2);
+            await Concurrently(() => Numbers.RemoveAsync(2).AsTask());
             seen.Add(await scope.Open(_numbers).ContainsKeyAsync(2));
             if (seen.Count == 1)
             {
@@ -152,8 +152,8 @@ public sealed class TransactionTests(SharedCluster shared)
         await FillAsync(-1);
         string[] messages =
         [
-            await RejectedAsync(scope => RunAsync(scope, reads: 96, writes: 1)),
-            await RejectedAsync(scope => RunAsync(scope, reads: 0, writes: 3073)),
+            await RejectedAsync(scope => RunAsync(scope, reads: 4096, writes: 1)),
+            await RejectedAsync(scope => RunAsync(scope, reads: 0, writes: 6145)),
             await RejectedAsync(async scope =>
             {
                 await RunAsync(scope, reads: 0, writes: 1);
@@ -162,13 +162,17 @@ public sealed class TransactionTests(SharedCluster shared)
             }),
         ];
         Assert.Equal(1, await Numbers.CountAsync());
-        Assert.Contains("96", messages[0]);
-        Assert.Contains("3072", messages[1]);
+        Assert.Contains("4096", messages[0]);
+        Assert.Contains("6144", messages[1]);
         Assert.Contains("max-request-bytes", messages[2]);
 
-        await _collections.TransactAsync(scope => RunAsync(scope, reads: 95, writes: 3072));
+        foreach ((int reads, int writes) in new[] { (95, 3072), (95, 6144), (4095, 4032), (4095, 6144) })
+        {
+            await _collections.TransactAsync(scope => RunAsync(scope, reads, writes));
+        }
+
         Assert.Equal(
-            3073, await _collections.TransactAsync(scope => scope.Open(_numbers).ScanAsync().CountAsync().AsTask()));
+            6145, await _collections.TransactAsync(scope => scope.Open(_numbers).ScanAsync().CountAsync().AsTask()));
 
         async Task<string> RejectedAsync(Func<ICollectionScope, Task> body) =>
             (await Assert.ThrowsAsync<TransactionTooLargeException>(() => _collections.TransactAsync(body))).Message;
@@ -227,7 +231,7 @@ public sealed class TransactionTests(SharedCluster shared)
             new HarmonyCollections(shared.Database, options).TransactAsync(async scope =>
             {
                 await scope.Open(_numbers).TryGetAsync(1);
-                await FillAsync(1);
+                await Concurrently(() => FillAsync(1));
                 await scope.Open(_numbers).SetAsync(2, 2);
             }));
 

@@ -22,8 +22,8 @@ public abstract class CollectionException : HarmonyException
 /// <summary>The program's definition of a collection or an index does not match the stored one.</summary>
 public sealed class CollectionDefinitionException : CollectionException
 {
-    internal CollectionDefinitionException(string collection, string? key, string problem)
-        : base(collection, key, problem)
+    internal CollectionDefinitionException(string collection, string? key, string problem, Exception? cause = null)
+        : base(collection, key, problem, cause)
     {
     }
 }

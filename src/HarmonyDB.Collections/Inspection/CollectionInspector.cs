@@ -135,6 +135,12 @@ public sealed class CollectionInspector(IHarmonyDb database, string? prefix = nu
         var cursor = new RangeCursor(tx, selected);
         while (await cursor.NextAsync(cancellationToken).ConfigureAwait(false) is { } next)
         {
+            var following = cursor.Following.Select(other => other.Key[under.Length..]);
+            if (await keys.HasExpiredAsync(tx, next, following, cancellationToken).ConfigureAwait(false))
+            {
+                continue;
+            }
+
             byte[] position = next.Key[under.Length..].ToArray();
             byte[] own = isByDue ? position[Math.Min(position.Length, QueueRecord.DueKeyBytes)..] : position;
             yield return Decode(name, descriptor, Base64Url.EncodeToString(position), own, next.Value);

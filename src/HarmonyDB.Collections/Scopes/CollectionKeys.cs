@@ -33,6 +33,11 @@ internal sealed class CollectionKeys
     /// <summary>The prefix of a queue's dead letters.</summary>
     public byte[] DeadLetters => field ??= [.. Prefix, .. "x/"u8];
 
+    /// <summary>The prefix of the times at which a dictionary's entries expire.</summary>
+    public byte[] Deadlines => field ??= [.. Prefix, .. "t/"u8];
+
+    public byte[] Deadline(ReadOnlySpan<byte> key) => [.. Deadlines, .. key];
+
     public byte[] Entry(ReadOnlySpan<byte> key) => [.. Entries, .. key];
 
     /// <summary>The prefix of an index's entries.</summary>

@@ -33,11 +33,29 @@ public abstract class IndexDefinition
 
     internal IndexDescriptor Descriptor { get; }
 
+    /// <summary>Defines an index with any number of values for an entry, such as its tags.</summary>
+    /// <remarks>A scan returns an entry once, at the first of its values within the bounds.</remarks>
+    /// <param name="dictionary">The dictionary.</param>
+    /// <param name="name">The name of the index.</param>
+    /// <param name="select">Computes the values from the entry alone. Nulls and repetitions are left out.</param>
+    /// <param name="unique">Whether at most one entry may have each value.</param>
+    /// <exception cref="NotSupportedException"><typeparamref name="T"/> cannot be a key.</exception>
+    public static IndexDefinition<TValue, T> Many<TValue, T>(
+        IDictionaryDefinition<TValue> dictionary,
+        string name,
+        Func<TValue, IEnumerable<T>?> select,
+        bool unique = false)
+    {
+        ArgumentNullException.ThrowIfNull(select);
+        return new IndexDefinition<TValue, T>(dictionary, name, _ => default, unique) { SelectMany = select };
+    }
+
     /// <inheritdoc/>
     public override string ToString() => $"{Collection.Name}.{Name}";
 
-    /// <summary>The encoded index key of a stored entry; null if the entry is not in the index.</summary>
-    internal abstract byte[]? KeyOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+    /// <summary>The encoded values that a stored entry has in the index.</summary>
+    /// <exception cref="CollectionException">The entry cannot be decoded, or the selector fails.</exception>
+    internal abstract byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 }
 
 /// <summary>A secondary index of a dictionary, ordered by a value that is computed from each entry.</summary>
@@ -78,7 +96,27 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         _select = select;
     }
 
-    // Computed from the stored bytes, so that a later removal finds the same index key.
-    internal override byte[]? KeyOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        _select(stored.Decode(_codec, key, value)) is { } selected ? KeyEncoding.Encode(selected) : null;
+    /// <summary>Replaces the selector of one value.</summary>
+    internal Func<TValue, IEnumerable<T>?>? SelectMany { get; init; }
+
+    // Computed from the stored bytes, so that a later removal finds the same index keys.
+    internal override byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        TValue entry = stored.Decode(_codec, key, value);
+        try
+        {
+            return SelectMany is not null
+                ? [.. (SelectMany(entry) ?? []).OfType<object>().Select(KeyEncoding.Encode)
+                    .Distinct<byte[]>(ByteOrder.Instance)]
+                : _select(entry) is { } selected ? [KeyEncoding.Encode(selected)] : [];
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw stored.Mismatch(
+                key.ToArray(),
+                $"the selector of the index \"{Name}\" failed with {e.GetType().Name}: {e.Message} Let it return null "
+                + "for an entry that does not belong in the index.",
+                e);
+        }
+    }
 }

@@ -10,11 +10,14 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
 {
     public Catalog Catalog => catalog;
 
-    /// <summary>Not null if each operation commits on its own, and so may be batched or sent without a read.</summary>
+    /// <summary>Not null if the scope's handles outlive a transaction.</summary>
     public virtual TransactionRunner? Standalone => null;
 
     /// <summary>The runner that commits this scope's writes; null in a read model.</summary>
     public virtual TransactionRunner? Runner => Standalone;
+
+    /// <summary>Whether the write that the caller makes next commits on its own, and so may be batched.</summary>
+    public virtual bool CommitsAlone() => false;
 
     public virtual THandle Open<THandle>(CollectionDefinition<THandle> definition)
     {

@@ -3,7 +3,7 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>Runs each operation in a transaction of its own.</summary>
+/// <summary>Runs each operation in a transaction of its own, or in the one whose body calls it.</summary>
 internal sealed class StandaloneScope(Catalog catalog, TransactionRunner runner, bool isReadOnly = false)
     : Scope(catalog)
 {
@@ -11,6 +11,10 @@ internal sealed class StandaloneScope(Catalog catalog, TransactionRunner runner,
     private readonly ConditionalWeakTable<CollectionDefinition, object> _handles = [];
 
     public override TransactionRunner? Standalone => isReadOnly ? null : runner;
+
+    public IHarmonyDb Database => runner.Database;
+
+    public TimeProvider Time => runner.Time;
 
     /// <summary>A scope whose reads are linearizable, and whose writes throw.</summary>
     public static ICollectionScope ReadOnly(Catalog catalog, IHarmonyDb database) =>
@@ -25,13 +29,25 @@ internal sealed class StandaloneScope(Catalog catalog, TransactionRunner runner,
             this);
     }
 
+    public override bool CommitsAlone()
+    {
+        if (isReadOnly || UserTransaction.ScopeOf(runner) is not null)
+        {
+            return false;
+        }
+
+        UserTransaction.NoteOutsideWrite();
+        return true;
+    }
+
     public override ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
-        isReadOnly ? ReadAsync(operation, cancellationToken) : runner.RunAsync(operation, cancellationToken);
+        CommitsAlone() ? runner.RunAsync(operation, cancellationToken) : ReadAsync(operation, cancellationToken);
 
     public override ValueTask<T> ReadAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
-        operation(runner.BeginRead());
+        UserTransaction.ScopeOf(runner)?.RunAsync(operation, cancellationToken) ?? operation(runner.BeginRead());
 
-    protected override Scope Snapshot() => new TransactionScope(Catalog, runner.BeginRead());
+    protected override Scope Snapshot() =>
+        UserTransaction.ScopeOf(runner) ?? new TransactionScope(Catalog, runner.BeginRead());
 }

@@ -12,6 +12,9 @@ internal sealed class StoredCollection(
 
     public CollectionKeys Keys => keys;
 
+    /// <summary>The program's indexes, built or not.</summary>
+    public IReadOnlyList<IndexDefinition> Indexes => indexes;
+
     /// <summary>The descriptor of a new collection. It is empty, so the program's indexes are complete.</summary>
     public Descriptor Initial =>
         definition.Descriptor with { Indexes = [.. indexes.Select(index => index.Descriptor)] };
@@ -142,8 +145,8 @@ internal sealed class StoredCollection(
         }
     }
 
-    public CollectionDefinitionException Mismatch(byte[]? key, string problem) =>
-        new(Name, key is null ? null : KeyEncoding.Describe(key), problem);
+    public CollectionDefinitionException Mismatch(byte[]? key, string problem, Exception? cause = null) =>
+        new(Name, key is null ? null : KeyEncoding.Describe(key), problem, cause);
 
     private static string Describe(IndexDescriptor index) => (index.Unique ? "unique, " : "") + index.Key;
 

@@ -5,7 +5,10 @@ internal class TransactionScope(Catalog catalog, Transaction transaction, Transa
     : Scope(catalog)
 {
     private readonly SemaphoreSlim _turn = new(1);
-    private bool _hasEnded;
+    private volatile bool _hasEnded;
+    private Exception? _nestedFailure;
+
+    public bool HasEnded => _hasEnded;
 
     public override TransactionRunner? Runner => runner;
 
@@ -31,6 +34,33 @@ internal class TransactionScope(Catalog catalog, Transaction transaction, Transa
         finally
         {
             _turn.Release();
+        }
+    }
+
+    /// <summary>Runs the body of another transaction as a part of this one.</summary>
+    public async Task<T> NestAsync<T>(Func<ICollectionScope, Task<T>> body)
+    {
+        int before = transaction.WriteCalls;
+        try
+        {
+            return await body(this).ConfigureAwait(false);
+        }
+        catch (Exception e) when (transaction.WriteCalls != before)
+        {
+            _nestedFailure = e;
+            throw;
+        }
+    }
+
+    /// <summary>Rejects a commit that would hold half of a nested transaction.</summary>
+    public void ThrowIfNestedFailed()
+    {
+        if (_nestedFailure is not null)
+        {
+            throw new InvalidOperationException(
+                "A transaction inside another one failed after it had written, so neither commits. Check before the "
+                + "first write, or run them one after the other.",
+                _nestedFailure);
         }
     }
 

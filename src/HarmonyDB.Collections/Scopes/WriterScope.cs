@@ -34,5 +34,5 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader)
     public TxnOperation[] Writes() => Transaction.Writes.ToOperations();
 
     /// <summary>The writes as at most 64 operations of a request, to which the owner may add 16.</summary>
-    public TxnOperation[] ToOperations() => TransactionRunner.Nest(Writes(), GroupSize);
+    public TxnOperation[] ToOperations() => CommitRequest.Nest(Writes(), GroupSize);
 }

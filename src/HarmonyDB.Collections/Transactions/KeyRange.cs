@@ -10,6 +10,9 @@ internal readonly record struct KeyRange(byte[] Start, byte[] End)
     /// <summary>The keys that start with a prefix.</summary>
     public static KeyRange Of(byte[] prefix) => new(prefix, RangeEnd.OfPrefix(prefix).ToArray());
 
+    public bool Contains(byte[] key) =>
+        key.AsSpan().SequenceCompareTo(Start) >= 0 && key.AsSpan().SequenceCompareTo(End) < 0;
+
     /// <summary>What is left of the range after a scan has passed a key.</summary>
     public KeyRange Past(ReadOnlySpan<byte> key, bool descending) => descending
         ? this with { End = key.SequenceCompareTo(End) < 0 ? key.ToArray() : End }

@@ -16,15 +16,16 @@ internal enum ScanGuards
 }
 
 /// <summary>
-/// Reads a range page by page, merged with the transaction's writes. It guards only what its caller has consumed.
+/// Reads a range page by page, merged with the transaction's earlier writes. It guards only what its caller has
+/// consumed. Later writes do not show, or a caller that moves keys ahead would meet them again.
 /// </summary>
 internal sealed class RangeCursor
 {
     /// <summary>The keys of a page can be looked up in one request.</summary>
     public const int MaxPageKeys = 128;
 
-    private const int FirstPageKeys = 16;
-    private const int MaxPageBytes = 1 << 20;
+    public const int FirstPageKeys = 16;
+    public const int MaxPageBytes = 1 << 20;
 
     private readonly Transaction _transaction;
     private readonly KeyRange _range;
@@ -43,6 +44,7 @@ internal sealed class RangeCursor
         int? expectedKeys = null)
     {
         _transaction = transaction;
+        Writes = transaction.Writes.Freeze();
         _range = range;
         _unconsumed = range;
         _unread = range;
@@ -55,8 +57,13 @@ internal sealed class RangeCursor
         }
     }
 
-    /// <summary>The stored keys that were read last.</summary>
-    public IReadOnlyList<KeyValue> Page { get; private set; } = [];
+    /// <summary>The transaction's writes when the scan began.</summary>
+    public WriteBuffer Writes { get; }
+
+    /// <summary>The stored keys that were read, and not returned yet.</summary>
+    public IEnumerable<KeyValue> Following => Page.Skip(_next);
+
+    private IReadOnlyList<KeyValue> Page { get; set; } = [];
 
     /// <summary>Returns the next key; null at the end.</summary>
     public async ValueTask<KeyValue?> NextAsync(CancellationToken cancellationToken)
@@ -69,12 +76,12 @@ internal sealed class RangeCursor
             }
 
             KeyValue? stored = _next < Page.Count ? Page[_next] : null;
-            byte[]? written = _transaction.Writes.FirstIn(_unconsumed, _descending);
+            byte[]? written = Writes.FirstIn(_unconsumed, _descending);
             if (written is not null && (stored is null || !Precedes(stored.Key.Span, written)))
             {
                 _next += stored is not null && stored.Key.Span.SequenceEqual(written) ? 1 : 0;
                 _unconsumed = _unconsumed.Past(written, _descending);
-                if (_transaction.Writes.Find(written)!.View(written) is { } own)
+                if (Writes.Find(written)!.View(written) is { } own)
                 {
                     return own;
                 }

@@ -5,8 +5,8 @@ namespace HarmonyDB.Collections;
 /// <summary>What a transaction has read, which its commit compares. It stops growing at the limit of guards.</summary>
 internal sealed class ReadSet
 {
-    /// <summary>With 32 writes in each nested transaction, this fills the default of 128 operations.</summary>
-    public const int MaxGuards = 96;
+    /// <summary>The most that fit the default limit of a request, in <see cref="CommitRequest"/>.</summary>
+    public const int MaxGuards = 4096;
 
     private readonly Dictionary<byte[], KeyValue?> _keys = new(ByteOrder.Instance);
     private readonly List<Func<KeyRange>> _ranges = [];

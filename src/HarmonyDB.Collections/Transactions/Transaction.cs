@@ -18,8 +18,16 @@ internal enum TransactionMode
 /// <summary>One attempt of a transaction on byte keys: a snapshot with buffered writes. Not thread-safe.</summary>
 internal sealed class Transaction(ICollectionReader reader, TransactionMode mode)
 {
-    /// <summary>The most keys that one commit writes: 96 nested transactions of 32.</summary>
+    /// <summary>The most keys that an exclusive transaction writes; a guarded one may write twice as many.</summary>
     public const int MaxWrites = 3072;
+
+    private const int MaxFetchedBytes = 4 << 20;
+    private const int KeyOverheadBytes = 128;
+
+    // What was read lately, guarded or not.
+    private readonly Dictionary<byte[], KeyValue?> _fetched = new(ByteOrder.Instance);
+    private long _fetchedBytes;
+    private DateTimeOffset? _now;
 
     public ICollectionReader Reader => reader;
 
@@ -29,8 +37,19 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
     public WriteBuffer Writes { get; } = new();
 
+    /// <summary>The number of puts and deletes so far, also of the same key.</summary>
+    public int WriteCalls { get; private set; }
+
     /// <summary>Whether an earlier attempt conflicted, so that cached versions may be stale.</summary>
     public bool IsRetry { get; init; }
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>One time of day for the whole attempt, so that no entry expires in the middle of it.</summary>
+    public DateTimeOffset Now => _now ??= Time.GetUtcNow();
+
+    /// <summary>Whether unread keys count as missing without a read. Their guards verify it.</summary>
+    public bool AssumesMissing { get; set; }
 
     /// <summary>Runs after a successful commit.</summary>
     public Action? Committed { get; set; }
@@ -42,24 +61,53 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Reads a key as it was before the transaction.</summary>
     public async ValueTask<KeyValue?> GetStoredAsync(byte[] key, CancellationToken cancellationToken)
     {
-        if (!Reads.TryGet(key, out KeyValue? found))
+        KeyValue? found = await PeekStoredAsync(key, cancellationToken).ConfigureAwait(false);
+        if (mode == TransactionMode.Guarded)
         {
-            found = (await reader.GetAsync([key], cancellationToken).ConfigureAwait(false))[0];
             Reads.Add(key, found);
         }
 
         return found;
     }
 
-    /// <summary>Reads two keys in one request if neither is known yet, for the calls that follow.</summary>
-    public async ValueTask PrefetchAsync(byte[] first, byte[] second, CancellationToken cancellationToken)
+    /// <summary>As <see cref="GetAsync"/>, without a guard.</summary>
+    public ValueTask<KeyValue?> PeekAsync(byte[] key, CancellationToken cancellationToken) =>
+        Writes.Find(key) is { } write ? new(write.View(key)) : PeekStoredAsync(key, cancellationToken);
+
+    /// <summary>As <see cref="GetStoredAsync"/>, without a guard.</summary>
+    public async ValueTask<KeyValue?> PeekStoredAsync(byte[] key, CancellationToken cancellationToken)
     {
-        if (!Reads.IsOverLimit && !Knows(first) && !Knows(second))
+        if (Reads.TryGet(key, out KeyValue? found) || _fetched.TryGetValue(key, out found))
         {
-            KeyValue?[] found = await reader.GetAsync([first, second], cancellationToken).ConfigureAwait(false);
-            Reads.Add(first, found[0]);
-            Reads.Add(second, found[1]);
+            return found;
         }
+
+        if (AssumesMissing)
+        {
+            Reads.Add(key, null);
+            return null;
+        }
+
+        await FetchAsync([key], cancellationToken).ConfigureAwait(false);
+        return _fetched[key];
+    }
+
+    /// <summary>Reads two keys in one request if neither is known yet, for the calls that follow.</summary>
+    public ValueTask PrefetchAsync(byte[] first, byte[] second, CancellationToken cancellationToken) =>
+        AssumesMissing || Knows(first) || Knows(second) ? default : FetchAsync([first, second], cancellationToken);
+
+    /// <summary>Unless a key is known, reads it in one request with about 1 MiB of the keys that follow.</summary>
+    public ValueTask ReadAheadAsync(byte[] key, IEnumerable<byte[]> following, CancellationToken cancellationToken)
+    {
+        if (AssumesMissing || Knows(key))
+        {
+            return default;
+        }
+
+        long count = _fetched.Count < RangeCursor.FirstPageKeys
+            ? RangeCursor.FirstPageKeys
+            : Math.Clamp((long)RangeCursor.MaxPageBytes * _fetched.Count / _fetchedBytes, 1, RangeCursor.MaxPageKeys);
+        return FetchAsync([key, .. following.Take((int)count - 1)], cancellationToken);
     }
 
     /// <summary>Counts the keys of a range.</summary>
@@ -101,6 +149,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     {
         ThrowIfReadOnly();
         Writes.Set(key, write);
+        WriteCalls++;
     }
 
     public void ThrowIfReadOnly()
@@ -114,10 +163,11 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Rejects a transaction that no commit can hold.</summary>
     public void ThrowIfTooLarge()
     {
-        if (Writes.Count > MaxWrites)
+        int maxWrites = mode == TransactionMode.Guarded ? 2 * MaxWrites : MaxWrites;
+        if (Writes.Count > maxWrites)
         {
             throw new TransactionTooLargeException(
-                $"The transaction writes more than {MaxWrites} keys, index entries included.");
+                $"The transaction writes more than {maxWrites} keys, index entries included.");
         }
 
         if (mode == TransactionMode.Guarded && Reads.IsOverLimit && Writes.Count > 0)
@@ -127,5 +177,22 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         }
     }
 
-    private bool Knows(byte[] key) => Reads.TryGet(key, out _) || Writes.Find(key) is not null;
+    /// <summary>Whether the stored version of a key is known without a read.</summary>
+    public bool Knows(byte[] key) => _fetched.ContainsKey(key) || Reads.TryGet(key, out _);
+
+    private async ValueTask FetchAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
+    {
+        KeyValue?[] found = await reader.GetAsync(keys, cancellationToken).ConfigureAwait(false);
+        if (_fetchedBytes > MaxFetchedBytes)
+        {
+            _fetched.Clear();
+            _fetchedBytes = 0;
+        }
+
+        for (int i = 0; i < found.Length; i++)
+        {
+            _fetched[keys[i]] = found[i];
+            _fetchedBytes += KeyOverheadBytes + keys[i].Length + (found[i]?.Value.Length ?? 0);
+        }
+    }
 }

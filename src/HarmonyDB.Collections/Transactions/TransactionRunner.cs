@@ -6,7 +6,6 @@ namespace HarmonyDB.Collections;
 /// <summary>Runs transactions: commits each with its guards, and runs it again after a conflict.</summary>
 internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions options)
 {
-    private const int MaxOperations = 128;
     private const int MaxBackoffMilliseconds = 256;
 
     private readonly ExpiryLeases _leases = new(database);
@@ -15,12 +14,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TimeProvider Time => options.TimeProvider;
 
-    /// <summary>Groups operations into nested transactions, since the limit of operations counts one path.</summary>
-    public static TxnOperation[] Nest(TxnOperation[] operations, int groupSize) => operations.Length <= groupSize
-        ? operations
-        : [.. operations.Chunk(groupSize).Select(group => new TxnRequest { Success = group })];
-
-    public Transaction BeginRead() => new(new SnapshotReader(database), TransactionMode.ReadOnly);
+    public Transaction BeginRead() => new(new SnapshotReader(database), TransactionMode.ReadOnly) { Time = Time };
 
     public async ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, CancellationToken cancellationToken)
     {
@@ -29,7 +23,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         {
             cancellationToken.ThrowIfCancellationRequested();
             var snapshot = new SnapshotReader(database);
-            var transaction = new Transaction(snapshot, TransactionMode.Guarded) { IsRetry = attempt > 1 };
+            var transaction = new Transaction(snapshot, TransactionMode.Guarded) { IsRetry = attempt > 1, Time = Time };
             try
             {
                 T result = await body(transaction).ConfigureAwait(false);
@@ -74,14 +68,11 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             transaction.ThrowIfTooLarge();
             TxnOperation[] writes = transaction.Writes.ToOperations(
                 await _leases.ForAsync(transaction.Writes, cancellationToken).ConfigureAwait(false));
-            var request = new TxnRequest
-            {
-                Compares = transaction.Reads.ToGuards(revision),
-                Success = Nest(writes, MaxOperations - ReadSet.MaxGuards),
-            };
-            TxnResult result = await database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
-            outcome = result.Succeeded ? "committed" : "conflict";
-            return result.Succeeded;
+            bool isCommitted = await CommitRequest
+                .SendAsync(database, transaction.Reads.ToGuards(revision), writes, cancellationToken)
+                .ConfigureAwait(false);
+            outcome = isCommitted ? "committed" : "conflict";
+            return isCommitted;
         }
         catch (LeaseException e) when (e.Reason == LeaseRefusal.NotFound)
         {

@@ -16,8 +16,9 @@ internal sealed record BufferedWrite(byte[]? Value, TimeSpan? TimeToLive = null,
 /// <summary>The last write of each key in a transaction, in key order.</summary>
 internal sealed class WriteBuffer
 {
-    private readonly List<byte[]> _keys = [];
-    private readonly List<BufferedWrite> _writes = [];
+    private List<byte[]> _keys = [];
+    private List<BufferedWrite> _writes = [];
+    private WriteBuffer? _frozen;
     private List<(byte[] Key, BufferedWrite? Previous)>? _undo;
 
     public int Count => _keys.Count;
@@ -36,6 +37,9 @@ internal sealed class WriteBuffer
         int end = Ceiling(range.End);
         return start >= end ? null : _keys[descending ? end - 1 : start];
     }
+
+    /// <summary>The writes so far, which later ones do not change. The same object until the next write.</summary>
+    public WriteBuffer Freeze() => _frozen ??= new WriteBuffer { _keys = _keys, _writes = _writes };
 
     public void Set(byte[] key, BufferedWrite write)
     {
@@ -81,6 +85,11 @@ internal sealed class WriteBuffer
 
     private void Replace(byte[] key, BufferedWrite? write)
     {
+        if (_frozen is not null)
+        {
+            (_keys, _writes, _frozen) = ([.. _keys], [.. _writes], null);
+        }
+
         int index = IndexOf(key);
         Bytes += SizeOf(key, write) - SizeOf(key, index >= 0 ? _writes[index] : null);
         if (write is null)

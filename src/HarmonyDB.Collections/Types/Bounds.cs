@@ -25,6 +25,9 @@ public readonly record struct Bounds<T>
     /// <summary>The <see cref="Page{T}.Continuation"/> of the previous page; null for the first.</summary>
     public string? Continuation { get; init; }
 
+    /// <summary>Whether it asks for the entries that have no value in an index.</summary>
+    internal bool IsNull { get; init; }
+
     private byte[]? Start { get; init; }
 
     private byte[]? End { get; init; }
@@ -42,6 +45,8 @@ public readonly record struct Bounds<T>
     public Bounds<T> Through(T key) => this with { End = RangeEnd.OfPrefix(KeyEncoding.Encode(key)).ToArray() };
 
     internal static Bounds<T> Of(byte[] prefix) => new() { Start = prefix, End = KeyRange.Of(prefix).End };
+
+    internal Bounds<T> Unbounded() => this with { Start = null, End = null };
 
     /// <summary>The keys of the database that these bounds select under a prefix.</summary>
     internal KeyRange Under(byte[] prefix)
@@ -75,7 +80,7 @@ public static class Bounds
     public static Bounds<T> Through<T>(T key) => default(Bounds<T>).Through(key);
 
     /// <summary>The keys equal to one. In an index, several entries may have it.</summary>
-    public static Bounds<T> Only<T>(T key) => From(key).Through(key);
+    public static Bounds<T> Only<T>(T key) => From(key).Through(key) with { IsNull = key is null };
 
     /// <summary>The strings that start with a text, compared ordinally.</summary>
     public static Bounds<string> StartingWith(string prefix)

@@ -14,32 +14,36 @@ internal readonly record struct ScannedEntry(
 internal static class EntryScans
 {
     private const int DefaultPageItems = 100;
-    private const int MaxLookupBytes = 1 << 20;
 
     /// <summary>Starts a scan, by an index if one is given.</summary>
+    /// <remarks>
+    /// It visits the entries that matched when it began, each once and with its current value. It skips those that the
+    /// transaction has since removed, or changed so that they match no more.
+    /// </remarks>
     public static async ValueTask<ScanStep<ScannedEntry>> OpenScanAsync<T>(
         this StoredCollection stored, Transaction tx, IndexDefinition? index, Bounds<T> bounds, CancellationToken token)
     {
         Descriptor? descriptor = await stored.OpenAsync(tx, null, token).ConfigureAwait(false);
-        byte[] prefix = index is null ? stored.Keys.Entries : stored.ReadyIndex(descriptor, index);
+        if (index is not null && !bounds.IsNull)
+        {
+            return stored.ScanIndex(tx, index, stored.ReadyIndex(descriptor, index), bounds, token);
+        }
 
-        // An index entry is deleted only together with a change of its entry, which is guarded.
-        ScanGuards guards = index is null ? ScanGuards.RangeAndKeys : ScanGuards.Range;
-        var cursor = new RangeCursor(tx, bounds.Under(prefix), bounds.Descending, guards, bounds.Limit);
-        var lookup = new EntryLookup(stored, tx, cursor);
+        // The entries without a value are not in the index.
+        byte[] prefix = stored.Keys.Entries;
+        KeyRange range = (index is null ? bounds : bounds.Unbounded()).Under(prefix);
+        var cursor = new RangeCursor(tx, range, bounds.Descending, ScanGuards.RangeAndKeys, bounds.Limit);
         return async () =>
         {
             while (await cursor.NextAsync(token).ConfigureAwait(false) is { } next)
             {
-                ReadOnlyMemory<byte> position = next.Key[prefix.Length..];
-                if (index is null)
+                ReadOnlyMemory<byte> key = next.Key[prefix.Length..];
+                var following = next.Lease == 0 ? [] : cursor.Following.Select(other => other.Key[prefix.Length..]);
+                if (!await stored.Keys.HasExpiredAsync(tx, next, following, token).ConfigureAwait(false)
+                    && Current(tx, cursor, next) is { } entry
+                    && index?.ValuesOf(stored, key.Span, entry.Value.Span) is null or [])
                 {
-                    return (true, new ScannedEntry(position, position, next.Value));
-                }
-
-                if (await lookup.GetAsync(next, token).ConfigureAwait(false) is { } entry)
-                {
-                    return (true, new ScannedEntry(position, next.Value, entry.Value));
+                    return (true, new ScannedEntry(key, key, entry.Value));
                 }
             }
 
@@ -75,38 +79,71 @@ internal static class EntryScans
         return new Page<TItem>(items, null);
     }
 
-    /// <summary>Fetches the entries of an index page several at a time, and guards only those that are used.</summary>
-    private sealed class EntryLookup(StoredCollection stored, Transaction tx, RangeCursor cursor)
+    private static ScanStep<ScannedEntry> ScanIndex<T>(
+        this StoredCollection stored,
+        Transaction tx,
+        IndexDefinition index,
+        byte[] prefix,
+        Bounds<T> bounds,
+        CancellationToken token)
     {
-        private readonly Dictionary<byte[], KeyValue?> _fetched = new(ByteOrder.Instance);
-        private int _batch = 16;
-
-        public async ValueTask<KeyValue?> GetAsync(KeyValue indexEntry, CancellationToken token)
+        // An index entry is deleted only together with a change of its entry, which is guarded.
+        var cursor = new RangeCursor(tx, bounds.Under(prefix), bounds.Descending, ScanGuards.Range, bounds.Limit);
+        KeyRange allPages = (bounds with { Continuation = null }).Under(prefix);
+        return async () =>
         {
-            byte[] key = stored.Keys.Entry(indexEntry.Value.Span);
-            if (tx.Writes.Find(key) is { } write)
+            while (await cursor.NextAsync(token).ConfigureAwait(false) is { } hint)
+            {
+                if (await FollowAsync(hint).ConfigureAwait(false) is not { } found
+                    || Current(tx, cursor, found) is not { } entry)
+                {
+                    continue;
+                }
+
+                byte[][] keys = stored.IndexKeys(index, hint.Value.Span, found.Value.Span);
+                bool isChanged = !ReferenceEquals(entry, found);
+                if (keys.Has(hint.Key.Span))
+                {
+                    if (!keys.Any(allPages.Past(hint.Key.Span, !bounds.Descending).Contains) && (!isChanged
+                        || stored.IndexKeys(index, hint.Value.Span, entry.Value.Span).Any(allPages.Contains)))
+                    {
+                        return (true, new ScannedEntry(hint.Key[prefix.Length..], hint.Value, entry.Value));
+                    }
+                }
+                else if (!isChanged && !await keys.LeadToAsync(tx, hint.Value, token).ConfigureAwait(false))
+                {
+                    throw stored.Mismatch(
+                        hint.Value.ToArray(),
+                        $"the index \"{index.Name}\" has this entry under another value than its selector returns now. "
+                        + "Drop the index and build it again, or give the changed index a new name.");
+                }
+            }
+
+            return default;
+        };
+
+        // The entry as it was when the scan began.
+        async ValueTask<KeyValue?> FollowAsync(KeyValue hint)
+        {
+            byte[] key = stored.Keys.Entry(hint.Value.Span);
+            if (cursor.Writes.Find(key) is { } write)
             {
                 return write.View(key);
             }
 
-            if (!_fetched.ContainsKey(key))
-            {
-                IEnumerable<KeyValue> following =
-                    cursor.Page.SkipWhile(other => !ReferenceEquals(other, indexEntry)).Skip(1).Take(_batch - 1);
-                byte[][] keys = [key, .. following.Select(other => stored.Keys.Entry(other.Value.Span))];
-                KeyValue?[] found = await tx.Reader.GetAsync(keys, token).ConfigureAwait(false);
-                _fetched.Clear();
-                for (int i = 0; i < keys.Length; i++)
-                {
-                    _fetched[keys[i]] = found[i];
-                }
-
-                int largest = found.Max(entry => entry?.Value.Length ?? 0) + 1;
-                _batch = Math.Clamp(MaxLookupBytes / largest, 1, RangeCursor.MaxPageKeys);
-            }
-
-            tx.Reads.Add(key, _fetched[key]);
-            return _fetched[key];
+            IEnumerable<ReadOnlyMemory<byte>> following = cursor.Following.Select(other => other.Value);
+            await tx.ReadAheadAsync(key, following.Select(k => stored.Keys.Entry(k.Span)), token).ConfigureAwait(false);
+            return await tx.GetStoredAsync(key, token).ConfigureAwait(false) is { } entry
+                && !await stored.Keys.HasExpiredAsync(tx, entry, following, token).ConfigureAwait(false)
+                    ? entry
+                    : null;
         }
     }
+
+    // The same object, unless the transaction has written the entry since the scan began.
+    private static KeyValue? Current(Transaction tx, RangeCursor cursor, KeyValue entry) =>
+        tx.Writes.Count > 0 && entry.Key.ToArray() is var key && tx.Writes.Find(key) is { } write
+        && !ReferenceEquals(write, cursor.Writes.Find(key))
+            ? write.View(key)
+            : entry;
 }

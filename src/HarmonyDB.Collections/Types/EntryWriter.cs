@@ -12,28 +12,39 @@ internal static class EntryWriter
         byte[] entryKey = stored.Keys.Entry(key);
         Descriptor descriptor = await stored.OpenOrCreateAsync(tx, key, token).ConfigureAwait(false);
         List<(byte[] Key, BufferedWrite Write)> writes = [(entryKey, write)];
-        foreach (IndexDescriptor state in descriptor.Indexes.Where(index => index.State != IndexState.Dropping))
+        foreach (IndexDescriptor state in descriptor.Indexes)
         {
-            IndexDefinition index = stored.IndexFor(state, key);
-            KeyValue? old = await tx.GetAsync(entryKey, token).ConfigureAwait(false);
-            byte[]? before = old is null ? null : stored.IndexKey(index, key, old.Value.Span);
-            byte[]? after = write.Value is null ? null : stored.IndexKey(index, key, write.Value);
-            bool isSame = ByteOrder.Instance.Equals(before, after);
-            bool isReady = state.State == IndexState.Ready;
-
-            // While a unique index is built, an entry's value may be indexed for a duplicate.
-            if (before is not null && !isSame
-                && (isReady || !index.IsUnique || await IsOwnerAsync(tx, before, key, token).ConfigureAwait(false)))
+            if (state.State != IndexState.Dropping)
             {
-                writes.Add((before, new BufferedWrite(null)));
+                await stored.IndexAsync(tx, state, key, writes, token).ConfigureAwait(false);
             }
+        }
 
-            // A build skips the entries written since it began, so these are indexed even if nothing changes.
-            if (after is not null && !(isSame && isReady && old!.Lease == 0 && write.TimeToLive is null))
+        foreach (IndexDefinition index in stored.Indexes)
+        {
+            if (index.IsUnique && write.Value is not null
+                && descriptor.FindIndex(index.Name) is null or { State: IndexState.Dropping })
             {
-                await stored.ThrowIfTakenAsync(tx, index, after, key, token).ConfigureAwait(false);
-                writes.Add((after, write with { Value = key }));
+                byte[][] before = await tx.GetAsync(entryKey, token).ConfigureAwait(false) is { } old
+                    ? await stored.FormerKeysAsync(tx, index, old, token).ConfigureAwait(false)
+                    : [];
+                byte[][] added = [.. stored.IndexKeys(index, key, write.Value).Where(value => !before.Has(value))];
+                if (added.Length > 0)
+                {
+                    await stored.ThrowIfDuplicateAsync(tx, index, added, key, token).ConfigureAwait(false);
+                }
             }
+        }
+
+        // A deadline that stays does no harm, so it is not worth a read.
+        if (write is { TimeToLive: null, Lease: 0 } && tx.Knows(entryKey)
+            && await tx.PeekAsync(entryKey, token).ConfigureAwait(false) is { Lease: not 0 })
+        {
+            tx.Delete(stored.Keys.Deadline(key));
+        }
+        else if (write.TimeToLive is { } timeToLive)
+        {
+            stored.Keys.SetDeadline(tx, key, timeToLive);
         }
 
         foreach ((byte[] Key, BufferedWrite Write) next in writes)
@@ -42,45 +53,77 @@ internal static class EntryWriter
         }
     }
 
-    /// <summary>Reads an entry by its encoded key, after checking the definition.</summary>
+    /// <summary>Reads an entry by its encoded key, after checking the definition; null if it has expired.</summary>
     public static async ValueTask<KeyValue?> GetAsync(
         this StoredCollection stored, Transaction tx, byte[] key, CancellationToken token)
     {
         byte[] entryKey = stored.Keys.Entry(key);
         await tx.PrefetchAsync(stored.Keys.Definition, entryKey, token).ConfigureAwait(false);
         await stored.OpenAsync(tx, key, token).ConfigureAwait(false);
-        return await tx.GetAsync(entryKey, token).ConfigureAwait(false);
+        return await tx.GetAsync(entryKey, token).ConfigureAwait(false) is { } entry
+            && !await stored.Keys.HasExpiredAsync(tx, entry, [], token).ConfigureAwait(false)
+                ? entry
+                : null;
     }
 
-    /// <summary>The database key of an entry in an index; null if the entry is not in it.</summary>
-    public static byte[]? IndexKey(
-        this StoredCollection stored, IndexDefinition index, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        index.KeyOf(stored, key, value) is { } indexed
-            ? [.. stored.Keys.Index(index.Name), .. indexed, .. index.IsUnique ? [] : key]
-            : null;
-
-    /// <summary>Rejects a value of a unique index that belongs to another entry.</summary>
-    public static async ValueTask ThrowIfTakenAsync(
+    /// <summary>Puts an entry, and keeps the members of the stored value that this program's type lacks.</summary>
+    public static async ValueTask MergeAsync(
         this StoredCollection stored,
         Transaction tx,
-        IndexDefinition index,
-        byte[] indexKey,
         byte[] key,
+        BufferedWrite put,
+        IMergingCodec? codec,
         CancellationToken token)
     {
-        if (index.IsUnique && await tx.GetAsync(indexKey, token).ConfigureAwait(false) is { } taken
-            && !taken.Value.Span.SequenceEqual(key))
+        if (codec is { HasMembers: true })
         {
-            throw new UniqueIndexException(
-                stored.Name,
-                KeyEncoding.Describe(key),
-                index.Name,
-                KeyEncoding.Describe(indexKey.AsSpan(stored.Keys.Index(index.Name).Length)),
-                KeyEncoding.Describe(taken.Value.Span));
+            // Without unknown members there is no guard, so writers that do not read do not conflict.
+            byte[] entryKey = stored.Keys.Entry(key);
+            await tx.PrefetchAsync(stored.Keys.Definition, entryKey, token).ConfigureAwait(false);
+            if (await tx.PeekAsync(entryKey, token).ConfigureAwait(false) is { } old
+                && codec.KeepUnknownMembers(old.Value.Span, put.Value!) is var merged && merged != put.Value
+                && await stored.GetAsync(tx, key, token).ConfigureAwait(false) is not null)
+            {
+                put = put with { Value = merged };
+            }
         }
+
+        await stored.WriteAsync(tx, key, put, token).ConfigureAwait(false);
     }
 
-    private static async ValueTask<bool> IsOwnerAsync(
-        Transaction tx, byte[] indexKey, byte[] key, CancellationToken token) =>
-        await tx.GetAsync(indexKey, token).ConfigureAwait(false) is { } entry && entry.Value.Span.SequenceEqual(key);
+    // Adds the changes of one index to the writes, of which the first is the entry's.
+    private static async ValueTask IndexAsync(
+        this StoredCollection stored,
+        Transaction tx,
+        IndexDescriptor state,
+        byte[] key,
+        List<(byte[] Key, BufferedWrite Write)> writes,
+        CancellationToken token)
+    {
+        (byte[] entryKey, BufferedWrite write) = writes[0];
+        IndexDefinition index = stored.IndexFor(state, key);
+        KeyValue? old = await tx.GetAsync(entryKey, token).ConfigureAwait(false);
+        byte[][] before = old is null ? [] : await stored.FormerKeysAsync(tx, index, old, token).ConfigureAwait(false);
+        byte[][] after = write.Value is null ? [] : stored.IndexKeys(index, key, write.Value);
+        foreach (byte[] indexKey in before)
+        {
+            // A unique value may be another entry's: during a build, after an expiry, or by another selector.
+            if (!after.Has(indexKey) && (!index.IsUnique
+                || (await tx.GetAsync(indexKey, token).ConfigureAwait(false))?.Value.Span.SequenceEqual(key) == true))
+            {
+                writes.Add((indexKey, new BufferedWrite(null)));
+            }
+        }
+
+        // A build skips the entries written since it began, so these are indexed even if nothing changes.
+        bool isCurrent = state.State == IndexState.Ready && old?.Lease == write.Lease && write.TimeToLive is null;
+        foreach (byte[] indexKey in after)
+        {
+            if (!(isCurrent && before.Has(indexKey)))
+            {
+                await stored.ThrowIfTakenAsync(tx, index, indexKey, key, token).ConfigureAwait(false);
+                writes.Add((indexKey, write with { Value = key }));
+            }
+        }
+    }
 }

@@ -32,8 +32,9 @@ public sealed class HarmonyCounter
 
     /// <summary>Adds an amount, which may be negative. Concurrent adds outside transactions share a commit.</summary>
     public ValueTask AddAsync(long amount = 1, CancellationToken cancellationToken = default) => new(
-        _batcher?.SubmitAsync(amount, cancellationToken)
-        ?? _scope.RunAsync(tx => WriteAsync(tx, amount, cancellationToken), cancellationToken).AsTask());
+        _scope.CommitsAlone()
+            ? _batcher!.SubmitAsync(amount, cancellationToken)
+            : _scope.RunAsync(tx => WriteAsync(tx, amount, cancellationToken), cancellationToken).AsTask());
 
     /// <summary>Reads the value. A transaction that reads it and writes conflicts with concurrent adds.</summary>
     public ValueTask<long> GetAsync(CancellationToken cancellationToken = default) => _scope.ReadAsync(
@@ -78,7 +79,7 @@ public sealed class HarmonyCounter
     private async Task<Func<int, bool>> SendAsync(IReadOnlyList<long> amounts)
     {
         long sum = amounts.Aggregate((total, amount) => total + amount);
-        await _scope.RunAsync(tx => WriteAsync(tx, sum, default), default).ConfigureAwait(false);
+        await _scope.Standalone!.RunAsync(tx => WriteAsync(tx, sum, default), default).ConfigureAwait(false);
         return _ => true;
     }
 

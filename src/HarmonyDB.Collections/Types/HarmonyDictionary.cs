@@ -60,6 +60,32 @@ public sealed class HarmonyDictionary<TKey, TValue>
             cancellationToken);
     }
 
+    /// <summary>Reads the values of any number of keys at one revision. Missing keys are left out.</summary>
+    public ValueTask<IReadOnlyDictionary<TKey, TValue>> GetManyAsync(
+        IEnumerable<TKey> keys, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        (TKey Key, byte[] Encoded)[] wanted = [.. keys.Select(key => (key, Encode(key)))];
+        byte[][] entryKeys = [.. wanted.Select(key => _stored.Keys.Entry(key.Encoded))];
+        return _scope.ReadAsync<IReadOnlyDictionary<TKey, TValue>>(
+            async tx =>
+            {
+                Dictionary<TKey, TValue> found = [];
+                foreach ((int i, (TKey key, byte[] encoded)) in wanted.Index())
+                {
+                    await tx.ReadAheadAsync(entryKeys[i], entryKeys.Skip(i + 1), cancellationToken)
+                        .ConfigureAwait(false);
+                    if (await _stored.GetAsync(tx, encoded, cancellationToken).ConfigureAwait(false) is { } entry)
+                    {
+                        found[key] = _stored.Decode(_codec, encoded, entry.Value.Span);
+                    }
+                }
+
+                return found;
+            },
+            cancellationToken);
+    }
+
     /// <summary>Whether a key exists. Its value is not decoded.</summary>
     public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default)
     {
@@ -73,8 +99,8 @@ public sealed class HarmonyDictionary<TKey, TValue>
     /// <param name="key">The key.</param>
     /// <param name="value">The value; not null.</param>
     /// <param name="timeToLive">
-    /// When the entry and its index entries are deleted, counted from the commit; null for never. They may stay about
-    /// 1 % or two seconds longer, and longer after a failover. Not available in a read model.
+    /// How long the entry is served, by the clocks of the writing and the reading process; null for ever. It is deleted
+    /// about 1 % or two seconds later, or later still after an outage. Not available in a read model.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="UniqueIndexException">Another entry has the same value in a unique index.</exception>
@@ -89,6 +115,90 @@ public sealed class HarmonyDictionary<TKey, TValue>
         TKey key, TValue value, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
         WriteAsync(key, Put(value, timeToLive), mustExist: false, cancellationToken);
 
+    /// <summary>Returns the value of a key, after adding it if it is missing. Atomic.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="create">Makes the value. It runs on any thread, and again after a conflict.</param>
+    /// <param name="timeToLive">That of an added entry, as for <see cref="SetAsync"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <inheritdoc cref="SetAsync" path="/exception"/>
+    public async ValueTask<TValue> GetOrAddAsync(
+        TKey key, Func<TKey, TValue> create, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(create);
+        return (await ChangeAsync(key, create, null, timeToLive, cancellationToken).ConfigureAwait(false)).Value;
+    }
+
+    /// <summary>Adds an entry, or updates it and keeps its time to live. Atomic. Returns the new value.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value to add.</param>
+    /// <param name="update">Makes the new value. It runs on any thread, and again after a conflict.</param>
+    /// <param name="timeToLive">That of an added entry, as for <see cref="SetAsync"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <inheritdoc cref="SetAsync" path="/exception"/>
+    public async ValueTask<TValue> AddOrUpdateAsync(
+        TKey key,
+        TValue value,
+        Func<TKey, TValue, TValue> update,
+        TimeSpan? timeToLive = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        return (await ChangeAsync(key, _ => value, old => update(key, old), timeToLive, cancellationToken)
+            .ConfigureAwait(false)).Value;
+    }
+
+    /// <summary>Updates an entry if it exists, and keeps its time to live. Atomic. Returns the new value.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="update">Makes the new value. It runs on any thread, and again after a conflict.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <inheritdoc cref="SetAsync" path="/exception"/>
+    public ValueTask<(bool Found, TValue Value)> TryUpdateAsync(
+        TKey key, Func<TValue, TValue> update, CancellationToken cancellationToken = default) =>
+        ChangeAsync(key, null, update ?? throw new ArgumentNullException(nameof(update)), null, cancellationToken);
+
+    /// <summary>Sets any number of entries in their order, in transactions of up to 1,000. Returns how many.</summary>
+    /// <remarks>
+    /// Memory does not grow with the number. The load is not atomic: after a failure, the entries that were reported
+    /// stay, and it can be repeated.
+    /// </remarks>
+    /// <param name="entries">The entries, which are enumerated once.</param>
+    /// <param name="progress">Receives the number of entries that are durable.</param>
+    /// <param name="cancellationToken">Interrupts the load.</param>
+    /// <exception cref="InvalidOperationException">It is called in a transaction, or on a read model.</exception>
+    /// <inheritdoc cref="SetAsync" path="/exception"/>
+    public Task<long> LoadAsync(
+        IAsyncEnumerable<KeyValuePair<TKey, TValue>> entries,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(entries);
+        return _scope.CommitsAlone()
+            ? new BulkLoad(_scope.Standalone!, _stored, _codec as IMergingCodec, progress)
+                .RunAsync(entries.Select(entry => (Encode(entry.Key), Put(entry.Value, null))), cancellationToken)
+            : throw new InvalidOperationException(
+                "A load makes transactions of its own. In a transaction or a projection, call SetAsync.");
+    }
+
+    /// <inheritdoc cref="LoadAsync(IAsyncEnumerable{KeyValuePair{TKey, TValue}}, IProgress{long}, CancellationToken)"/>
+    public Task<long> LoadAsync(
+        IEnumerable<KeyValuePair<TKey, TValue>> entries,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default) =>
+        LoadAsync(entries.ToAsyncEnumerable(), progress, cancellationToken);
+
+    /// <summary>Reports the existing entries, and then every change in commit order, without a gap.</summary>
+    /// <remarks>It begins when the enumeration does, and continues through failovers until it is cancelled.</remarks>
+    /// <param name="bounds">The keys to watch. Its limit is ignored.</param>
+    /// <param name="changesOnly">Leaves the existing entries out.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <exception cref="CompactedRevisionException">It fell behind the retention of history. Watch again.</exception>
+    /// <exception cref="InvalidOperationException">The handle is a transaction's.</exception>
+    public IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(
+        Bounds<TKey> bounds = default, bool changesOnly = false, CancellationToken cancellationToken = default) =>
+        _scope is StandaloneScope scope
+            ? DictionaryWatch.RunAsync(scope, _stored, bounds, Decode, changesOnly, cancellationToken)
+            : throw new InvalidOperationException("A transaction cannot watch. Use a handle of HarmonyCollections.");
+
     /// <summary>Removes an entry, and returns whether it existed.</summary>
     public ValueTask<bool> RemoveAsync(TKey key, CancellationToken cancellationToken = default) =>
         WriteAsync(key, new BufferedWrite(null), mustExist: true, cancellationToken);
@@ -98,7 +208,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         async tx =>
         {
             await _stored.OpenAsync(tx, null, cancellationToken).ConfigureAwait(false);
-            return await tx.CountAsync(KeyRange.Of(_stored.Keys.Entries), cancellationToken).ConfigureAwait(false);
+            return await _stored.Keys.CountLiveAsync(tx, cancellationToken).ConfigureAwait(false);
         },
         cancellationToken);
 
@@ -121,6 +231,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         Scan(Own(by), bounds, cancellationToken);
 
     /// <summary>Reads the entries that have one value in an index, in key order.</summary>
+    /// <remarks>Null finds those without a value. They are not indexed, so that reads the whole dictionary.</remarks>
     /// <exception cref="CollectionDefinitionException">The index is not built.</exception>
     public IAsyncEnumerable<KeyValuePair<TKey, TValue>> FindAsync<T>(
         IndexDefinition<TValue, T> by, T value, CancellationToken cancellationToken = default) =>
@@ -184,8 +295,41 @@ public sealed class HarmonyDictionary<TKey, TValue>
                     return false;
                 }
 
-                await _stored.WriteAsync(tx, encoded, write, token).ConfigureAwait(false);
+                IMergingCodec? merging = write.Value is null ? null : _codec as IMergingCodec;
+                await _stored.MergeAsync(tx, encoded, write, merging, token).ConfigureAwait(false);
                 return true;
+            },
+            token);
+    }
+
+    private ValueTask<(bool Found, TValue Value)> ChangeAsync(
+        TKey key, Func<TKey, TValue>? add, Func<TValue, TValue>? update, TimeSpan? timeToLive, CancellationToken token)
+    {
+        byte[] encoded = Encode(key);
+        return _scope.RunAsync<(bool, TValue)>(
+            async tx =>
+            {
+                tx.ThrowIfReadOnly();
+                KeyValue? old = await _stored.GetAsync(tx, encoded, token).ConfigureAwait(false);
+                if (old is null && add is null)
+                {
+                    return default;
+                }
+
+                TValue value = old is null ? add!(key) : _stored.Decode(_codec, encoded, old.Value.Span);
+                if (old is null)
+                {
+                    await _stored.WriteAsync(tx, encoded, Put(value, timeToLive), token).ConfigureAwait(false);
+                }
+                else if (update is not null)
+                {
+                    value = update(value);
+                    BufferedWrite kept = tx.Writes.Find(old.Key.ToArray()) ?? new(null, Lease: old.Lease);
+                    BufferedWrite put = kept with { Value = Put(value, null).Value };
+                    await _stored.MergeAsync(tx, encoded, put, _codec as IMergingCodec, token).ConfigureAwait(false);
+                }
+
+                return (true, value);
             },
             token);
     }

@@ -30,7 +30,7 @@ public sealed class HarmonySequence
     /// </summary>
     public async ValueTask<long> NextAsync(CancellationToken cancellationToken = default)
     {
-        if (_scope.Standalone is not { } runner)
+        if (_scope.Standalone is not { } runner || !_scope.CommitsAlone())
         {
             return await _scope.RunAsync(tx => TakeAsync(tx, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);

@@ -90,7 +90,7 @@ public sealed class HarmonySortedSet<T>
                     return null;
                 }
 
-                byte[] position = _stored.IndexKey(_byScore, key, entry.Value.Span)!;
+                byte[] position = _stored.IndexKeys(_byScore, key, entry.Value.Span)[0];
                 KeyRange before = KeyRange.Of(_stored.Keys.Index(_byScore.Name)).Past(position, !descending);
                 return await tx.CountAsync(before, cancellationToken).ConfigureAwait(false);
             },

@@ -30,6 +30,10 @@ internal sealed class HostedCollections : Setup
         }
 
         hosted._added.Add(options);
+        builder.AddStartup((system, registry) =>
+        {
+            _ = Task.Run(() => IndexCheck.RunAsync(system, options));
+        });
         return hosted;
     }
 

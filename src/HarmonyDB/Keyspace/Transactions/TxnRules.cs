@@ -22,15 +22,24 @@ internal static class TxnRules
     /// The largest number of comparisons, or of operations in one branch, summed along any path through the nested
     /// transactions.
     /// </summary>
-    public static int Operations(TxnCommand txn)
+    /// <remarks>
+    /// If a request is nothing but one nested transaction, 64 of its comparisons count as one. etcd admits as many in
+    /// nested transactions side by side, where they cannot guard the same writes.
+    /// </remarks>
+    public static int Operations(TxnCommand txn) =>
+        txn is { Compares.Count: 0, Failure.Count: 0, Success: [{ Txn: { } only }] }
+            ? 1 + Operations(only, (only.Compares.Count + 63) / 64)
+            : Operations(txn, txn.Compares.Count);
+
+    private static int Operations(TxnCommand txn, int comparisons)
     {
         var inner = 0;
         foreach (var operation in new TxnOperations(txn))
         {
-            inner = Math.Max(inner, operation.Txn is null ? 0 : Operations(operation.Txn));
+            inner = Math.Max(inner, operation.Txn is null ? 0 : Operations(operation.Txn, operation.Txn.Compares.Count));
         }
 
-        return inner + Math.Max(txn.Compares.Count, Math.Max(txn.Success.Count, txn.Failure.Count));
+        return inner + Math.Max(comparisons, Math.Max(txn.Success.Count, txn.Failure.Count));
     }
 
     /// <summary>Whether a transaction can write something.</summary>

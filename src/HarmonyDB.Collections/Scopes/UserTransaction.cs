@@ -1,0 +1,69 @@
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// Runs the attempts of an application's transaction, each in the caller's context. While its body runs, the outer
+/// handles of the same collections take part in it, so that a retry repeats none of their writes.
+/// </summary>
+internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
+{
+    private static readonly AsyncLocal<Attempt?> Current = new();
+
+    // An actor's context comes with its task scheduler.
+    private readonly TaskScheduler _scheduler = SynchronizationContext.Current is null
+        ? TaskScheduler.Current
+        : TaskScheduler.FromCurrentSynchronizationContext();
+
+    private Attempt? _wroteOutside;
+
+    /// <summary>The scope of the body that the caller runs in; null if there is none with this runner.</summary>
+    public static TransactionScope? ScopeOf(TransactionRunner runner) =>
+        Current.Value is { Scope: { HasEnded: false } scope } && scope.Runner == runner ? scope : null;
+
+    /// <summary>Notes a write that cannot join the body that caused it. Only one attempt may make those.</summary>
+    public static void NoteOutsideWrite()
+    {
+        if (Current.Value is { } attempt
+            && (Interlocked.CompareExchange(ref attempt.Owner._wroteOutside, attempt, null) ?? attempt) != attempt)
+        {
+            throw new InvalidOperationException(
+                "The body of a transaction writes outside of it, through another HarmonyCollections or in a task "
+                + "that it does not await. An earlier attempt has made that write, and it stays; it is not repeated. "
+                + "Open the collection from the transaction's scope, or write after the transaction.");
+        }
+    }
+
+    public Task<T> RunAsync<T>(Func<ICollectionScope, Task<T>> body, CancellationToken cancellationToken) =>
+        ScopeOf(runner) is { } outer
+            ? outer.NestAsync(body)
+            : runner.RunAsync(transaction => AttemptAsync(body, transaction), cancellationToken).AsTask();
+
+    private async ValueTask<T> AttemptAsync<T>(Func<ICollectionScope, Task<T>> body, Transaction transaction)
+    {
+        var scope = new TransactionScope(catalog, transaction, runner);
+        Attempt? outer = Current.Value;
+        Current.Value = new Attempt(this, scope);
+        T result;
+        try
+        {
+            Task<T> run = transaction.IsRetry
+                ? Task.Factory.StartNew(() => body(scope), default, TaskCreationOptions.None, _scheduler).Unwrap()
+                : body(scope);
+            result = await run.ConfigureAwait(false);
+        }
+        finally
+        {
+            await scope.EndAsync().ConfigureAwait(false);
+        }
+
+        scope.ThrowIfNestedFailed();
+        if (outer is not null && transaction.Writes.Count > 0)
+        {
+            Current.Value = outer;
+            NoteOutsideWrite();
+        }
+
+        return result;
+    }
+
+    private sealed record Attempt(UserTransaction Owner, TransactionScope Scope);
+}

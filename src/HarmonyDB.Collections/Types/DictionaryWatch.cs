@@ -1,0 +1,57 @@
+using System.Runtime.CompilerServices;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>An entry as a watch reports it.</summary>
+/// <typeparam name="TKey">The type of the keys.</typeparam>
+/// <typeparam name="TValue">The type of the values.</typeparam>
+/// <param name="Key">The key.</param>
+/// <param name="Value">The new value; the default if the entry was removed.</param>
+/// <param name="IsRemoved">Whether the entry was removed, or was deleted after its time to live.</param>
+/// <param name="Revision">The database's revision. The changes of one transaction have the same.</param>
+public sealed record DictionaryChange<TKey, TValue>(TKey Key, TValue? Value, bool IsRemoved, long Revision)
+{
+    /// <summary>Whether the entry already existed when the watch began.</summary>
+    public bool IsInitial { get; init; }
+}
+
+/// <summary>Reads a dictionary at one revision, and watches it from the next.</summary>
+internal static class DictionaryWatch
+{
+    public static async IAsyncEnumerable<DictionaryChange<TKey, TValue>> RunAsync<TKey, TValue>(
+        StandaloneScope scope,
+        StoredCollection stored,
+        Bounds<TKey> bounds,
+        Func<ScannedEntry, KeyValuePair<TKey, TValue>> decode,
+        bool changesOnly,
+        [EnumeratorCancellation] CancellationToken token)
+    {
+        var snapshot = new SnapshotReader(scope.Database);
+        var tx = new Transaction(snapshot, TransactionMode.ReadOnly) { Time = scope.Time };
+        ScanStep<ScannedEntry> next = await stored.OpenScanAsync(tx, null, bounds, token).ConfigureAwait(false);
+        while (!changesOnly && await next().ConfigureAwait(false) is (true, var entry))
+        {
+            yield return Put(entry, snapshot.Revision) with { IsInitial = true };
+        }
+
+        KeyRange range = bounds.Under(stored.Keys.Entries);
+        var request = new WatchRequest(range.Start, range.End) { StartRevision = snapshot.Revision + 1 };
+        await foreach (WatchResponse response in scope.Database.WatchAsync(request, token).ConfigureAwait(false))
+        {
+            foreach (WatchEvent change in response.Events)
+            {
+                ReadOnlyMemory<byte> key = change.KeyValue.Key[stored.Keys.Entries.Length..];
+                yield return change.Type == WatchEventType.Put
+                    ? Put(new ScannedEntry(key, key, change.KeyValue.Value), change.Revision)
+                    : new(stored.DecodeKey<TKey>(key.Span), default, IsRemoved: true, change.Revision);
+            }
+        }
+
+        DictionaryChange<TKey, TValue> Put(ScannedEntry entry, long revision)
+        {
+            (TKey key, TValue value) = decode(entry);
+            return new(key, value, IsRemoved: false, revision);
+        }
+    }
+}

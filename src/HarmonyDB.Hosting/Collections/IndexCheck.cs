@@ -1,0 +1,35 @@
+using Akka.Actor;
+using Akka.Event;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>Warns after the start of each index that is not built, or whose selector has changed.</summary>
+internal static class IndexCheck
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+
+    public static async Task RunAsync(ActorSystem system, HarmonyCollectionsOptions options)
+    {
+        var remaining = new Queue<IndexDefinition>(options.Indexes);
+        while (remaining.TryPeek(out IndexDefinition? index) && !system.WhenTerminated.IsCompleted)
+        {
+            try
+            {
+                HarmonyCollections collections = HostedCollections.Collections(system, options.Database);
+                if (await collections.CheckIndexAsync(index, default).ConfigureAwait(false) is { } problem)
+                {
+                    Logging.GetLogger(system, typeof(HarmonyCollections)).Warning("{0}", problem);
+                }
+
+                remaining.Dequeue();
+            }
+            catch (Exception e) when (e is HarmonyException or ObjectDisposedException)
+            {
+                // The database has no quorum yet, or is stopping.
+                await Task.WhenAny(system.WhenTerminated, Task.Delay(RetryInterval)).ConfigureAwait(false);
+            }
+        }
+    }
+}

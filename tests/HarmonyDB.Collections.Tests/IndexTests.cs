@@ -1,0 +1,112 @@
+using static HarmonyDB.Collections.Tests.SharedCluster;
+
+namespace HarmonyDB.Collections.Tests;
+
+/// <summary>Indexes whose selectors change, fail, return nothing or return several values.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class IndexTests(SharedCluster shared)
+{
+    private readonly DictionaryDefinition<int, User> _users = new(NewName());
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ChangedSelector_FindsNoWrongEntry_AndABuildRepairsIt(bool unique)
+    {
+        var old = Open(Index(user => user.Email, unique));
+        await old.SetAsync(1, new User("Ada"));
+        await old.SetAsync(2, new User("Bob"));
+        var lower = Index(user => user.Email.ToLowerInvariant(), unique);
+        var program = new HarmonyCollections(shared.Database, lower);
+        var users = program.Open(_users);
+        await users.SetAsync(1, new User("cy"));
+
+        Assert.Empty(await KeysAsync(users.FindAsync(lower, "Ada")));
+        var error = await Assert.ThrowsAsync<CollectionDefinitionException>(() => KeysAsync(users.FindAsync(lower)));
+        Assert.Contains("key 2: the index \"by\"", error.Message);
+        Assert.Contains("selector has changed", await program.CheckIndexAsync(lower, default));
+
+        await program.BuildIndexAsync(lower);
+        Assert.Equal([2, 1], await KeysAsync(users.FindAsync(lower)));
+        Assert.Null(await program.CheckIndexAsync(lower, default));
+    }
+
+    [Fact]
+    public async Task ThrowingSelector_IsNamed_AndTheEntryCanBeReplaced()
+    {
+        await Open(Index(user => user.City ?? "none")).SetAsync(1, new User("a"));
+        var users = Open(Index(user => user.City!.Trim()));
+
+        var error = await Assert.ThrowsAsync<CollectionDefinitionException>(
+            () => users.SetAsync(2, new User("b")).AsTask());
+        await users.SetAsync(1, new User("a", "Oslo"));
+
+        Assert.Contains("key 2: the selector of the index \"by\"", error.Message);
+        Assert.Single(await shared.KeysAsync(_users.Name, "i/"));
+    }
+
+    [Fact]
+    public async Task UndecodableEntry_IsRemovedWithItsIndexEntry()
+    {
+        var users = Open(Index(user => user.Email, unique: true));
+        await users.SetAsync(1, new User("a"));
+        await shared.Database.PutAsync((await shared.KeysAsync(_users.Name, "e/"))[0].Key, "{"u8.ToArray());
+
+        Assert.True(await users.RemoveAsync(1));
+        Assert.Single(await shared.KeysAsync(_users.Name));
+    }
+
+    [Fact]
+    public async Task Null_FindsTheEntriesWithoutAValue()
+    {
+        var byCity = Index(user => user.City);
+        var users = Open(byCity);
+        await users.LoadAsync(new Dictionary<int, User> { [1] = new("a"), [2] = new("b", "Oslo"), [3] = new("c") });
+
+        Assert.Equal([1, 3], await KeysAsync(users.FindAsync(byCity, (string?)null)));
+    }
+
+    [Fact]
+    public async Task UniqueIndex_ThatIsNotBuilt_StillAdmitsOneOfARace()
+    {
+        await Open().SetAsync(0, new User("old"));
+        var users = Open(Index(user => user.Email, unique: true));
+
+        Exception?[] errors = await Task.WhenAll(Enumerable.Range(1, 6).Select(
+            id => Record.ExceptionAsync(() => users.SetAsync(id, new User(id == 1 ? "old" : "new")).AsTask())));
+
+        Assert.Equal(5, errors.OfType<UniqueIndexException>().Count());
+        Assert.Equal(2, await users.CountAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task SeveralValues_EachFindsTheEntry_AndPagesHaveItOnce(bool descending)
+    {
+        var byWord = IndexDefinition.Many(_users, "words", user => user.Email.Split(' '));
+        await Open().SetAsync(1, new User("a c c"));
+        await new HarmonyCollections(shared.Database, byWord).BuildIndexAsync(byWord);
+        var users = Open(byWord);
+        await users.SetAsync(2, new User("a c"));
+        await users.SetAsync(2, new User("b c d"));
+
+        var bounds = new Bounds<string> { Descending = descending, Limit = 1 };
+        var first = await users.FindPageAsync(byWord, bounds);
+        var second = await users.FindPageAsync(byWord, bounds with { Continuation = first.Continuation });
+
+        Assert.Equal(descending ? (2, 1) : (1, 2), (first.Items[0].Key, second.Items[0].Key));
+        Assert.Null(second.Continuation);
+        Assert.Equal([1, 2], await KeysAsync(users.FindAsync(byWord, "c")));
+        Assert.Equal(5, (await shared.KeysAsync(_users.Name, "i/")).Count);
+    }
+
+    private static Task<List<int>> KeysAsync(IAsyncEnumerable<KeyValuePair<int, User>> entries) =>
+        entries.Select(entry => entry.Key).ToListAsync().AsTask();
+
+    private IndexDefinition<User, string?> Index(Func<User, string?> select, bool unique = false) =>
+        new(_users, "by", select, unique);
+
+    private HarmonyDictionary<int, User> Open(params IndexDefinition[] indexes) =>
+        new HarmonyCollections(shared.Database, indexes).Open(_users);
+}
