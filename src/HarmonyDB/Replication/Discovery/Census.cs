@@ -16,6 +16,11 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     // A node can have the role and no running database. It must not hold up the others forever.
     private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(15);
 
+    private readonly Dictionary<string, CensusEntry> _byAddress = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Whether the view or a report has changed since the last <see cref="Update"/>.</summary>
+    public bool HasNews { get; private set; }
+
     /// <summary>The nodes, oldest first, with this one. Empty until it has joined an Akka.Cluster.</summary>
     public IReadOnlyList<CensusEntry> Nodes { get; private set; } = [];
 
@@ -30,17 +35,29 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
 
     /// <summary>The node at an address; null if Akka.Cluster has none there.</summary>
     public CensusEntry? At(string address) =>
-        Nodes.FirstOrDefault(entry => PeerAddress.AreSame(entry.Address, address));
+        _byAddress.GetValueOrDefault(address) ?? _byAddress.GetValueOrDefault(PeerAddress.Normalize(address));
 
     /// <summary>Updates the view. A new ActorSystem at an address inherits nothing from the one before.</summary>
     public void See(ClusterView view, TimeSpan now)
     {
+        if (view.Nodes.SequenceEqual(Nodes.Select(entry => entry.Node)))
+        {
+            return;
+        }
+
+        HasNews = true;
         Nodes = [.. view.Nodes.Select(node =>
         {
             CensusEntry entry = At(node.Address) is { } known && known.Node.Uid == node.Uid ? known : new(node, now);
             entry.Node = node;
             return entry;
         })];
+        _byAddress.Clear();
+        foreach (CensusEntry entry in Nodes)
+        {
+            _byAddress.TryAdd(PeerAddress.Normalize(entry.Address), entry);
+        }
+
         Self = At(ownAddress);
     }
 
@@ -49,6 +66,8 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     {
         if (At(sender.RaftAddress) is { } entry && entry != Self)
         {
+            HasNews |= entry.Report is null || sender.BirthId != entry.Identity!.BirthId
+                || Gist(sender, report, history) != Gist(entry.Identity, entry.Report, entry.History);
             entry.Identity = sender;
             entry.Report = report;
             entry.History = history;
@@ -59,6 +78,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     /// <summary>Records this node's own report, and drops those that are too old to rely on.</summary>
     public void Update(NodeIdentity self, NodeReport report, HistoryReport? history, TimeSpan now)
     {
+        HasNews = false;
         foreach (CensusEntry entry in Others.Where(entry => now - entry.HeardAt >= SilenceTimeout))
         {
             entry.Report = null;
@@ -88,12 +108,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
         foreach (CensusEntry entry in Others)
         {
             NodeReport report = hello.Report! with { HeardBirthId = entry.Identity?.BirthId ?? default };
-
-            // Sizes change with every write, and decide nothing while a node serves.
-            (ulong, bool, NodeReport) news = (
-                hello.Sender.ClusterId,
-                Self?.History is { HasQuorum: true },
-                report with { LastIndex = 0, StoreBytes = 0 });
+            (ulong, bool, NodeReport) news = Gist(hello.Sender, report, Self?.History);
 
             // An uninitialized node is admitted by the response to its Hello.
             bool isWaiting = hello.Sender.IsBlank || (!HasResponded(entry) && now - entry.SeenAt < SilenceTimeout);
@@ -105,6 +120,10 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
             }
         }
     }
+
+    // Sizes change with every write, and decide nothing while a node serves.
+    private static (ulong, bool, NodeReport) Gist(NodeIdentity node, NodeReport report, HistoryReport? history) =>
+        (node.ClusterId, history is { HasQuorum: true }, report with { LastIndex = 0, StoreBytes = 0 });
 }
 
 /// <summary>What is known of one node of the Akka.Cluster.</summary>

@@ -64,7 +64,7 @@ internal sealed class ClusterDiscovery : IMembershipMode
 
     public void Tick(ReplicaState state, TimeSpan now)
     {
-        if (now >= _nextStep)
+        if (now >= _nextStep || _census.HasNews)
         {
             Step(state, now);
         }
@@ -73,9 +73,10 @@ internal sealed class ClusterDiscovery : IMembershipMode
     public void See(ClusterView view, ReplicaState state, TimeSpan now)
     {
         _storeBytes = view.StoreBytes;
+        _nextStep = _isLeaving == view.IsLeaving ? _nextStep : now;
         _isLeaving = view.IsLeaving;
         _census.See(view, now);
-        Step(state, now);
+        Tick(state, now);
     }
 
     public bool Take(Hello hello, ReplicaState state, TimeSpan now)
@@ -85,7 +86,8 @@ internal sealed class ClusterDiscovery : IMembershipMode
             return false;
         }
 
-        Step(state, now);
+        _nextStep = IsHeld ? now : _nextStep;
+        Tick(state, now);
         return true;
     }
 
@@ -228,11 +230,11 @@ internal sealed class ClusterDiscovery : IMembershipMode
         if (!IsHeld && state is { Node: { Role: Role.Leader } leader, IsConfigurationSettled: true })
         {
             _parts.Retirement.MembershipConfirmed();
-            _parts.Changes.Suggest(Plan(leader, state.Configuration!), leader, state.Configuration!, now);
+            _parts.Changes.Suggest(Plan(leader, state.Configuration!, now), leader, state.Configuration!, now);
         }
     }
 
-    private IEnumerable<PlannedChange> Plan(RaftNode leader, ClusterConfiguration current)
+    private IEnumerable<PlannedChange> Plan(RaftNode leader, ClusterConfiguration current, TimeSpan now)
     {
         ulong clusterId = current.ClusterId;
         PlannedMember[] members = [.. current.Members.Select(member =>
@@ -240,7 +242,12 @@ internal sealed class ClusterDiscovery : IMembershipMode
             CensusEntry? node = _presence.NodeOf(member, clusterId);
             bool isLocated = node is { Identity: not null }
                 && PeerAddress.AreSame(node.Address, _routes.Addresses.GetValueOrDefault(member.Id, ""));
-            return new PlannedMember(member, _presence.Of(member, clusterId))
+
+            // The presence lags by one of the leader's reports, and the member may have returned since.
+            MemberPresence presence = _presence.Of(member, clusterId);
+            bool isBack = presence == MemberPresence.Gone && leader.Peers.Any(
+                peer => peer.Member == member.Id && peer.Match > LogIndex.Zero && now - peer.HeardAt < StepInterval);
+            return new PlannedMember(member, isBack ? MemberPresence.Present : presence)
             {
                 IsSpare = member.IsLearner && isLocated && node!.IsAvailable && leader.HasCaughtUp(member.Id),
                 MovedTo = isLocated && !member.IsAt(node!.Address) ? node.Node : null,

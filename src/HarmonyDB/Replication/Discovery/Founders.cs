@@ -14,6 +14,9 @@ internal static class Founders
         Choose(census, expected) is var founders
         && founders.Length == expected
         && founders[0] == census.Self
+
+        // Views of reachability differ, so an older node that seems unreachable here may be bootstrapping too.
+        && census.Nodes.First(entry => entry.Report is not { Joins: true }) == census.Self
         && Obstacle(census, expected) is null
             ? [.. founders.Select(entry => entry.Identity!)]
             : null;

@@ -88,7 +88,7 @@ internal static class Rivals
     // The node that speaks for one side: of equals, the oldest. A member that is behind a fork is on neither side.
     private static CensusEntry Best(Census census, CensusEntry node, CensusEntry rival) => Members(census)
         .Where(other => !AreRivals(node, other) && AreRivals(rival, other))
-        .MaxBy(other => (HasMajority(census, other), Serves(other), other.Report!.Lineage is not null))!;
+        .MaxBy(e => (HasMajority(census, e), Serves(e), e.Report!.HasQuorum, e.Report.Lineage is not null))!;
 
     private static bool Serves(CensusEntry node) => node.Report!.Phase == NodePhase.Serving;
 
@@ -101,6 +101,7 @@ internal static class Rivals
             hasMajority != HasMajority(census, other) ? (hasMajority, "only it has a majority of its voters here")
             : !hasMajority ? (null, "neither has a majority of its voters here")
             : Serves(own) != Serves(other) ? (Serves(own), "it already serves")
+            : own.Report!.HasQuorum != other.Report!.HasQuorum ? (own.Report.HasQuorum, "only it has a leader")
 
             // One has come from elsewhere, and so has joined later.
             : Serves(own) ? (Age(census, own) > Age(census, other), "it has served here for longer")

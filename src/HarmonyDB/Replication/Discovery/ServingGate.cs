@@ -71,7 +71,7 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
             NoteConflict(Rivals.ConflictMessage(open, options.UnixMilliseconds(now)), now);
         }
 
-        IsEstablished = IsEstablished || (_hasServed && Rivals.HasMajority(census, self));
+        IsEstablished = IsEstablished || (self.History!.HasQuorum && Rivals.HasMajority(census, self));
         if (_hasServed || contests is [{ Outcome: not ContestOutcome.Won }, ..] || IsDisputed(self, now))
         {
             IsHeld = !_hasServed;
@@ -121,12 +121,13 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
             + "backup.");
     }
 
-    // Without the winner's quorum nothing is recorded. A member that has not served waits for it, and any other stops.
+    // Without the winner's quorum nothing is recorded, and a member waits for it. But the winner is held for as long as
+    // this member serves, so one that has no majority here stops.
     private void Yield(CensusEntry winner, string reason, ReplicaState state, TimeSpan now)
     {
-        IsHeld = true;
-        _hasEnded = parts.Retirement.Decide(RetirementStep.RecordRefusal, winner.Quorum(now), state, reason);
-        if (!_hasEnded && _hasServed)
+        LiveQuorum? quorum = winner.Quorum(now);
+        _hasEnded = parts.Retirement.Decide(RetirementStep.RecordRefusal, quorum, state, reason);
+        if (!_hasEnded && _hasServed && (quorum is not null || !Rivals.HasMajority(census, census.Self!)))
         {
             _hasEnded = true;
             parts.Emit(new StopEffect(reason));
@@ -135,6 +136,8 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
         {
             NoteConflict(reason, now);
         }
+
+        IsHeld = _hasEnded || !_hasServed;
     }
 
     private void NoteConflict(string text, TimeSpan now)
