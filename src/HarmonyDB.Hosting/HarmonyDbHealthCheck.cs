@@ -33,6 +33,7 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
+        BackgroundWork.Begin();
         try
         {
             await _database.GetAsync(AnyKey, cancellationToken: cancellationToken).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Persistence;
 
@@ -11,8 +12,8 @@ internal sealed class PluginTelemetry(string pluginId)
     private static readonly ActivitySource Source = new("HarmonyDB");
     private static readonly Meter Meter = new("HarmonyDB");
 
-    private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>(
-        "harmonydb.persistence.operation.duration", "s", "Duration of a plugin's call, with its waits and retries.");
+    private static readonly Histogram<double> Duration = Meter.CreateDuration(
+        "harmonydb.persistence.operation.duration", "Duration of a plugin's call, with its waits and retries.");
 
     private static readonly Counter<long> Events = Meter.CreateCounter<long>(
         "harmonydb.persistence.events", "{event}", "Events that were written, rejected, replayed or queried.");

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
@@ -10,14 +11,14 @@ internal static class CollectionMetrics
     private static readonly Counter<long> Commits = Meter.CreateCounter<long>(
         "harmonydb.collections.commits", "{commit}", "Attempts to commit a transaction on collections, by outcome.");
 
-    private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>(
-        "harmonydb.collections.transaction.duration", "s", "Time of a transaction that wrote, with its retries.");
+    private static readonly Histogram<double> Duration = Meter.CreateDuration(
+        "harmonydb.collections.transaction.duration", "Time of a transaction that wrote, with its retries.");
 
     private static readonly Counter<long> Items = Meter.CreateCounter<long>(
         "harmonydb.queue.items", "{item}", "What happened to the items of a queue in this process, by event.");
 
-    private static readonly Histogram<double> Wait = Meter.CreateHistogram<double>(
-        "harmonydb.queue.wait", "s", "Time from an item's due time to its claim.");
+    private static readonly Histogram<double> Wait = Meter.CreateDuration(
+        "harmonydb.queue.wait", "Time from an item's due time to its claim.");
 
     public static void Commit(string outcome) => Commits.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 

@@ -106,6 +106,7 @@ public sealed class HarmonyCounter
 
     private async Task FoldInBackgroundAsync(TransactionRunner runner)
     {
+        BackgroundWork.Begin();
         try
         {
             int folded;

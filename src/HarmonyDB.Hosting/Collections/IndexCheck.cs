@@ -12,6 +12,7 @@ internal static class IndexCheck
 
     public static async Task RunAsync(ActorSystem system, HarmonyCollectionsOptions options)
     {
+        BackgroundWork.Begin();
         var remaining = new Queue<IndexDefinition>(options.Indexes);
         while (remaining.TryPeek(out IndexDefinition? index) && !system.WhenTerminated.IsCompleted)
         {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using HarmonyDB.Client;
 using HarmonyDB.Replication;
 
 namespace HarmonyDB.Requests;
@@ -11,12 +12,12 @@ internal static class NodeActivities
 {
     private static readonly ActivitySource Source = new("HarmonyDB");
 
-    /// <summary>Whether there is a listener.</summary>
-    public static bool HasListeners => Source.HasListeners();
+    /// <summary>Whether there is a listener for the caller's requests.</summary>
+    public static bool HasListeners => Source.HasListeners() && !BackgroundWork.IsCurrent;
 
     /// <summary>The current request's activity, if it comes from this source and is recorded.</summary>
     public static Activity? Current =>
-        Source.HasListeners() && Activity.Current is { IsAllDataRequested: true } activity && activity.Source == Source
+        HasListeners && Activity.Current is { IsAllDataRequested: true } activity && activity.Source == Source
             ? activity
             : null;
 
@@ -26,12 +27,12 @@ internal static class NodeActivities
     /// <param name="call">The call.</param>
     public static Task<TResult> TraceAsync<TState, TResult>(
         string operation, TState state, Func<TState, Task<TResult>> call) =>
-        Source.HasListeners() ? RecordAsync(operation, state, call) : call(state);
+        HasListeners ? RecordAsync(operation, state, call) : call(state);
 
     /// <summary>
     /// Starts a span for a stage of a request. Call it in an asynchronous method, and dispose the span there.
     /// </summary>
-    public static Activity? Start(string part) => Source.StartActivity(part);
+    public static Activity? Start(string part) => Current is null ? null : Source.StartActivity(part);
 
     /// <summary>Adds the stage durations to the recorded writes of an applied batch.</summary>
     /// <param name="batch">The batch.</param>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -17,16 +18,16 @@ internal sealed class NodeMetrics
 
     private static readonly Meter Meter = new(MeterName);
     private static readonly Histogram<double> FlushDuration =
-        Meter.CreateHistogram<double>("harmonydb.log.flush.duration", "s", "Duration of a flush of the log.");
-    private static readonly Histogram<double> StallDuration = Meter.CreateHistogram<double>(
-        "harmonydb.disk.stall.duration", "s",
+        Meter.CreateDuration("harmonydb.log.flush.duration", "Duration of a flush of the log.");
+    private static readonly Histogram<double> StallDuration = Meter.CreateDuration(
+        "harmonydb.disk.stall.duration",
         "Duration of a write or flush that took longer than harmony.log.stall-threshold, by part.");
     private static readonly Histogram<double> TickDelay =
-        Meter.CreateHistogram<double>("harmonydb.raft.tick.delay", "s", "How late the Raft tick fired.");
+        Meter.CreateDuration("harmonydb.raft.tick.delay", "How late the Raft tick fired.");
     private static readonly Counter<long> Full =
         Meter.CreateCounter<long>("harmonydb.disk.full", "{time}", "Times that the disk was found full, by part.");
-    private static readonly Histogram<double> ApplyDuration = Meter.CreateHistogram<double>(
-        "harmonydb.store.apply.duration", "s", "Time to apply a batch of log entries in one store transaction.");
+    private static readonly Histogram<double> ApplyDuration = Meter.CreateDuration(
+        "harmonydb.store.apply.duration", "Time to apply a batch of log entries in one store transaction.");
     private static readonly Counter<long> Slow = Meter.CreateCounter<long>(
         "harmonydb.operations.slow", "{operation}", "Batches of writes, linearizable reads, and writes that failed, "
         + "that took longer than harmony.slow-operation-threshold.");
@@ -34,17 +35,17 @@ internal sealed class NodeMetrics
     private static readonly Counter<long> Campaigns = Meter.CreateCounter<long>(
         "harmonydb.raft.campaigns", "{campaign}", "Campaigns that this node has started.");
 
-    private static readonly Histogram<double> CampaignDuration = Meter.CreateHistogram<double>(
-        "harmonydb.raft.campaign.duration", "s", "Time from the start of a campaign to its end, by outcome.");
+    private static readonly Histogram<double> CampaignDuration = Meter.CreateDuration(
+        "harmonydb.raft.campaign.duration", "Time from the start of a campaign to its end, by outcome.");
 
-    private static readonly Histogram<double> BootstrapDuration = Meter.CreateHistogram<double>(
-        "harmonydb.bootstrap.duration", "s", "Time that an uninitialized node took to become a member.");
+    private static readonly Histogram<double> BootstrapDuration = Meter.CreateDuration(
+        "harmonydb.bootstrap.duration", "Time that an uninitialized node took to become a member.");
 
-    private static readonly Histogram<double> StoreFlushDuration = Meter.CreateHistogram<double>(
-        "harmonydb.store.flush.duration", "s", "Time to write and flush one step of a checkpoint.");
+    private static readonly Histogram<double> StoreFlushDuration = Meter.CreateDuration(
+        "harmonydb.store.flush.duration", "Time to write and flush one step of a checkpoint.");
 
-    private static readonly Histogram<double> PeerRoundTrip = Meter.CreateHistogram<double>(
-        "harmonydb.peer.round_trip", "s", "Round-trip time of a leader's sampled heartbeats, by peer.");
+    private static readonly Histogram<double> PeerRoundTrip = Meter.CreateDuration(
+        "harmonydb.peer.round_trip", "Round-trip time of a leader's sampled heartbeats, by peer.");
 
     private static readonly Counter<long> PeerFailures = Meter.CreateCounter<long>(
         "harmonydb.peer.failures", "{heartbeat}", "Sampled heartbeats without a response within a second, by peer.");
