@@ -85,7 +85,7 @@ function memberTable(status) {
       member.ID === status.header.member_id && el('span.muted', {}, ' (this node)'),
     ],
     Role: member => [role(status, member), snapshot(progressOf(status, member)?.snapshot)],
-    ...cluster.members.some(member => member.zone) && { Zone: member => visible(member.zone ?? '–') },
+    ...cluster.members.some(member => member.zone) && { 'Zone.minor': member => visible(member.zone ?? '–') },
     'Client URL.mono.minor': member => visible((member.clientURLs ?? []).join(', ')),
     'Lag.number.minor': member => known(member, 'lag', count),
     'Last contact.number.minor': member => known(member, 'last_contact_ms', ms => `${duration(ms / 1000)} ago`),
