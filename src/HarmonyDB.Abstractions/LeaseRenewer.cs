@@ -63,6 +63,7 @@ internal abstract class LeaseRenewer(TimeSpan interval, TimeSpan? validity, long
     /// <param name="stopped">Ends it, when the ActorSystem terminates.</param>
     public async Task RunAsync(CancellationToken stopped)
     {
+        BackgroundWork.Begin();
         using CancellationTokenRegistration stop = stopped.Register(() => End("the ActorSystem has terminated"));
 
         // Renewals overlap, so one that is stuck at a failed leader does not delay the next.
