@@ -44,11 +44,18 @@ internal static class KeyEncoding
         decimal number => Decimal(number),
         Guid id => [(byte)'g', .. id.ToByteArray(bigEndian: true)],
         DateTimeOffset time => Signed('t', time.UtcTicks),
-        DateTime time => Signed('t', (time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks),
+        DateTime { Kind: DateTimeKind.Local } => throw new ArgumentException(
+            "A local DateTime cannot be a key, an indexed value or a bound, because it depends on the node's time "
+            + "zone. Call ToUniversalTime(), which also finds what version 0.3.0 stored, or use DateOnly for a date.",
+            nameof(key)),
+        DateTime time => Signed('t', time.Ticks),
         DateOnly date => Signed('d', date.DayNumber),
         TimeOnly time => Signed('c', time.Ticks),
         TimeSpan span => Signed('p', span.Ticks),
         ITuple tuple => [.. Enumerable.Range(0, tuple.Length).SelectMany(i => Encode(tuple[i]))],
+        _ when TypedId.FieldOf(key.GetType()) is { } field => Encode(field.GetValue(key)
+            ?? throw new ArgumentException(
+                $"{key.GetType()}.{TypeFields.NameOf(field)} is null. Give the id a value.", nameof(key))),
         _ => throw new ArgumentException($"{key.GetType()} cannot be part of a key.", nameof(key)),
     };
 

@@ -37,6 +37,11 @@ internal static class KeyType
         }
 
         type = Nullable.GetUnderlyingType(type) ?? type;
+        if (rest is not [0, ..] && TypedId.FieldOf(type) is { } field)
+        {
+            return TypedId.Create(type, Read(field.FieldType, ref rest));
+        }
+
         return KeyEncoding.ReadPart(ref rest) switch
         {
             DateTime time when type == typeof(DateTimeOffset) => new DateTimeOffset(time),
@@ -64,8 +69,9 @@ internal static class KeyType
         _ when type == typeof(DateOnly) => "date",
         _ when type == typeof(TimeOnly) => "time-of-day",
         _ when type == typeof(TimeSpan) => "duration",
+        _ when TypedId.FieldOf(type) is { } field => NameOfPart(field.FieldType),
         _ => throw new NotSupportedException(
-            $"{type} cannot be a key. Use a string, byte array, bool, number, enum, Guid, date or time, or a tuple "
-            + "of these."),
+            $"{type} cannot be a key. Use a string, byte array, bool, number, enum, Guid, date or time, an id type "
+            + "whose only field is one of these, or a tuple of them."),
     };
 }

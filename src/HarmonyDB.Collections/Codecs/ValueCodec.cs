@@ -25,19 +25,16 @@ public static class ValueCodec
     };
 
     /// <summary>JSON by System.Text.Json. This is the default codec.</summary>
-    /// <param name="options">Null for public properties and fields under their own names.</param>
+    /// <remarks>
+    /// A value that would not read back as it was written is rejected with a <see cref="NotSupportedException"/>,
+    /// which names the type, the member and the remedy.
+    /// </remarks>
+    /// <param name="options">
+    /// Null to store members under their own names. With any options, public fields are stored, and members without a
+    /// public setter are restored. The options become read-only at the codec's first use.
+    /// </param>
     public static IValueCodec<T> Json<T>(JsonSerializerOptions? options = null) =>
         new JsonCodec<T>(options ?? JsonOptions);
-
-    private sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<T>
-    {
-        public string Name => JsonName;
-
-        public byte[] Encode(T value) => JsonSerializer.SerializeToUtf8Bytes(value, options);
-
-        public T Decode(ReadOnlySpan<byte> bytes) =>
-            JsonSerializer.Deserialize<T>(bytes, options) ?? throw new JsonException("The value is null.");
-    }
 
     private sealed class Utf8Codec : IValueCodec<string>
     {

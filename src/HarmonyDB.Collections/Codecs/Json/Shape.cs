@@ -1,0 +1,123 @@
+using System.Collections.Concurrent;
+using System.ComponentModel.DataAnnotations;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>How one type maps to JSON under one set of options. It is analysed once, and is thread-safe.</summary>
+internal sealed class Shape
+{
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, Shape> Roots = [];
+
+    private readonly ConcurrentDictionary<Type, Shape> _shapes;
+    private readonly JsonTypeInfo _layout;
+    private readonly Dictionary<string, ShapeMember>.AlternateLookup<ReadOnlySpan<char>> _byName;
+
+    private Shape(Type type, JsonSerializerOptions options, ConcurrentDictionary<Type, Shape> shapes)
+    {
+        _shapes = shapes;
+        Contract = options.GetTypeInfo(type);
+        Type? stored = ContainerConverters.StoredTypeOf(Contract.Converter);
+        _layout = stored is null ? Contract : options.GetTypeInfo(stored);
+        HasOwnConverter = _layout.Converter is not BigIntegerConverter
+            && _layout.Converter.GetType().Assembly != typeof(JsonConverter).Assembly;
+        Members = [.. Contract.Properties.Select(property => new ShapeMember(this, property))];
+        _byName = Members
+            .ToDictionary(
+                member => member.Property.Name,
+                options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal)
+            .GetAlternateLookup<ReadOnlySpan<char>>();
+        HandlesUnknownMembers = Contract.Properties.Any(property => property.IsExtensionData)
+            || (Contract.UnmappedMemberHandling ?? options.UnmappedMemberHandling) != JsonUnmappedMemberHandling.Skip;
+    }
+
+    public JsonTypeInfo Contract { get; }
+
+    public Type Type => Contract.Type;
+
+    public JsonTypeInfoKind Kind => _layout.Kind;
+
+    /// <summary>Whether a converter of the program stores the type. It is trusted, and its JSON is opaque.</summary>
+    public bool HasOwnConverter { get; }
+
+    /// <summary>Whether the type collects or rejects unknown members itself.</summary>
+    public bool HandlesUnknownMembers { get; }
+
+    public ShapeMember[] Members { get; }
+
+    /// <summary>The members that identify an object: those marked [Key], or else the one named Id.</summary>
+    public ShapeMember[] Ids => field ??= Array.FindAll(Members, member => member.IsKey) is [_, ..] keys
+        ? keys
+        : Array.FindAll(Members, member => member.Name.Equals("Id", StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The elements of an array, or the values of a dictionary.</summary>
+    public Shape Element => field ??= Of(_layout.ElementType!);
+
+    /// <summary>What a collection enumerates: for a dictionary, pairs.</summary>
+    public Shape Item => field ??= Of(Containers.ItemTypeOf(Type) ?? _layout.ElementType!);
+
+    public TypeState State => field ??= new TypeState(this);
+
+    /// <summary>The member that names the subclass; null without declared polymorphism.</summary>
+    public string? Discriminator => Contract.PolymorphismOptions?.TypeDiscriminatorPropertyName;
+
+    public static Shape Of(Type type, JsonSerializerOptions given) =>
+        Roots.GetValue(given, static given => new Shape(typeof(object), Contracts.Complete(given), new())).Of(type);
+
+    /// <summary>The shape of another type under the same options. A nullable struct has the struct's.</summary>
+    public Shape Of(Type type) => _shapes.GetOrAdd(
+        type,
+        static (type, other) =>
+        {
+            var shape = new Shape(type, other.Contract.Options, other._shapes);
+            return !shape.HasOwnConverter && Nullable.GetUnderlyingType(type) is { } inner ? other.Of(inner) : shape;
+        },
+        this);
+
+    public ShapeMember? Find(ReadOnlySpan<char> name) => _byName.TryGetValue(name, out var member) ? member : null;
+
+    /// <summary>The member with the name that a reader is at.</summary>
+    public ShapeMember? Find(ref Utf8JsonReader reader)
+    {
+        Span<char> name = stackalloc char[64];
+        return reader.ValueSpan.Length <= name.Length
+            ? Find(name[..reader.CopyString(name)])
+            : Find(reader.GetString());
+    }
+
+    /// <summary>The subclass that a discriminator's value names; null if this program lacks it.</summary>
+    public Shape? Derived(JsonElement discriminator) => Contract.PolymorphismOptions!.DerivedTypes
+        .Where(derived => $"{derived.TypeDiscriminator}" == discriminator.ToString())
+        .Select(derived => Of(derived.DerivedType))
+        .FirstOrDefault();
+}
+
+/// <summary>A property or field in a type's contract.</summary>
+internal sealed class ShapeMember(Shape owner, JsonPropertyInfo property)
+{
+    public JsonPropertyInfo Property => property;
+
+    /// <summary>The name in the source.</summary>
+    public string Name { get; } = (property.AttributeProvider as MemberInfo)?.Name ?? property.Name;
+
+    public bool IsStored { get; } = Contracts.IsStored(property);
+
+    public bool IsKey => property.AttributeProvider?.IsDefined(typeof(KeyAttribute), inherit: true) ?? false;
+
+    public bool IsAlwaysWritten => IsStored && property.ShouldSerialize is null
+        && property.Options.DefaultIgnoreCondition switch
+        {
+            JsonIgnoreCondition.Never => true,
+            JsonIgnoreCondition.WhenWritingNull => property.PropertyType is { IsValueType: true, IsGenericType: false },
+            _ => false,
+        };
+
+    /// <summary>The shape of the member's value; null if it is not stored, or is opaque.</summary>
+    public Shape? Shape => field ??= IsStored && property is { CustomConverter: null, IsExtensionData: false }
+        ? owner.Of(property.PropertyType)
+        : null;
+}
