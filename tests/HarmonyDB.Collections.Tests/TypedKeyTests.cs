@@ -43,15 +43,34 @@ public sealed class TypedKeyTests(SharedCluster shared)
         Assert.Contains("Name is null", Assert.Throws<ArgumentException>(() => Bounds.From(new Tenant(null!))).Message);
     }
 
-    [Fact]
-    public void LocalTime_IsRejected_AndTheRemedyGivesItsInstant()
+    // Windows ignores the variable, and tests its own zone twice.
+    [Theory]
+    [InlineData("UTC")]
+    [InlineData("Europe/Berlin")]
+    public void LocalTime_IsRejectedUnlessItIsUtc_AndTheRemedyGivesItsInstant(string zone)
     {
-        var local = new DateTime(2025, 3, 1, 0, 0, 0, DateTimeKind.Local);
-        Assert.All<object>(
-            [local, (1, local), new Box<DateTime>(local)],
-            key => Assert.Contains(
-                "ToUniversalTime", Assert.Throws<ArgumentException>(() => KeyEncoding.Encode(key)).Message));
-        Assert.Equal(KeyEncoding.Encode(new DateTimeOffset(local)), KeyEncoding.Encode(local.ToUniversalTime()));
+        string? before = Environment.GetEnvironmentVariable("TZ");
+        UseZone(zone);
+        try
+        {
+            var local = new DateTime(2025, 7, 1, 0, 0, 0, DateTimeKind.Local);
+            Assert.All<object>(
+                [local, (1, local), new Box<DateTime>(local)],
+                key => Assert.Equal(
+                    local != local.ToUniversalTime(),
+                    Record.Exception(() => KeyEncoding.Encode(key))?.Message.Contains("ToUniversalTime") ?? false));
+            Assert.Equal(KeyEncoding.Encode(new DateTimeOffset(local)), KeyEncoding.Encode(local.ToUniversalTime()));
+        }
+        finally
+        {
+            UseZone(before);
+        }
+
+        static void UseZone(string? name)
+        {
+            Environment.SetEnvironmentVariable("TZ", name);
+            TimeZoneInfo.ClearCachedData();
+        }
     }
 
     private readonly record struct Age(int Years);

@@ -44,7 +44,7 @@ internal static class KeyEncoding
         decimal number => Decimal(number),
         Guid id => [(byte)'g', .. id.ToByteArray(bigEndian: true)],
         DateTimeOffset time => Signed('t', time.UtcTicks),
-        DateTime { Kind: DateTimeKind.Local } => throw new ArgumentException(
+        DateTime { Kind: DateTimeKind.Local } when !IsUtc(TimeZoneInfo.Local) => throw new ArgumentException(
             "A local DateTime cannot be a key, an indexed value or a bound, because it depends on the node's time "
             + "zone. Call ToUniversalTime(), which also finds what version 0.3.0 stored, or use DateOnly for a date.",
             nameof(key)),
@@ -103,6 +103,10 @@ internal static class KeyEncoding
             return $"0x{Convert.ToHexStringLower(key)}";
         }
     }
+
+    // In such a zone, as in most containers, a local time equals its instant.
+    private static bool IsUtc(TimeZoneInfo zone) =>
+        zone.BaseUtcOffset == TimeSpan.Zero && !zone.SupportsDaylightSavingTime;
 
     private static byte[] Signed(char tag, long value) => Unsigned(tag, (ulong)value ^ SignBit);
 

@@ -21,6 +21,7 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
         new("collections-update", Verb, "updates/s of entries with one index, over PostgreSQL's", 1.5),
         new("collections-queue", Verb, "items/s enqueued, claimed and acknowledged, over PostgreSQL's", 1.5),
         new("collections-counter", Verb, "adds/s to one counter, over Redis's", 1),
+        new(BulkInserts.Figure, Verb, "entries/s of a load with a unique index, over PostgreSQL's", 1),
         new("collections-contention", Verb, "rate with 256 callers on three nodes, over the best with fewer", 0.8),
         new("collections-depth", Verb, "time of a claim from a long queue, over a short one", 2, IsCeiling: true),
     ];
@@ -38,6 +39,11 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
         if (All.Take(3).Any(figure => Wants(figure.Name)))
         {
             await CompareWithPeersAsync();
+        }
+
+        if (Wants(BulkInserts.Figure))
+        {
+            await BulkInserts.MeasureAsync(_items, _rounds, _directory, _figures, cancellationToken);
         }
 
         if (Wants("collections-contention"))

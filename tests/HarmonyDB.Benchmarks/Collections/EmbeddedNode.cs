@@ -10,7 +10,7 @@ internal sealed class EmbeddedNode : IAsyncDisposable
     private readonly string _directory;
     private readonly ActorSystem _system;
 
-    public EmbeddedNode(string parent)
+    public EmbeddedNode(string parent, IndexDefinition? index = null)
     {
         _directory = Path.Combine(parent, $"harmony-collections-{Guid.NewGuid():N}");
         _system = ActorSystem.Create("bench", HarmonyConfig.Parse($$"""
@@ -18,7 +18,7 @@ internal sealed class EmbeddedNode : IAsyncDisposable
             harmony.data-dir = "{{_directory}}"
             """));
         Collections = new HarmonyCollections(
-            HarmonyDb.Get(_system).WithTimeout(TimeSpan.FromMinutes(1)), HarmonyUpdates.ByOwner);
+            HarmonyDb.Get(_system).WithTimeout(TimeSpan.FromMinutes(1)), index ?? HarmonyUpdates.ByOwner);
     }
 
     public HarmonyCollections Collections { get; }
