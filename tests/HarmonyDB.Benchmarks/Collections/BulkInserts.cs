@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Collections;
+using HarmonyDB.Testing;
 using Npgsql;
 
 namespace HarmonyDB.Benchmarks.Collections;
