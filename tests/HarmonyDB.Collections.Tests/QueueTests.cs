@@ -109,8 +109,8 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
         await Assert.ThrowsAsync<DeliveryLostException>(() => Jobs.DeferAsync(first, Minute).AsTask());
         await Assert.ThrowsAsync<DeliveryLostException>(() => HandleAsync(first));
         Delivery<int> extended = await ahead.Open(_jobs).DeferAsync(second, Minute);
-        await Assert.ThrowsAsync<DeliveryLostException>(() => HandleAsync(second));
-        await HandleAsync(extended);
+        await HandleAsync(second);
+        await Assert.ThrowsAsync<DeliveryLostException>(() => HandleAsync(extended));
 
         Assert.Equal(1, await Collections.Open(done).GetAsync());
         Assert.Single(await shared.KeysAsync(_jobs.Name));
@@ -151,6 +151,43 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
         await Jobs.ReceiveAsync(Minute).FirstAsync(_limit.Token);
         Delivery<int> last = await Jobs.ReceiveAsync(Minute).FirstAsync(_limit.Token);
         Assert.Equal((4, 1), (last.Item, last.Attempts));
+    }
+
+    [Fact]
+    public async Task PrefetchedItem_HasItsWholeClaim_OrIsGivenBackWhileItsConsumerIsBusy()
+    {
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(i => Jobs.EnqueueAsync(i, id: $"{i}").AsTask()));
+        await using var consumer = Consume(Jobs, Minute);
+        await NextAsync(consumer);
+        _time.Advance(4 * Second);
+        Assert.InRange((await NextAsync(consumer)).ClaimedUntil - _time.GetUtcNow(), Minute, Minute + Second);
+
+        _time.Advance(2 * Second);
+        Delivery<int> third = await Jobs.ReceiveAsync(Minute).FirstAsync(_limit.Token);
+        Assert.Equal((3, 1), (third.Item, third.Attempts));
+    }
+
+    [Fact]
+    public async Task DeadLetters_WithOneId_AreAllKept_AndRequeuedUnderIt()
+    {
+        string id = new('x', 1024);
+        HarmonyQueue<int> queue = Collections.Open(new QueueDefinition<int>(NewName()) { MaxAttempts = 1 });
+        await using var consumer = Consume(queue, Minute);
+        for (int item = 1; item <= 3; item++)
+        {
+            await queue.EnqueueAsync(item, id: id);
+            Delivery<int> delivery = await NextAsync(consumer);
+            await (item < 3 ? queue.RetryAsync(delivery) : ValueTask.CompletedTask);
+        }
+
+        _time.Advance(Minute);
+        Task<Delivery<int>> next = NextAsync(consumer);
+        await Poll.UntilAsync("the last claim has run out", async () => await queue.CountAsync() == 0);
+        List<QueueItem<int>> dead = await queue.DeadLettersAsync().ToListAsync();
+
+        Assert.Equal([1, 2, 3], dead.Select(letter => letter.Item));
+        Assert.True(await queue.RequeueAsync(dead[1].Id));
+        Assert.Equal((id, 2), ((await next).Id, (await next).Item));
     }
 
     [Fact]

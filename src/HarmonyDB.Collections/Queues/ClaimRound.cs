@@ -3,11 +3,16 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>A consumer that waits for items.</summary>
-internal sealed class Demand(TimeSpan claimFor, int maxItems)
+/// <param name="claimFor">How long it may take for an item.</param>
+/// <param name="maxItems">How many items it can take now.</param>
+/// <param name="bufferFor">How long all but the first may wait; zero if it begins all at once.</param>
+internal sealed class Demand(TimeSpan claimFor, Func<int> maxItems, TimeSpan bufferFor = default)
 {
     public TimeSpan ClaimFor => claimFor;
 
-    public int MaxItems => maxItems;
+    public int MaxItems => Math.Clamp(maxItems(), 1, QueueLimits.MaxBatchItems);
+
+    public TimeSpan BufferFor => bufferFor;
 
     public TaskCompletionSource<List<Claim>> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
@@ -111,13 +116,15 @@ internal sealed class ClaimRound(QueueStore store)
             var record = QueueRecord.ParseItem(store.Stored.Name, store.Keys, item);
             if (record.Attempts >= store.Retries.MaxAttempts)
             {
-                parts.Add(new Part(Bury(item, record with { Due = now }), null, null));
+                parts.Add(new Part(Bury(item, record with { Due = now }), record, null, null));
+                bytes += (2 * item.Key.Length) + item.Value.Length;
             }
-            else if (turns.Peek().Taken == 0 || record.Attempts < store.Retries.MaxAttempts / 2)
+            else if (turns.Peek().Taken == 0 || turns.Peek().Demand.BufferFor == TimeSpan.Zero
+                || record.Attempts < store.Retries.MaxAttempts / 2)
             {
-                // The later half of an item's attempts is never prefetched, so it cannot be spent in a buffer.
+                // The later half of an item's attempts is never prefetched, so crashes cannot spend it in a buffer.
                 (Demand demand, int taken) = turns.Dequeue();
-                parts.Add(Take(item, record, demand, now));
+                parts.Add(Take(item, record, demand, taken == 0 ? now : now + demand.BufferFor.Ticks));
                 if (taken + 1 < demand.MaxItems)
                 {
                     turns.Enqueue((demand, taken + 1));
@@ -130,10 +137,10 @@ internal sealed class ClaimRound(QueueStore store)
         return parts;
     }
 
-    private Part Take(KeyValue item, QueueRecord record, Demand demand, long now)
+    private Part Take(KeyValue item, QueueRecord record, Demand demand, long from)
     {
         int attempt = record.Attempts + 1;
-        long until = now + demand.ClaimFor.Ticks;
+        long until = from + demand.ClaimFor.Ticks;
         long backoff = attempt < store.Retries.MaxAttempts ? store.Retries.TicksAfter(attempt) : 0;
         QueueRecord claimed = record with { Due = until + backoff, Attempts = attempt };
         byte[] receipt = claimed.NewReceipt();
@@ -141,13 +148,18 @@ internal sealed class ClaimRound(QueueStore store)
             item,
             new PutRequest(claimed.Key(store.Keys), claimed.ToBytes()) { IsImmutable = true },
             new PutRequest(store.Keys.Entry(record.Id), receipt) { IsImmutable = true });
-        return new Part(request, demand, new Claim(claimed, receipt, record.Due, until));
+        return new Part(request, record, demand, new Claim(claimed, receipt, record.Due, until));
     }
 
     private TxnRequest Bury(KeyValue item, QueueRecord record) => Replace(
         item,
         new DeleteRangeRequest(store.Keys.Entry(record.Id)),
-        new PutRequest(store.DeadLetterKey(record.Id), record.ToBytes()));
+        new TxnRequest
+        {
+            Compares = [TxnCompare.ModRevision(store.DeadLetterKey(record.Id), TxnCompareResult.Equal, 0)],
+            Success = [new PutRequest(store.DeadLetterKey(record.Id), record.ToBytes())],
+            Failure = [new PutRequest(store.DeadLetterKey(DeadLetterIds.Unique(record.Id)), record.ToBytes())],
+        });
 
     private static TxnRequest Replace(KeyValue item, TxnOperation first, TxnOperation second) => new()
     {
@@ -160,9 +172,14 @@ internal sealed class ClaimRound(QueueStore store)
         _contendedRounds = won.Count < planned ? ContendedRounds : _contendedRounds;
         foreach (Part part in won)
         {
-            CollectionMetrics.Item(store.Stored.Name, part.Claim is null ? "dead" : "claimed");
-            if (part.Claim is { } claim)
+            if (part.Claim is not { } claim)
             {
+                store.ReportBuried(part.Record);
+            }
+            else
+            {
+                store.Held.Add(store, claim);
+                CollectionMetrics.Item(store.Stored.Name, "claimed");
                 CollectionMetrics.Waited(store.Stored.Name, TimeSpan.FromTicks(now - claim.WasDue));
             }
         }
@@ -177,5 +194,5 @@ internal sealed class ClaimRound(QueueStore store)
         await store.ReleaseAsync(unwanted).ConfigureAwait(false);
     }
 
-    private sealed record Part(TxnRequest Request, Demand? Demand, Claim? Claim);
+    private sealed record Part(TxnRequest Request, QueueRecord Record, Demand? Demand, Claim? Claim);
 }

@@ -22,8 +22,8 @@ internal sealed class Claimer : IDisposable
     {
         _store = store;
         var round = new ClaimRound(store);
-        _ = Task.Run(() => RepeatAsync(WatchAsync));
-        _ = Task.Run(() => RepeatAsync(_ => ClaimAsync(round)));
+        _ = Background.RunAsync(() => RepeatAsync(WatchAsync));
+        store.Held.AddClaimer(Background.RunAsync(() => RepeatAsync(_ => ClaimAsync(round))));
     }
 
     /// <summary>The number of consumers. Guarded by the lock of the queue that owns this.</summary>
@@ -32,9 +32,9 @@ internal sealed class Claimer : IDisposable
     public bool HasFailed => Volatile.Read(ref _failure) is not null;
 
     /// <summary>Waits for at least one item.</summary>
-    public async Task<List<Claim>> TakeAsync(TimeSpan claimFor, int maxItems, CancellationToken token)
+    public async Task<List<Claim>> TakeAsync(Demand demand, CancellationToken token)
     {
-        var demand = new Demand(claimFor, maxItems);
+        token.ThrowIfCancellationRequested();
         lock (_demands)
         {
             if (_failure is not null)

@@ -15,7 +15,7 @@ public class QueueItem<T>
         _record = record;
     }
 
-    /// <summary>The id of the item.</summary>
+    /// <summary>The id of the item. A dead letter has a suffix if an earlier one has the same id.</summary>
     public string Id => field ??= _stored.DecodeKey<string>(_record.Id);
 
     /// <summary>The item, decoded again on each use. So one bad item fails its handler, and not the queue.</summary>
@@ -30,6 +30,8 @@ public class QueueItem<T>
 
     /// <summary>The error that was last given to <see cref="HarmonyQueue{T}.RetryAsync"/>; null if none was.</summary>
     public string? LastError => _record.Error.Length == 0 ? null : _record.Error;
+
+    internal QueueRecord Record => _record;
 
     internal string Queue => _stored.Name;
 }
@@ -48,4 +50,10 @@ public sealed class Delivery<T> : QueueItem<T>
     public DateTimeOffset ClaimedUntil => new(Claim.Until, TimeSpan.Zero);
 
     internal Claim Claim { get; }
+
+    /// <summary>Whether its consumer has begun to acknowledge, retry or defer it.</summary>
+    internal bool IsSettling { get; set; }
+
+    /// <summary>Whether that has committed.</summary>
+    internal bool IsSettled { get; set; }
 }

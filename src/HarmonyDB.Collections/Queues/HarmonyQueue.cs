@@ -27,6 +27,8 @@ public sealed class HarmonyQueue<T>
         _acknowledgements = scope.Standalone is null ? null : new(QueueLimits.MaxBatchItems, store.AcknowledgeAsync);
     }
 
+    internal QueueStore Store => _store;
+
     /// <summary>Adds an item, and returns its id.</summary>
     /// <param name="item">The item; not null, and at most 64 KiB when encoded.</param>
     /// <param name="due">The earliest time of delivery; null for now.</param>
@@ -95,11 +97,12 @@ public sealed class HarmonyQueue<T>
     /// <summary>Claims items as they become due, until it is cancelled. It waits through outages.</summary>
     /// <param name="claimFor">How long the consumer may take for an item before it is delivered again.</param>
     /// <param name="prefetch">
-    /// The most items to claim at once, 1 to 64. Those that wait for half of their claim, or until the consumer
-    /// leaves, are given back without counting the attempt.
+    /// The most items to claim at once, 1 to 64. Each is delivered with its whole claim. Those that wait for 5 seconds,
+    /// for half a claim's time, or until the consumer leaves, are given back without counting the attempt.
     /// </param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
     /// <exception cref="InvalidOperationException">The handle belongs to a transaction.</exception>
+    /// <exception cref="OperationCanceledException">It was cancelled, or the host stops the database.</exception>
     public IAsyncEnumerable<Delivery<T>> ReceiveAsync(
         TimeSpan claimFor, int prefetch = 32, CancellationToken cancellationToken = default)
     {
@@ -115,23 +118,21 @@ public sealed class HarmonyQueue<T>
     /// <exception cref="DeliveryLostException">The delivery no longer holds its item.</exception>
     public async ValueTask AckAsync(Delivery<T> delivery, CancellationToken cancellationToken = default)
     {
-        if (_acknowledgements is null)
+        Claim claim = ClaimOf(delivery);
+        delivery.IsSettling = true;
+        if (_scope.CommitsAlone() && await _acknowledgements!.SubmitAsync(claim, cancellationToken).ConfigureAwait(false))
         {
-            await SettleAsync(delivery, tx => _store.Count(tx, "acknowledged"), cancellationToken)
-                .ConfigureAwait(false);
-        }
-        else if (await _acknowledgements.SubmitAsync(ClaimOf(delivery), cancellationToken).ConfigureAwait(false))
-        {
+            Settled(delivery);
             CollectionMetrics.Item(_store.Stored.Name, "acknowledged");
+            return;
         }
-        else
-        {
-            throw Lost(delivery);
-        }
+
+        // This also finds a claim that was renewed, whose receipt a batch does not match.
+        await SettleAsync(delivery, tx => _store.Count(tx, "acknowledged"), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Moves the end of a claim to a delay from now: to keep working, or to try again later.</summary>
-    /// <returns>The delivery to use from now on; the given one is lost.</returns>
+    /// <returns>The delivery with its new times. The given one stays valid too.</returns>
     /// <exception cref="DeliveryLostException">The delivery no longer holds its item.</exception>
     public async ValueTask<Delivery<T>> DeferAsync(
         Delivery<T> delivery, TimeSpan delay, CancellationToken cancellationToken = default)
@@ -140,7 +141,7 @@ public sealed class HarmonyQueue<T>
         Claim claim = ClaimOf(delivery);
         claim = claim with { Record = claim.Record with { Due = until }, Until = until };
         await SettleAsync(
-            delivery, tx => claim = claim with { Receipt = _store.Put(tx, claim.Record) }, cancellationToken)
+            delivery, tx => claim = claim with { Receipt = _store.Put(tx, claim.Record, claim) }, cancellationToken)
             .ConfigureAwait(false);
         return new Delivery<T>(_store.Stored, _codec, claim);
     }
@@ -155,20 +156,26 @@ public sealed class HarmonyQueue<T>
     {
         string text = error?[..Math.Min(error.Length, QueueLimits.MaxErrorChars)] ?? "";
         QueueRecord record = ClaimOf(delivery).Record with { Due = _store.Now, Error = text };
-        await SettleAsync(delivery, Reschedule, cancellationToken).ConfigureAwait(false);
+        await _scope.RunAsync(RescheduleAsync, cancellationToken).ConfigureAwait(false);
 
-        void Reschedule(Transaction tx)
+        async ValueTask<bool> RescheduleAsync(Transaction tx)
         {
-            if (record.Attempts < _store.Retries.MaxAttempts)
+            bool isLast = record.Attempts >= _store.Retries.MaxAttempts;
+            bool isIdTaken = isLast
+                && await tx.GetAsync(_store.DeadLetterKey(record.Id), cancellationToken).ConfigureAwait(false) != null;
+            await RemoveAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
+            if (isLast)
+            {
+                tx.Put(_store.DeadLetterKey(isIdTaken ? DeadLetterIds.Unique(record.Id) : record.Id), record.ToBytes());
+                tx.Committed += () => _store.ReportBuried(record);
+            }
+            else
             {
                 _store.Put(tx, record with { Due = record.Due + _store.Retries.TicksAfter(record.Attempts) });
                 _store.Count(tx, "retried");
             }
-            else
-            {
-                tx.Put(_store.DeadLetterKey(record.Id), record.ToBytes());
-                _store.Count(tx, "dead");
-            }
+
+            return true;
         }
     }
 
@@ -186,55 +193,45 @@ public sealed class HarmonyQueue<T>
             null,
             cancellationToken);
 
-    /// <summary>Moves a dead letter back into the queue, due now and with no attempts.</summary>
+    /// <summary>Moves a dead letter back into the queue under its item's id, due now and with no attempts.</summary>
     /// <returns>False if there is no such dead letter, or if the queue has a newer item with its id.</returns>
     public ValueTask<bool> RequeueAsync(string id, CancellationToken cancellationToken = default) =>
-        RemoveDeadLetterAsync(Encode(id), requeues: true, cancellationToken);
+        RemoveDeadLetterAsync(id, requeues: true, cancellationToken);
 
     /// <summary>Deletes a dead letter, and returns whether it existed.</summary>
     public ValueTask<bool> DiscardAsync(string id, CancellationToken cancellationToken = default) =>
-        RemoveDeadLetterAsync(Encode(id), requeues: false, cancellationToken);
+        RemoveDeadLetterAsync(id, requeues: false, cancellationToken);
 
-    private static byte[] Encode(string id)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(id);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(id.Length, QueueLimits.MaxIdChars);
-        return KeyEncoding.Encode(id);
-    }
-
-    private async IAsyncEnumerable<Delivery<T>> ReceiveAllAsync(
-        TimeSpan claimFor, int prefetch, [EnumeratorCancellation] CancellationToken token)
-    {
-        Claimer claimer = Join();
-        Queue<Claim> waiting = [];
-        try
-        {
-            for (int wanted = prefetch; ;)
+    /// <summary>Reads the items whose ids start with a prefix, by id.</summary>
+    internal IAsyncEnumerable<QueueItem<T>> ScanAsync(string prefix, CancellationToken cancellationToken) =>
+        _scope.ScanAsync<QueueItem<T>>(
+            async (tx, token) =>
             {
-                waiting = new Queue<Claim>(await claimer.TakeAsync(claimFor, wanted, token).ConfigureAwait(false));
-                int handled = 0;
-                do
+                await _store.Stored.OpenAsync(tx, null, token).ConfigureAwait(false);
+                byte[] start = _store.Keys.Entry(KeyEncoding.Encode(prefix).AsSpan(..^KeyEncoding.TerminatorBytes));
+                var cursor = new RangeCursor(tx, KeyRange.Of(start));
+                return async () =>
                 {
-                    token.ThrowIfCancellationRequested();
-                    handled++;
-                    yield return new Delivery<T>(_store.Stored, _codec, waiting.Dequeue());
-                }
-                while (waiting.TryPeek(out Claim? next) && next.Until - _store.Now > claimFor.Ticks / 2);
+                    while (await cursor.NextAsync(token).ConfigureAwait(false) is { } receipt)
+                    {
+                        byte[] id = receipt.Key[_store.Keys.Entries.Length..].ToArray();
+                        byte[] key = QueueRecord.ItemKey(_store.Stored.Name, _store.Keys, id, receipt.Value.Span);
+                        if (await tx.GetAsync(key, token).ConfigureAwait(false) is { } item)
+                        {
+                            return (true, ItemOf(id, item));
+                        }
+                    }
 
-                // A consumer that was too slow for its items takes fewer next time.
-                wanted = waiting.Count > 0 ? handled : Math.Min(prefetch, wanted + 1);
-                await _store.ReleaseAsync(waiting).ConfigureAwait(false);
-                waiting.Clear();
-            }
-        }
-        finally
-        {
-            Leave(claimer);
-            await _store.ReleaseAsync(waiting).ConfigureAwait(false);
-        }
-    }
+                    return default;
+                };
+            },
+            null,
+            cancellationToken);
 
-    private Claimer Join()
+    internal Delivery<T> DeliveryOf(Claim claim) => new(_store.Stored, _codec, claim);
+
+    /// <summary>Adds a consumer, which must <see cref="Leave"/>.</summary>
+    internal Claimer Join()
     {
         lock (_claiming)
         {
@@ -244,7 +241,7 @@ public sealed class HarmonyQueue<T>
         }
     }
 
-    private void Leave(Claimer claimer)
+    internal void Leave(Claimer claimer)
     {
         bool isLast;
         lock (_claiming)
@@ -258,42 +255,110 @@ public sealed class HarmonyQueue<T>
         }
     }
 
+    private static byte[] Encode(string id)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(id.Length, QueueLimits.MaxIdChars);
+        return KeyEncoding.Encode(id);
+    }
+
+    private async IAsyncEnumerable<Delivery<T>> ReceiveAllAsync(
+        TimeSpan claimFor, int prefetch, [EnumeratorCancellation] CancellationToken token)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(token, _store.Held.Stopping);
+        var bufferFor = TimeSpan.FromTicks(Math.Clamp(claimFor.Ticks / 2, 1, QueueLimits.MaxBufferTime.Ticks));
+        Claimer claimer = Join();
+        try
+        {
+            for (int wanted = prefetch; ;)
+            {
+                Task<List<Claim>> taking = claimer.TakeAsync(new Demand(claimFor, () => wanted, bufferFor), stop.Token);
+                await ((Task)taking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (taking.IsCanceled)
+                {
+                    // The exception names the caller's token.
+                    token.ThrowIfCancellationRequested();
+                }
+
+                List<Claim> claims = await taking.ConfigureAwait(false);
+                if (stop.IsCancellationRequested)
+                {
+                    await _store.ReleaseAsync(claims).ConfigureAwait(false);
+                    continue;
+                }
+
+                int handled = 0;
+                var buffer = new PrefetchBuffer(_store, claims, claimFor);
+                await using (buffer.ConfigureAwait(false))
+                {
+                    for (Claim? next = buffer.First; next is not null; handled++)
+                    {
+                        yield return DeliveryOf(next);
+                        next = stop.IsCancellationRequested ? null : buffer.Take();
+                    }
+                }
+
+                // A consumer that was too slow for its items takes fewer next time.
+                wanted = handled < claims.Count ? handled : Math.Min(prefetch, wanted + 1);
+            }
+        }
+        finally
+        {
+            Leave(claimer);
+        }
+    }
+
     // Removes a delivery's item, and lets the caller write what replaces it.
     private ValueTask<bool> SettleAsync(Delivery<T> delivery, Action<Transaction> then, CancellationToken token) =>
         _scope.RunAsync(
             async tx =>
             {
-                if (!await _store.RemoveAsync(tx, ClaimOf(delivery), token).ConfigureAwait(false))
-                {
-                    throw Lost(delivery);
-                }
-
+                await RemoveAsync(tx, delivery, token).ConfigureAwait(false);
                 then(tx);
                 return true;
             },
             token);
 
-    private ValueTask<bool> RemoveDeadLetterAsync(byte[] id, bool requeues, CancellationToken token) => _scope.RunAsync(
-        async tx =>
-        {
-            byte[] key = _store.DeadLetterKey(id);
-            await _store.Stored.OpenAsync(tx, id, token).ConfigureAwait(false);
-            if (await tx.GetAsync(key, token).ConfigureAwait(false) is not { } dead
-                || (requeues && await _store.FindAsync(tx, id, token).ConfigureAwait(false) is not null))
-            {
-                return false;
-            }
+    private async ValueTask RemoveAsync(Transaction tx, Delivery<T> delivery, CancellationToken token)
+    {
+        delivery.IsSettling = true;
+        tx.Delete(await _store.FindAsync(tx, delivery.Claim, token).ConfigureAwait(false) ?? throw Lost(delivery));
+        tx.Delete(_store.Keys.Entry(delivery.Record.Id));
+        tx.Committed += () => Settled(delivery);
+    }
 
-            if (requeues)
-            {
-                var record = QueueRecord.Parse(_store.Stored.Name, id, dead.Value);
-                _store.Put(tx, record with { Due = _store.Now, Attempts = 0 });
-            }
+    private void Settled(Delivery<T> delivery)
+    {
+        delivery.IsSettled = true;
+        _store.Held.Remove(delivery.Claim);
+    }
 
-            tx.Delete(key);
-            return true;
-        },
-        token);
+    private ValueTask<bool> RemoveDeadLetterAsync(string id, bool requeues, CancellationToken token)
+    {
+        ArgumentNullException.ThrowIfNull(id);
+        byte[] itemId = Encode(DeadLetterIds.ItemIdOf(id));
+        byte[] key = _store.DeadLetterKey(KeyEncoding.Encode(id));
+        return _scope.RunAsync(
+            async tx =>
+            {
+                await _store.Stored.OpenAsync(tx, itemId, token).ConfigureAwait(false);
+                if (await tx.GetAsync(key, token).ConfigureAwait(false) is not { } dead
+                    || (requeues && await _store.FindAsync(tx, itemId, token).ConfigureAwait(false) is not null))
+                {
+                    return false;
+                }
+
+                if (requeues)
+                {
+                    var record = QueueRecord.Parse(_store.Stored.Name, itemId, dead.Value);
+                    _store.Put(tx, record with { Due = _store.Now, Attempts = 0 });
+                }
+
+                tx.Delete(key);
+                return true;
+            },
+            token);
+    }
 
     private QueueItem<T> ItemOf(byte[] id, KeyValue stored) =>
         new(_store.Stored, _codec, QueueRecord.Parse(_store.Stored.Name, id, stored.Value));
@@ -308,6 +373,7 @@ public sealed class HarmonyQueue<T>
 
     private DeliveryLostException Lost(Delivery<T> delivery)
     {
+        _store.Held.Remove(delivery.Claim);
         CollectionMetrics.Item(_store.Stored.Name, "lost");
         return new DeliveryLostException(_store.Stored.Name, KeyEncoding.Describe(delivery.Claim.Record.Id));
     }

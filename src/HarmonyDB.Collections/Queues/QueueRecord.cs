@@ -65,9 +65,12 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     public byte[] Key(CollectionKeys keys) => [.. DueKey(keys, Due), .. Id];
 
-    /// <summary>The value under an item's id: its due time, and a random number that is new with each change.</summary>
-    public byte[] NewReceipt() =>
-        [.. KeyEncoding.Encode(DueTime), .. KeyEncoding.Encode(Random.Shared.NextInt64())];
+    /// <summary>The value under an item's id: its due time, and a random number that only a renewal keeps.</summary>
+    public byte[] NewReceipt(Claim? renewed = null) =>
+    [
+        .. KeyEncoding.Encode(DueTime),
+        .. renewed?.Receipt[DueKeyBytes..] ?? KeyEncoding.Encode(Random.Shared.NextInt64()),
+    ];
 
     public byte[] ToBytes()
     {
@@ -84,7 +87,13 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
 /// <summary>A consumer's hold on an item.</summary>
 /// <param name="Record">The item as the claim stored it.</param>
-/// <param name="Receipt">The value under the item's id for as long as the claim holds.</param>
+/// <param name="Receipt">The value under the item's id until the claim is renewed or lost.</param>
 /// <param name="WasDue">UTC ticks: the item's due time before the claim.</param>
 /// <param name="Until">UTC ticks: when the claim runs out.</param>
-internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, long Until);
+internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, long Until)
+{
+    /// <summary>The receipt's random number, which identifies the claim across its renewals.</summary>
+    public long Token => BinaryPrimitives.ReadInt64BigEndian(Receipt.AsSpan(^sizeof(long)));
+
+    public bool Matches(ReadOnlySpan<byte> receipt) => receipt.EndsWith(Receipt.AsSpan(QueueRecord.DueKeyBytes));
+}

@@ -5,6 +5,14 @@ namespace HarmonyDB.Collections;
 /// <summary>The changes of a queue's keys. An item and the receipt under its id always change together.</summary>
 internal sealed class QueueStore(StoredCollection stored, TransactionRunner runner, RetryPolicy retries)
 {
+    // So many of the largest items fit into a request.
+    private const int ReleaseBatchItems = 16;
+
+    /// <summary>Raised when this handle has made an item a dead letter.</summary>
+    public event Action<QueueRecord>? Buried;
+
+    public HeldClaims Held => field ??= HeldClaims.Of(runner.Database);
+
     public StoredCollection Stored => stored;
 
     public CollectionKeys Keys => stored.Keys;
@@ -17,9 +25,9 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
     public long Now => runner.Time.GetUtcNow().UtcTicks;
 
     /// <summary>Stores an item, and returns its receipt.</summary>
-    public byte[] Put(Transaction tx, QueueRecord record)
+    public byte[] Put(Transaction tx, QueueRecord record, Claim? renewed = null)
     {
-        byte[] receipt = record.NewReceipt();
+        byte[] receipt = record.NewReceipt(renewed);
         tx.Put(record.Key(Keys), record.ToBytes());
         tx.Put(Keys.Entry(record.Id), receipt);
         return receipt;
@@ -44,11 +52,29 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         return true;
     }
 
-    /// <summary>Removes an item if a claim still holds it, and returns whether it did.</summary>
-    public async ValueTask<bool> RemoveAsync(Transaction tx, Claim claim, CancellationToken token) =>
+    /// <summary>The key of a claim's item; null if the claim no longer holds it.</summary>
+    public async ValueTask<byte[]?> FindAsync(Transaction tx, Claim claim, CancellationToken token) =>
         await stored.GetAsync(tx, claim.Record.Id, token).ConfigureAwait(false) is { } receipt
-        && receipt.Value.Span.SequenceEqual(claim.Receipt)
-        && await RemoveAsync(tx, claim.Record.Id, token).ConfigureAwait(false);
+        && claim.Matches(receipt.Value.Span)
+            ? QueueRecord.ItemKey(stored.Name, Keys, claim.Record.Id, receipt.Value.Span)
+            : null;
+
+    /// <summary>Extends a claim to a time from now, and returns whether it still holds its item.</summary>
+    public ValueTask<bool> RenewAsync(Claim claim, TimeSpan claimFor, CancellationToken token) => runner.RunAsync(
+        async tx =>
+        {
+            byte[]? key = await FindAsync(tx, claim, token).ConfigureAwait(false);
+            long until = Now + claimFor.Ticks;
+            if (key is not null && QueueRecord.DueOf(Keys, key) < until)
+            {
+                tx.Delete(key);
+                Put(tx, claim.Record with { Due = until }, claim);
+                tx.Committed += () => Held.Add(this, claim with { Until = until });
+            }
+
+            return key is not null;
+        },
+        token);
 
     /// <summary>Removes claimed items in one request. A lost claim fails only its own part.</summary>
     public async Task<Func<int, bool>> AcknowledgeAsync(IReadOnlyList<Claim> claims)
@@ -69,14 +95,24 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         return i => result.Results[i] is TxnResult { Results: [DeleteRangeResult { Deleted: 1 }, _] };
     }
 
-    /// <summary>Gives back items that no handler has seen, without counting the attempt.</summary>
-    public async Task ReleaseAsync(IReadOnlyCollection<Claim> claims)
-    {
-        if (claims.Count == 0)
-        {
-            return;
-        }
+    /// <summary>Gives back items without counting the attempt.</summary>
+    public Task ReleaseAsync(IReadOnlyCollection<Claim> claims) => claims.Count == 0
+        ? Task.CompletedTask
+        : Task.WhenAll(claims.Chunk(ReleaseBatchItems).Select(ReleaseBatchAsync));
 
+    public byte[] DeadLetterKey(byte[] id) => [.. Keys.DeadLetters, .. id];
+
+    public void ReportBuried(QueueRecord record)
+    {
+        CollectionMetrics.Item(stored.Name, "dead");
+        Buried?.Invoke(record);
+    }
+
+    /// <summary>Counts an event once its transaction has committed.</summary>
+    public void Count(Transaction tx, string what) => tx.Committed += () => CollectionMetrics.Item(stored.Name, what);
+
+    private async Task ReleaseBatchAsync(Claim[] claims)
+    {
         try
         {
             await runner.RunAsync(
@@ -84,24 +120,23 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
                 {
                     foreach (Claim claim in claims)
                     {
-                        if (await RemoveAsync(tx, claim, default).ConfigureAwait(false))
+                        if (await FindAsync(tx, claim, default).ConfigureAwait(false) is { } key
+                            && await tx.GetAsync(key, default).ConfigureAwait(false) is { } item)
                         {
-                            Put(tx, claim.Record with { Due = claim.WasDue, Attempts = claim.Record.Attempts - 1 });
+                            var record = QueueRecord.ParseItem(stored.Name, Keys, item);
+                            tx.Delete(key);
+                            Put(tx, record with { Due = claim.WasDue, Attempts = claim.Record.Attempts - 1 });
                         }
                     }
 
                     return true;
                 },
                 default).ConfigureAwait(false);
+            Array.ForEach(claims, Held.Remove);
         }
         catch (Exception e) when (e is HarmonyException or ObjectDisposedException)
         {
             // The claims run out, and the items are delivered again then.
         }
     }
-
-    public byte[] DeadLetterKey(byte[] id) => [.. Keys.DeadLetters, .. id];
-
-    /// <summary>Counts an event once its transaction has committed.</summary>
-    public void Count(Transaction tx, string what) => tx.Committed += () => CollectionMetrics.Item(stored.Name, what);
 }

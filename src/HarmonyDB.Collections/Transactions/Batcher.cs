@@ -17,7 +17,7 @@ internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<
             if (!_isSending)
             {
                 _isSending = true;
-                _ = Task.Run(SendAllAsync, CancellationToken.None);
+                _ = Background.RunAsync(SendAllAsync);
             }
         }
 

@@ -1,0 +1,55 @@
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// Claims that wait for their consumer. Each has extra time for that, and is released when the extra time is over, even
+/// while the consumer is busy.
+/// </summary>
+internal sealed class PrefetchBuffer : IAsyncDisposable
+{
+    private readonly QueueStore _store;
+    private readonly Queue<Claim> _waiting;
+    private readonly long _expires;
+    private readonly ITimer? _timer;
+    private Task? _released;
+
+    /// <param name="store">The queue.</param>
+    /// <param name="claims">The claims of one round. The first is for immediate use.</param>
+    /// <param name="claimFor">The time that a claim must have left when it is taken.</param>
+    public PrefetchBuffer(QueueStore store, List<Claim> claims, TimeSpan claimFor)
+    {
+        _store = store;
+        _waiting = new Queue<Claim>(claims);
+        _expires = claims[^1].Until - claimFor.Ticks;
+        First = _waiting.Dequeue();
+        if (_waiting.Count > 0)
+        {
+            var left = TimeSpan.FromTicks(Math.Clamp(_expires - store.Now, 0, QueueLimits.MaxBufferTime.Ticks));
+            _timer = store.Runner.Time.CreateTimer(state => _ = ReleaseAsync(), null, left, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    public Claim First { get; }
+
+    /// <summary>The next claim; null if there is none, or if the rest have waited too long.</summary>
+    public Claim? Take()
+    {
+        lock (_waiting)
+        {
+            return _waiting.Count > 0 && _released is null && _store.Now <= _expires ? _waiting.Dequeue() : null;
+        }
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _timer?.Dispose();
+        return new ValueTask(ReleaseAsync());
+    }
+
+    private Task ReleaseAsync()
+    {
+        lock (_waiting)
+        {
+            return _released ??= _store.ReleaseAsync(_waiting);
+        }
+    }
+}
