@@ -1,3 +1,4 @@
+using Akka;
 using Akka.Actor;
 
 namespace HarmonyDB.Samples.Orders;
@@ -8,5 +9,6 @@ internal sealed record PaymentOverdue(long Order);
 internal sealed class Deadlines : ReceiveActor
 {
     public Deadlines(Shop shop) =>
-        Receive<PaymentOverdue>(overdue => shop.CancelUnpaidAsync(overdue.Order).PipeTo(Sender));
+        Receive<PaymentOverdue>(overdue =>
+            shop.CancelUnpaidAsync(overdue.Order).PipeTo(Sender, success: () => Done.Instance));
 }

@@ -22,7 +22,6 @@ using (IHost first = await StartAsync(directory))
 using IHost second = await StartAsync(directory);
 Shop restarted = second.Services.GetRequiredService<Shop>();
 using var stopping = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-Task shipping = restarted.ShipAsync(stopping.Token);
 List<KeyValuePair<long, Order>> orders;
 do
 {
@@ -32,8 +31,6 @@ do
 while (orders.Exists(order => order.Value.State is OrderState.Placed or OrderState.Paid));
 
 orders.ForEach(order => Console.WriteLine($"{order.Key}: {order.Value}"));
-await stopping.CancelAsync();
-await shipping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 await second.StopAsync();
 OrderState[] expected = [OrderState.Shipped, OrderState.Cancelled, OrderState.Shipped];
 return orders.Select(order => order.Value.State).SequenceEqual(expected) ? 0 : 1;
@@ -42,6 +39,7 @@ static async Task<IHost> StartAsync(string directory)
 {
     HostApplicationBuilder builder = SampleNodes.CreateBuilder();
     builder.Services.AddSingleton<Shop>();
+    builder.Services.AddHarmonyWorker<long, Shipper>(Shop.Shipping);
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
         .WithHarmonyDb(db => db.DataDirectory = directory)
         .WithHarmonyCollections(Shop.ByCustomer)

@@ -1,4 +1,3 @@
-using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 
@@ -44,36 +43,15 @@ internal sealed class Shop(HarmonyCollections collections, HarmonyReminders remi
     });
 
     /// <summary>Cancels an order that is not paid. It is safe to repeat, as a reminder may fire twice.</summary>
-    public Task<bool> CancelUnpaidAsync(long id) =>
+    public Task CancelUnpaidAsync(long id) =>
         collections.TransactAsync(scope => TryMoveAsync(scope, id, OrderState.Placed, OrderState.Cancelled));
-
-    /// <summary>Ships paid orders until it is stopped. Any number of nodes may run this.</summary>
-    public async Task ShipAsync(CancellationToken stopping)
-    {
-        HarmonyQueue<long> queue = collections.Open(Shipping);
-        await foreach (Delivery<long> delivery in queue.ReceiveAsync(TimeSpan.FromSeconds(30), 8, stopping))
-        {
-            try
-            {
-                await collections.TransactAsync(async scope =>
-                {
-                    await TryMoveAsync(scope, delivery.Item, OrderState.Paid, OrderState.Shipped);
-                    await scope.Open(Shipping).AckAsync(delivery);
-                }, CancellationToken.None);
-            }
-            catch (HarmonyException e)
-            {
-                // Both writes happened or neither did. An item that is still queued comes back.
-                Console.WriteLine($"Order {delivery.Item}: {e.Message}");
-            }
-        }
-    }
 
     /// <summary>The orders of a customer, by their numbers.</summary>
     public IAsyncEnumerable<KeyValuePair<long, Order>> OrdersOf(string customer) =>
         collections.Open(Orders).FindAsync(ByCustomer, customer);
 
-    private static async Task<bool> TryMoveAsync(ICollectionScope scope, long id, OrderState from, OrderState to)
+    /// <summary>Changes the state of an order, and returns whether it had the expected one.</summary>
+    public static async Task<bool> TryMoveAsync(ICollectionScope scope, long id, OrderState from, OrderState to)
     {
         (bool found, Order order) = await scope.Open(Orders).TryGetAsync(id);
         if (!found || order.State != from)

@@ -4,6 +4,8 @@ using Akka.Configuration;
 using Akka.DependencyInjection;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Node;
@@ -173,7 +175,9 @@ internal sealed class HostedDatabases : Setup, IExtension
             ShutdownOrder.StopActorsFirst(system);
             foreach (HarmonyDbOptions options in _databases)
             {
-                if (HarmonyDb.Connect(system, options.Name) is HarmonyDb node && options.StopsHostOnFailure)
+                IHarmonyDb database = HarmonyDb.Connect(system, options.Name);
+                ShutdownOrder.AfterActorsStop(system, HeldClaims.Of(database).StopAsync);
+                if (database is HarmonyDb node && options.StopsHostOnFailure)
                 {
                     HarmonyDbHostedService.StopOnFailure(node, ServiceOf<IHostApplicationLifetime>(system));
                 }

@@ -126,7 +126,7 @@ public sealed class HostingTests : IDisposable
             .WithShardRegion<Receiver>(
                 "entities",
                 _ => Props.Create(() => new Receiver(_received)),
-                HashCodeMessageExtractor.Create(4, _ => null),
+                new ByTenant(),
                 new ShardOptions { StateStoreMode = StateStoreMode.DData })
             .WithHarmonyReminders(options => options.AddShardRegion<Receiver>("entities")));
         var cluster = Akka.Cluster.Cluster.Get(host.Services.GetRequiredService<ActorSystem>());
@@ -139,7 +139,128 @@ public sealed class HostingTests : IDisposable
         await Poll.UntilAsync("both have fired", () => _received.Distinct().Count() == 2);
         Assert.Equal(["a second", "a%2Fb first"], _received.Distinct().Order(StringComparer.Ordinal));
         Assert.Throws<InvalidOperationException>(reminders.ForActor<Receiver>);
+
+        ActorReminders cart = reminders.ForEntity<Receiver>("7");
+        await cart.ScheduleAsync("idle", new Touch("acme", "7"), TimeSpan.Zero, Hour);
+        await reminders.ForEntity<Receiver>("77").ScheduleAsync("other", new Touch("acme", "77"), Hour);
+        await Poll.UntilAsync("it has reached the tenant's shard", () => _received.Contains("acme/7"));
+        await Assert.ThrowsAsync<ArgumentException>(() => cart.ScheduleAsync("r", new Touch("acme", "8"), Hour));
+        await Assert.ThrowsAsync<ArgumentException>(() => cart.ScheduleAsync("r", new Touch("acme", null), Hour));
+        Assert.Equal("idle", (await cart.ListAsync().SingleAsync()).Key);
         await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task CronReminder_FollowsDaylightSaving_AndIsUnreadableForRelease030()
+    {
+        _time.SetUtcNow(Utc("03-26 12:00"));
+        using IHost host = await StartAsync("", WithActor);
+        ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
+        ActorReminders reminders = system.GetHarmonyReminders().ForActor<Receiver>();
+        await reminders.ScheduleAsync("report", new Note("report"), new CronSchedule("30 2 * * *", "Europe/Berlin"));
+        List<KeyValuePair<string, Reminder>> all = await reminders.ListAsync().ToListAsync();  // by name
+
+        Assert.Equal(new CronSchedule("30 2 * * *", "Europe/Berlin"), all.Single().Value.Cron);
+        var queue = system.GetHarmonyCollections().Open(new QueueDefinition<StoredReminder>("reminders.receiver"));
+        StoredReminder old = (await queue.PeekAsync("report"))!.Item with { Cron = null };
+        Assert.Throws<System.Runtime.Serialization.SerializationException>(() => old.Read(system));
+
+        // 02:30 does not exist on March 28, and occurs twice on October 31.
+        (string Now, string Next)[] steps =
+        [
+            ("03-27 01:30", "03-28 01:00"), ("03-28 01:00", "03-29 00:30"),
+            ("10-30 12:00", "10-31 00:30"), ("10-31 00:30", "11-01 01:30"),
+        ];
+        foreach ((string now, string next) in steps)
+        {
+            _time.SetUtcNow(Utc(now));
+            await Poll.UntilAsync(next, async () => (await reminders.GetAsync("report"))!.Due == Utc(next));
+        }
+
+        Assert.Equal(4, _received.Count);
+        await host.StopAsync();
+
+        static DateTimeOffset Utc(string time) => DateTimeOffset.Parse($"2027-{time}Z", null);
+    }
+
+    [Fact]
+    public async Task Reminder_ThatCouldNotFireAsScheduled_IsRejected()
+    {
+        using IHost host = await StartAsync("", akka => WithActor(akka)
+            .WithHarmonyDb(db => (db.Name, db.DataDirectory) = ("other", Path.Combine(_folder.FullPath, "other")))
+            .WithHarmonyCollections(options => options.Database = "other"));
+        ActorReminders reminders = host.Services.GetRequiredService<HarmonyReminders>().ForActor<Receiver>();
+
+        await Assert.ThrowsAsync<ArgumentException>(() => host.Services
+            .GetRequiredKeyedService<HarmonyCollections>("other")
+            .TransactAsync(scope => reminders.In(scope).ScheduleAsync("r", "m", Hour)));
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+            () => reminders.ScheduleAsync("r", "m", Timeout.InfiniteTimeSpan));
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => reminders.ScheduleAsync("r", "m", new CronSchedule("0 0 0 30 2 *", "UTC")));
+        await Assert.ThrowsAsync<NotSupportedException>(
+            () => reminders.ScheduleAsync("r", new ReminderMessageTests.Stamped(), Hour));
+        Assert.Empty(await reminders.ListAsync().ToListAsync());
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task StoppedReceiver_ClaimsNothing_AndItsSuccessorsLateReplyCounts_AndAnEndIsLogged()
+    {
+        using IHost host = await StartAsync("", akka => akka
+            .WithHarmonyCollections(options => options.Options = new CollectionOptions { TimeProvider = _time })
+            .WithHarmonyReminders(o => (o.AddActor<Receiver>("a").MaxAttempts, o.ReplyTimeout) = (2, Hour / 36_000)));
+        ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
+        ActorReminders reminders = system.GetHarmonyReminders().ForActor<Receiver>();
+        ConcurrentQueue<IActorRef> senders = [];
+        system.Stop(Register());
+        await Poll.UntilAsync("the stop is logged", () => Logged("delivers nothing from reminders.a"));
+        await reminders.ScheduleAsync("digest", "digest", TimeSpan.Zero, Hour);
+        await Poll.UntilAsync("the target is logged", () => Logged("reminders.a has due reminders"));
+        Assert.Equal(0, (await reminders.GetAsync("digest"))!.Attempts);
+
+        Register();
+        await Poll.UntilAsync("it has timed out", () => Logged("must reply") && !senders.IsEmpty);
+        senders.Single().Tell("done");
+        await Poll.UntilAsync("it is done", async () => (await reminders.GetAsync("digest"))!.Due > _time.GetUtcNow());
+
+        await Poll.UntilAsync("its end is logged", () =>
+        {
+            _time.Advance(Hour / 10);
+            return Logged("\"digest\" of reminders.a is a dead letter");
+        });
+        await host.StopAsync();
+
+        IActorRef Register()
+        {
+            IActorRef silent = system.ActorOf(a => a.ReceiveAny((_, context) => senders.Enqueue(context.Sender)));
+            ActorRegistry.For(system).Register<Receiver>(silent, overwrite: true);
+            return silent;
+        }
+    }
+
+    [Fact]
+    public async Task Stop_EndsAConsumerThatOutlivesIt_AndReleasesAllClaimsButTheDeferred()
+    {
+        var jobs = new QueueDefinition<int>("jobs");
+        using (IHost host = await StartAsync("", WithActor))
+        {
+            HarmonyQueue<int> queue = host.Services.GetRequiredService<HarmonyCollections>().Open(jobs);
+            await Task.WhenAll(Enumerable.Range(0, 4).Select(i => queue.EnqueueAsync(i, id: $"{i}").AsTask()));
+            await using IAsyncEnumerator<Delivery<int>> consumer = queue.ReceiveAsync(Hour).GetAsyncEnumerator();
+            await consumer.MoveNextAsync();
+            await queue.DeferAsync(consumer.Current, Hour);
+            await consumer.MoveNextAsync();
+            Task stopped = host.StopAsync();
+            await Poll.UntilAsync("the stop has begun", () => queue.Store.Held.Stopping.IsCancellationRequested);
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => consumer.MoveNextAsync().AsTask());
+            await stopped;
+        }
+
+        using IHost next = await StartAsync("", WithActor);
+        var items = next.Services.GetRequiredService<HarmonyCollections>().Open(jobs).ScanAsync("", default);
+        Assert.Equal([1, 0, 0, 0], await items.Select(item => item.Attempts).ToListAsync());
+        await next.StopAsync();
     }
 
     // HARMONY_REMINDERS=1000000 runs it at full size.
@@ -170,15 +291,15 @@ public sealed class HostingTests : IDisposable
         long with = await HeapOfAsync(
             akka => akka.WithHarmonyReminders(AddReceiver).WithActors((system, registry) => registry.Register<Receiver>(
                 system.ActorOf(actor => actor.ReceiveAny((_, _) => Interlocked.Increment(ref delivered))))),
-            _ => Poll.UntilAsync("all slots are taken", () => Volatile.Read(ref delivered) >= 64));
+            _ => Poll.UntilAsync("all slots are taken", () => Volatile.Read(ref delivered) >= 16));
 
-        Assert.Equal(64, delivered);
+        Assert.Equal(16, delivered);
         Assert.InRange(with - without, long.MinValue, TotalBytes / 4);
 
         static void AddReceiver(HarmonyRemindersOptions options)
         {
             options.AddActor<Receiver>("receiver");
-            options.MaxConcurrentDeliveries = 64;
+            options.MaxConcurrentDeliveries = 16;
             options.ReplyTimeout = Hour;
         }
     }
@@ -221,20 +342,41 @@ public sealed class HostingTests : IDisposable
 
     public sealed record Note(string Text);
 
+    public sealed record Touch(string Tenant, string? Cart);
+
+    private sealed class ByTenant : IMessageExtractor
+    {
+        public string? EntityId(object message) => ((Touch)message).Cart;
+
+        public object EntityMessage(object message) => message;
+
+        public string ShardId(object message) => ShardId("", message);
+
+        public string ShardId(string entityId, object? messageHint = null) => messageHint is Touch t ? t.Tenant : "0";
+    }
+
     /// <summary>Replies to each note, but to "flaky" first not at all and then with a failure.</summary>
     private sealed class Receiver : ReceiveActor
     {
-        public Receiver(ConcurrentQueue<string> received) => Receive<Note>(note =>
+        public Receiver(ConcurrentQueue<string> received)
         {
-            received.Enqueue($"{Self.Path.Name} {note.Text}");
-            if (note.Text != "flaky" || received.Count > 2)
+            Receive<Touch>(_ =>
             {
+                received.Enqueue($"{Self.Path.Parent.Name}/{Self.Path.Name}");
                 Sender.Tell(Akka.Done.Instance);
-            }
-            else if (received.Count == 2)
+            });
+            Receive<Note>(note =>
             {
-                Sender.Tell(new Status.Failure(new InvalidOperationException("not now")));
-            }
-        });
+                received.Enqueue($"{Self.Path.Name} {note.Text}");
+                if (note.Text != "flaky" || received.Count > 2)
+                {
+                    Sender.Tell(Akka.Done.Instance);
+                }
+                else if (received.Count == 2)
+                {
+                    Sender.Tell(new Status.Failure(new InvalidOperationException("not now")));
+                }
+            });
+        }
     }
 }

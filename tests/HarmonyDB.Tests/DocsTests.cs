@@ -55,9 +55,10 @@ public sealed partial class DocsTests
     [Theory]
     [InlineData("README.md")]
     [InlineData("docs/api.md")]
-    public void Examples_OfAPage_AreLinesOfTheSamples(string page)
+    [InlineData("docs/queues.md", "tests/HarmonyDB.Collections.Tests")]
+    public void Examples_OfAPage_AreLinesOfTheSamples(string page, string more = "samples")
     {
-        string[] samples = [.. Files("samples", "*.cs").Select(file => Unindented(Read(file)))];
+        string[] samples = [.. Files("samples", "*.cs").Union(Files(more, "*.cs")).Select(f => Unindented(Read(f)))];
         string[] paragraphs =
         [
             .. from block in Blocks(page)

@@ -53,7 +53,7 @@ public static class HarmonyCollectionsExtensions
         configure(options);
         HostedCollections.Add(builder, new() { Database = options.Database }, nameof(WithHarmonyReminders))
             .Add(options);
-        return builder.AddStartup((system, _) => ReminderDispatcher.StartAll(system, options));
+        return builder.AddStartup((system, _) => new ReminderDispatcher(system, options).Start());
     }
 
     /// <summary>The collections of a database, as the service <see cref="HarmonyCollections"/> has them.</summary>

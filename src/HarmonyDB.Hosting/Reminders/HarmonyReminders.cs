@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Akka.Serialization;
+using Akka.Hosting;
 using HarmonyDB.Collections;
 
 namespace HarmonyDB.Hosting;
@@ -43,7 +43,7 @@ public sealed class HarmonyReminders
 
     private ActorReminders For(Type key, string? entityId) =>
         _targets.TryGetValue(key, out var added) && added.Target.IsRegion == (entityId is not null)
-            ? new ActorReminders(_system, _collections, added.Queue, entityId, Time)
+            ? new ActorReminders(_system, _collections, added.Target, added.Queue, entityId, Time)
             : throw new InvalidOperationException(
                 $"{key} is not such a target of reminders. In WithHarmonyReminders, call "
                 + $"{(entityId is null ? "AddActor" : "AddShardRegion")}<{key.Name}>(name).");
@@ -54,7 +54,11 @@ public sealed class HarmonyReminders
 /// <param name="Due">When its current occurrence is scheduled.</param>
 /// <param name="Period">The time between occurrences; null if it fires once.</param>
 /// <param name="Attempts">How often the delivery of this occurrence has begun.</param>
-public sealed record Reminder(object Message, DateTimeOffset Due, TimeSpan? Period, int Attempts);
+public sealed record Reminder(object Message, DateTimeOffset Due, TimeSpan? Period, int Attempts)
+{
+    /// <summary>Its cron schedule; null if it has none.</summary>
+    public CronSchedule? Cron { get; init; }
+}
 
 /// <summary>The reminders of one actor or entity, each with a name. Thread-safe.</summary>
 /// <remarks>Calls are durable when they return, and fail as those of <see cref="HarmonyCollections"/> do.</remarks>
@@ -62,6 +66,7 @@ public sealed class ActorReminders
 {
     private readonly ExtendedActorSystem _system;
     private readonly ICollectionScope _scope;
+    private readonly ReminderTarget _target;
     private readonly QueueDefinition<StoredReminder> _queue;
     private readonly string? _entityId;
     private readonly TimeProvider _time;
@@ -69,22 +74,30 @@ public sealed class ActorReminders
     internal ActorReminders(
         ExtendedActorSystem system,
         ICollectionScope scope,
+        ReminderTarget target,
         QueueDefinition<StoredReminder> queue,
         string? entityId,
         TimeProvider time)
     {
         _system = system;
         _scope = scope;
+        _target = target;
         _queue = queue;
         _entityId = entityId;
         _time = time;
     }
 
     /// <summary>The same reminders in a transaction, so that they change together with its collections.</summary>
+    /// <exception cref="ArgumentException">The transaction belongs to another database.</exception>
     public ActorReminders In(ICollectionScope transaction)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        return new ActorReminders(_system, transaction, _queue, _entityId, _time);
+        return transaction.Open(_queue).Store.Runner.Database == _scope.Open(_queue).Store.Runner.Database
+            ? new ActorReminders(_system, transaction, _target, _queue, _entityId, _time)
+            : throw new ArgumentException(
+                $"The transaction is not on the database of {_queue.Name}. Use the service HarmonyCollections of that "
+                + "database, or set HarmonyRemindersOptions.Database.",
+                nameof(transaction));
     }
 
     /// <summary>Schedules a reminder, in place of any with this name.</summary>
@@ -95,6 +108,8 @@ public sealed class ActorReminders
     /// The time between occurrences, 1 ms to 100 years; null fires once. Missed occurrences fire once in all.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="NotSupportedException">The message's serializer would not return it as it is.</exception>
+    /// <exception cref="ArgumentException">The region would route the message to another entity.</exception>
     public async Task ScheduleAsync(
         string name,
         object message,
@@ -102,28 +117,20 @@ public sealed class ActorReminders
         TimeSpan? period = null,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(message);
         if (period is { } every)
         {
             ArgumentOutOfRangeException.ThrowIfLessThan(every, TimeSpan.FromMilliseconds(1), nameof(period));
             ArgumentOutOfRangeException.ThrowIfGreaterThan(every, TimeSpan.FromDays(36_500), nameof(period));
         }
 
-        Serializer serializer = _system.Serialization.FindSerializerFor(message);
-        var reminder = new StoredReminder(
-            _entityId,
-            due,
-            period,
-            serializer.Identifier,
-            Serialization.ManifestFor(serializer, message),
-            _system.Serialization.Serialize(message));
+        StoredReminder reminder = ToStored(message, due, period);
         await _scope.Open(_queue).EnqueueAsync(reminder, due, IdOf(name), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Schedules a reminder after a delay, in place of any with this name.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="message">The message.</param>
-    /// <param name="delay">The time from now until it fires first.</param>
+    /// <param name="delay">The time from now until it fires first; not infinite, and at most 100 years.</param>
     /// <param name="period">The time between occurrences; null fires once.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public Task ScheduleAsync(
@@ -132,29 +139,74 @@ public sealed class ActorReminders
         TimeSpan delay,
         TimeSpan? period = null,
         CancellationToken cancellationToken = default) =>
-        ScheduleAsync(name, message, _time.GetUtcNow() + delay, period, cancellationToken);
+        delay != Timeout.InfiniteTimeSpan && delay <= TimeSpan.FromDays(36_500)
+            ? ScheduleAsync(name, message, _time.GetUtcNow() + delay, period, cancellationToken)
+            : throw new ArgumentOutOfRangeException(
+                nameof(delay), delay, "It is infinite or over 100 years. To stop a reminder, call CancelAsync.");
+
+    /// <summary>Schedules a reminder for the times of a cron schedule, in place of any with this name.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="schedule">When it fires. Missed occurrences fire once in all.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="ArgumentException">The schedule never occurs.</exception>
+    public async Task ScheduleAsync(
+        string name, object message, CronSchedule schedule, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(schedule);
+        DateTimeOffset due = schedule.NextAfter(_time.GetUtcNow()) ?? throw new ArgumentException(
+            $"\"{schedule.Expression}\" never occurs. Check its day and month.", nameof(schedule));
+        StoredReminder reminder = ToStored(message, due, null).On(schedule);
+        await _scope.Open(_queue).EnqueueAsync(reminder, due, IdOf(name), cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Cancels a reminder, and returns whether it existed. A message in flight may still arrive.</summary>
     public Task<bool> CancelAsync(string name, CancellationToken cancellationToken = default) =>
         _scope.Open(_queue).CancelAsync(IdOf(name), cancellationToken).AsTask();
 
     /// <summary>Reads a reminder; null if there is none with this name.</summary>
-    public async Task<Reminder?> GetAsync(string name, CancellationToken cancellationToken = default)
+    public async Task<Reminder?> GetAsync(string name, CancellationToken cancellationToken = default) =>
+        await _scope.Open(_queue).PeekAsync(IdOf(name), cancellationToken).ConfigureAwait(false) is { } found
+            ? FromStored(found)
+            : null;
+
+    /// <summary>Reads the reminders in the order of their names, at one revision, without dead letters.</summary>
+    public IAsyncEnumerable<KeyValuePair<string, Reminder>> ListAsync(CancellationToken cancellationToken = default) =>
+        _scope.Open(_queue).ScanAsync(IdPrefix(), cancellationToken)
+            .Select(item => KeyValuePair.Create(item.Id[IdPrefix().Length..], FromStored(item)));
+
+    private StoredReminder ToStored(object message, DateTimeOffset due, TimeSpan? period)
     {
-        if (await _scope.Open(_queue).PeekAsync(IdOf(name), cancellationToken).ConfigureAwait(false) is not { } found)
+        ArgumentNullException.ThrowIfNull(message);
+        if (_entityId is not null && _target.Find(ActorRegistry.For(_system)) is { } region)
         {
-            return null;
+            if (EntityRouting.EntityOf(region, message) is { Length: > 0 } named && named != _entityId)
+            {
+                throw new ArgumentException(
+                    $"The message is for the entity \"{named}\", not \"{_entityId}\". Pass that id to ForEntity.",
+                    nameof(message));
+            }
+
+            // Fails now if the delivery would.
+            EntityRouting.Address(region, _entityId, message);
         }
 
-        StoredReminder stored = found.Item;
-        object message = _system.Serialization.Deserialize(stored.Message, stored.Serializer, stored.Manifest);
-        return new Reminder(message, stored.Due, stored.Period, found.Attempts);
+        (int serializer, string manifest, byte[] bytes) = MessageCheck.Serialize(_system, message);
+        return new StoredReminder(_entityId, due, period, serializer, manifest, bytes);
+    }
+
+    private Reminder FromStored(QueueItem<StoredReminder> item)
+    {
+        StoredReminder stored = item.Item;
+        return new(stored.Read(_system), stored.Due, stored.Period, item.Attempts) { Cron = stored.Cron?.ToSchedule() };
     }
 
     // The first '/' ends the entity's id, so any in it is escaped.
+    private string IdPrefix() => _entityId is null ? "" : $"{_entityId.Replace("%", "%25").Replace("/", "%2F")}/";
+
     private string IdOf(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return _entityId is null ? name : $"{_entityId.Replace("%", "%25").Replace("/", "%2F")}/{name}";
+        return IdPrefix() + name;
     }
 }

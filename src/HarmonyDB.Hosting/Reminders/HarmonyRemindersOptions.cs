@@ -11,6 +11,7 @@ public sealed class HarmonyRemindersOptions
     public string? Database { get; set; }
 
     /// <summary>How long a receiver may take to reply: 1 ms to 1 day. Default: 10 seconds.</summary>
+    /// <remarks>It starts again with each reply to a reminder that this node sent earlier.</remarks>
     public TimeSpan ReplyTimeout
     {
         get;
@@ -23,6 +24,7 @@ public sealed class HarmonyRemindersOptions
     } = TimeSpan.FromSeconds(10);
 
     /// <summary>The most replies that this node awaits from one target; at least 1. Default: 256.</summary>
+    /// <remarks>It sends fewer while they queue up at the receiver.</remarks>
     public int MaxConcurrentDeliveries
     {
         get;
@@ -50,7 +52,7 @@ public sealed class HarmonyRemindersOptions
     internal IReadOnlyList<ReminderTarget> Targets => _targets;
 
     /// <summary>Adds an actor of the <c>ActorRegistry</c>, such as a singleton, as a target.</summary>
-    /// <remarks>A node delivers the target's reminders from the time that its registry has the key.</remarks>
+    /// <remarks>A node delivers the target's reminders while its registry has a running actor for the key.</remarks>
     /// <typeparam name="TKey">The actor's key in the registry.</typeparam>
     /// <param name="name">
     /// The stored name of the target: 1 to 118 ASCII letters, digits, '.', '-' and '_'. Its reminders are in the queue

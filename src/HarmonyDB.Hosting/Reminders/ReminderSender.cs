@@ -1,0 +1,130 @@
+using Akka.Actor;
+using Akka.Event;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>Delivers the due reminders of a target to one actor. Only those in delivery are in memory.</summary>
+internal sealed class ReminderSender(
+    ActorSystem system,
+    HarmonyCollections collections,
+    QueueDefinition<StoredReminder> queue,
+    HarmonyRemindersOptions options,
+    IActorRef receiver)
+    : QueueConsumer<StoredReminder>(collections.Open(queue), TimeSpan.FromSeconds(25))
+{
+    private const int MaxLateReplies = 1024;
+
+    private static readonly TimeSpan LateReplyTime = TimeSpan.FromMinutes(10);
+
+    private readonly ReplyWindow _window =
+        new(options.MaxConcurrentDeliveries, options.ReplyTimeout, TimeProvider.System);
+
+    private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(HarmonyReminders));
+    private int _lateReplies;
+
+    public bool HasReceiverStopped { get; set; }
+
+    // A message that stops each new receiver must back off, or it would block all others.
+    protected override bool ReleasesAborted => !HasReceiverStopped;
+
+    protected override int Limit => _window.CurrentSize();
+
+    protected override TimeSpan LimitInterval => ReplyWindow.ProbeInterval / 2;
+
+    private DateTimeOffset Now => Queue.Store.Runner.Time.GetUtcNow();
+
+    protected override async Task HandleAsync(Delivery<StoredReminder> delivery, CancellationToken token)
+    {
+        StoredReminder reminder = delivery.Item;
+        object message = reminder.Read(system);
+        message = reminder.Entity is null ? message : EntityRouting.Address(receiver, reminder.Entity, message);
+
+        // A node that lacks the time zone must fail before the message is sent.
+        reminder.NextAfter(Now);
+
+        var listening = new CancellationTokenSource();
+        Task<object> reply = receiver.Ask<object>(message, Timeout.InfiniteTimeSpan, listening.Token);
+        var entry = _window.Add();
+        while (!reply.IsCompleted && !token.IsCancellationRequested && _window.TimeLeft(entry) is { Ticks: > 0 } left)
+        {
+            await ((Task)reply).WaitAsync(left, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        bool hasReply = reply.IsCompleted;
+        _window.Remove(entry, hasReply, Running);
+        if (!hasReply)
+        {
+            _ = AcceptLateReplyAsync(delivery, reply, listening);
+            if (token.IsCancellationRequested)
+            {
+                throw new OperationCanceledException("The receiver has stopped, or the reminder has changed.", token);
+            }
+
+            throw new TimeoutException(
+                $"No reply within {options.ReplyTimeout}. The receiver must reply to a reminder when it is done. "
+                + "PipeTo replies for a Task without a result only if it is given \"success:\".");
+        }
+
+        listening.Dispose();
+        if (await reply.ConfigureAwait(false) is Status.Failure failure)
+        {
+            throw failure.Cause ?? new InvalidOperationException("The receiver replied with a failure.");
+        }
+    }
+
+    protected override Task AcknowledgeAsync(Delivery<StoredReminder> delivery) =>
+        delivery.Item is { Period: null, Cron: null }
+            ? base.AcknowledgeAsync(delivery)
+            : collections.TransactAsync(async scope =>
+            {
+                await scope.Open(queue).AckAsync(delivery).ConfigureAwait(false);
+                await ScheduleNextAsync(scope, delivery).ConfigureAwait(false);
+            });
+
+    protected override void LogWarning(Exception cause, string message) => _log.Warning("{0}", message);
+
+    protected override void LogError(Exception? cause, string message) => _log.Error(cause, "{0}", message);
+
+    private async Task ScheduleNextAsync(ICollectionScope scope, Delivery<StoredReminder> delivery)
+    {
+        if (delivery.Item.NextAfter(Now) is { } next)
+        {
+            await scope.Open(queue).EnqueueAsync(next, next.Due, delivery.Id).ConfigureAwait(false);
+        }
+    }
+
+    // Otherwise a receiver whose mailbox is always longer than the timeout would get the same reminder forever.
+    private async Task AcceptLateReplyAsync(
+        Delivery<StoredReminder> delivery, Task<object> reply, CancellationTokenSource listening)
+    {
+        try
+        {
+            listening.CancelAfter(Interlocked.Increment(ref _lateReplies) <= MaxLateReplies ? LateReplyTime : default);
+            using CancellationTokenRegistration stop = Queue.Store.Held.Stopping.Register(listening.Cancel);
+            if (await reply.ConfigureAwait(false) is Status.Failure)
+            {
+                return;
+            }
+
+            await collections.TransactAsync(async scope =>
+            {
+                if (await scope.Open(queue).PeekAsync(delivery.Id).ConfigureAwait(false) is { Attempts: > 0 } stored
+                    && stored.Record.Payload.Span.SequenceEqual(delivery.Record.Payload.Span))
+                {
+                    await scope.Open(queue).CancelAsync(delivery.Id).ConfigureAwait(false);
+                    await ScheduleNextAsync(scope, delivery).ConfigureAwait(false);
+                }
+            }).ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            // The attempt has failed already, and the reminder fires again.
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _lateReplies);
+            listening.Dispose();
+        }
+    }
+}

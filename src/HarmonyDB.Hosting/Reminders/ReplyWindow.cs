@@ -1,0 +1,90 @@
+namespace HarmonyDB.Hosting;
+
+/// <summary>The reminders that await a target's replies: how many there may be, and when each times out.</summary>
+/// <remarks>
+/// A timeout starts again with each reply to an earlier reminder, so waiting behind those does not count. The replies
+/// to other nodes are not seen, so the window also keeps the mailbox short: it shrinks while replies take much longer
+/// than the fastest, and grows otherwise. Thread-safe.
+/// </remarks>
+internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider time)
+{
+    /// <summary>After this long without a reply one more is sent, so that unanswered ones block no others.</summary>
+    public static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(1);
+
+    private readonly LinkedList<(long Sent, long Since)> _waiting = [];
+    private TimeSpan _fastest;
+    private long _changed;
+    private bool _isCongested;
+    private int _size = 1;
+
+    /// <summary>How many reminders may be in delivery now.</summary>
+    public int CurrentSize()
+    {
+        lock (_waiting)
+        {
+            TimeSpan quiet = time.GetElapsedTime(_changed);
+            if (_waiting.Count == 0 && quiet >= IdleTime)
+            {
+                Resize(1);
+            }
+            else if (_waiting.Count >= _size && !_isCongested && quiet >= ProbeInterval)
+            {
+                Resize(_size + 1);
+            }
+
+            return _size;
+        }
+    }
+
+    public LinkedListNode<(long Sent, long Since)> Add()
+    {
+        lock (_waiting)
+        {
+            long now = time.GetTimestamp();
+            if (_waiting.Count == 0)
+            {
+                (_fastest, _isCongested, _changed) = (timeout, false, now);
+            }
+
+            return _waiting.AddLast((now, now));
+        }
+    }
+
+    public TimeSpan TimeLeft(LinkedListNode<(long Sent, long Since)> entry)
+    {
+        lock (_waiting)
+        {
+            return timeout - time.GetElapsedTime(entry.Value.Since);
+        }
+    }
+
+    /// <param name="entry">The reminder.</param>
+    /// <param name="hasReply">Whether the receiver replied, even with a failure.</param>
+    /// <param name="inUse">How many are in delivery. A window that is mostly unused does not grow.</param>
+    public void Remove(LinkedListNode<(long Sent, long Since)> entry, bool hasReply, int inUse)
+    {
+        lock (_waiting)
+        {
+            if (hasReply)
+            {
+                long now = time.GetTimestamp();
+                for (var later = entry.Next; later is not null; later = later.Next)
+                {
+                    later.ValueRef.Since = now;
+                }
+
+                TimeSpan taken = time.GetElapsedTime(entry.Value.Sent, now);
+                _fastest = taken < _fastest ? taken : _fastest;
+                _isCongested = taken > _fastest + (timeout / 4);
+                Resize(_isCongested ? _size - 1 : inUse >= _size / 2 ? _size + 1 : _size);
+            }
+
+            _isCongested &= hasReply;
+            _waiting.Remove(entry);
+        }
+    }
+
+    private void Resize(int size) => (_size, _changed) = (Math.Clamp(size, 1, maxSize), time.GetTimestamp());
+}

@@ -1,0 +1,17 @@
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>Handles the items of a queue for <c>AddHarmonyWorker</c>. Each item has its own service scope.</summary>
+/// <typeparam name="T">The type of the items.</typeparam>
+public interface IQueueHandler<T>
+{
+    /// <summary>Handles an item, at least once. Returning acknowledges it, and an exception retries it.</summary>
+    /// <remarks>
+    /// The worker leaves an item alone that the handler has acknowledged, retried or deferred. For writes that happen
+    /// exactly once, acknowledge it at the end of their transaction.
+    /// </remarks>
+    /// <param name="delivery">The item. Its claim is renewed until the task ends.</param>
+    /// <param name="cancellationToken">Cancelled when the claim is found lost, or the time to drain is over.</param>
+    Task HandleAsync(Delivery<T> delivery, CancellationToken cancellationToken);
+}

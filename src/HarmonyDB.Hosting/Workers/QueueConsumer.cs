@@ -1,0 +1,209 @@
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>
+/// Handles a queue's items concurrently. It claims only what it can begin at once, renews the claims, and records each
+/// outcome.
+/// </summary>
+internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFor)
+{
+    private const int MaxRecordAttempts = 3;
+
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _counting = new();
+    private TaskCompletionSource? _finished;
+    private int _running;
+
+    protected HarmonyQueue<T> Queue => queue;
+
+    protected string Name => queue.Store.Stored.Name;
+
+    protected int Running => Volatile.Read(ref _running);
+
+    /// <summary>How many items may run now; at least 1.</summary>
+    protected abstract int Limit { get; }
+
+    /// <summary>How soon <see cref="Limit"/> may rise although no item finishes.</summary>
+    protected virtual TimeSpan LimitInterval => Timeout.InfiniteTimeSpan;
+
+    /// <summary>Whether an aborted item is released; if not, its attempt has failed.</summary>
+    protected virtual bool ReleasesAborted => true;
+
+    /// <summary>Runs until it is stopped and each item has an outcome.</summary>
+    /// <param name="stop">Ends the claiming.</param>
+    /// <param name="abort">Cancels the handlers.</param>
+    public async Task RunAsync(CancellationToken stop, CancellationToken abort)
+    {
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stop, queue.Store.Held.Stopping);
+        queue.Store.Buried += OnBuried;
+        while (!stopping.IsCancellationRequested)
+        {
+            Claimer claimer = queue.Join();
+            try
+            {
+                await ClaimAsync(claimer, stopping.Token, abort).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                if (!stopping.IsCancellationRequested)
+                {
+                    LogError(e, $"Cannot receive from {Name}. Trying again in {RestartDelay}.");
+                }
+
+                await Task.Delay(RestartDelay, stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await WaitUntilAsync(() => Running == 0, CancellationToken.None).ConfigureAwait(false);
+            queue.Leave(claimer);
+        }
+
+        queue.Store.Buried -= OnBuried;
+    }
+
+    /// <summary>Handles an item. An exception fails the attempt.</summary>
+    protected abstract Task HandleAsync(Delivery<T> delivery, CancellationToken token);
+
+    protected virtual Task AcknowledgeAsync(Delivery<T> delivery) => queue.AckAsync(delivery).AsTask();
+
+    protected abstract void LogWarning(Exception cause, string message);
+
+    protected abstract void LogError(Exception? cause, string message);
+
+    private void OnBuried(QueueRecord item) => LogError(
+        null,
+        $"{KeyEncoding.Describe(item.Id)} of {Name} is a dead letter after {item.Attempts} attempts, and its "
+        + $"deliveries have ended. To resume them, run: harmony collections requeue {Name} ID");
+
+    private async Task ClaimAsync(Claimer claimer, CancellationToken stop, CancellationToken abort)
+    {
+        while (true)
+        {
+            await WaitUntilAsync(() => Running < Limit, stop).ConfigureAwait(false);
+            List<Claim> claims =
+                await claimer.TakeAsync(new Demand(claimFor, () => Limit - Running), stop).ConfigureAwait(false);
+            if (stop.IsCancellationRequested)
+            {
+                await queue.Store.ReleaseAsync(claims).ConfigureAwait(false);
+                return;
+            }
+
+            Interlocked.Add(ref _running, claims.Count);
+            claims.ForEach(claim => _ = ProcessAsync(queue.DeliveryOf(claim), abort));
+        }
+    }
+
+    private async Task WaitUntilAsync(Func<bool> condition, CancellationToken token)
+    {
+        while (true)
+        {
+            token.ThrowIfCancellationRequested();
+            Task finished;
+            lock (_counting)
+            {
+                if (condition())
+                {
+                    return;
+                }
+
+                _finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                finished = _finished.Task;
+            }
+
+            await finished.WaitAsync(LimitInterval, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ProcessAsync(Delivery<T> delivery, CancellationToken abort)
+    {
+        try
+        {
+            try
+            {
+                await HandleAndRenewAsync(delivery, abort).ConfigureAwait(false);
+            }
+            catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
+            {
+                await RecordAsync(delivery, () => queue.Store.ReleaseAsync([delivery.Claim])).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e)
+            {
+                string error = $"{e.GetType().Name}: {e.Message}";
+                LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
+                await RecordAsync(delivery, () => queue.RetryAsync(delivery, error, CancellationToken.None).AsTask())
+                    .ConfigureAwait(false);
+                return;
+            }
+
+            await RecordAsync(delivery, () => AcknowledgeAsync(delivery)).ConfigureAwait(false);
+        }
+        catch (DeliveryLostException)
+        {
+            // It was replaced or cancelled meanwhile, often by its handler.
+        }
+        catch (Exception e)
+        {
+            LogWarning(e, $"\"{delivery.Id}\" of {Name} may be delivered again: {e.Message}");
+        }
+        finally
+        {
+            lock (_counting)
+            {
+                Interlocked.Decrement(ref _running);
+                _finished?.TrySetResult();
+            }
+        }
+    }
+
+    private async Task HandleAndRenewAsync(Delivery<T> delivery, CancellationToken abort)
+    {
+        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort);
+        Task work = HandleAsync(delivery, cancel.Token);
+        for (bool holds = true; holds;)
+        {
+            await work.WaitAsync(claimFor / 3, queue.Store.Runner.Time, abort)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (work.IsCompleted || delivery.IsSettled || abort.IsCancellationRequested)
+            {
+                break;
+            }
+
+            try
+            {
+                holds = await queue.Store.RenewAsync(delivery.Claim, claimFor, CancellationToken.None)
+                    .ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is HarmonyException or ObjectDisposedException)
+            {
+                LogWarning(e, $"Cannot renew the claim on \"{delivery.Id}\" of {Name}: {e.Message}");
+            }
+
+            if (!holds && !delivery.IsSettling)
+            {
+                await cancel.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        await work.ConfigureAwait(false);
+    }
+
+    // It is safe to repeat after an unknown outcome: if the write has committed, the claim is lost.
+    private static async Task RecordAsync(Delivery<T> delivery, Func<Task> write)
+    {
+        for (int attempt = 1; !delivery.IsSettled; attempt++)
+        {
+            try
+            {
+                await write().ConfigureAwait(false);
+                return;
+            }
+            catch (HarmonyException e) when ((e.IsTransient || e.MayHaveHappened) && attempt < MaxRecordAttempts)
+            {
+                await Task.Delay(Backoff.After(attempt)).ConfigureAwait(false);
+            }
+        }
+    }
+}
