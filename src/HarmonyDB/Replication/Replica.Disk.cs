@@ -203,7 +203,8 @@ internal sealed partial class Replica
     /// </summary>
     public void SnapshotChecked(string? problem, bool lackedSpace = false)
     {
-        _snapshotLackedSpaceAt = lackedSpace ? _node!.LastIndex : null;
+        // The chunks that were in flight fail too, for another reason.
+        _snapshotLackedSpaceAt = lackedSpace ? _node!.LastIndex : problem is null ? null : _snapshotLackedSpaceAt;
         _receiving.Checked(problem, _node!);
         Pump();
     }
