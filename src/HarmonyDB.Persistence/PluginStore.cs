@@ -21,6 +21,7 @@ internal sealed class PluginStore
 
     private readonly PluginSettings _settings;
     private readonly Lazy<(IEventStreams Calls, IEventStreams Probe)> _streams;
+    private readonly WriteGate _gate;
     private readonly CallOrder _order = new();
     private readonly SemaphoreSlim _inFlight = new(MaxCallsInFlight);
 
@@ -37,6 +38,7 @@ internal sealed class PluginStore
     public PluginStore(ActorSystem system, PluginSettings settings, Func<TimeSpan, IEventStreams>? open = null)
     {
         _settings = settings;
+        _gate = WriteGate.Of(system);
         open ??= timeout =>
             HarmonyDb.Connect(system, settings.Database).WithTimeout(timeout).Streams(settings.JournalName);
         _streams = new(() => (open(settings.CallTimeout), open(HealthTimeout)));
@@ -226,6 +228,22 @@ internal sealed class PluginStore
             }
 
             await Task.Delay(ShutdownProbeInterval).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Waits for the <see cref="WriteGate"/>, within a call's time.</summary>
+    public async ValueTask PassGateAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _gate.WhenOpen(_settings.PluginId).WaitAsync(_settings.CallTimeout, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw new RequestTimeoutException(
+                "A projection with StartsAtEnd has yet to record the journal's end. Check that the database has a "
+                + "quorum and free space.");
         }
     }
 

@@ -58,6 +58,7 @@ internal sealed class WriteCall
     public async Task<IImmutableList<Exception?>?> StoreAsync(
         IEventStreams streams, CancellationToken cancellationToken)
     {
+        await _store.PassGateAsync(cancellationToken).ConfigureAwait(false);
         while (_stored < _writes.Count)
         {
             int count = _isSplit ? 1 : _writes.Count;

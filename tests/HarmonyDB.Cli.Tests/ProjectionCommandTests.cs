@@ -20,7 +20,7 @@ public sealed class ProjectionCommandTests(RealCluster cluster) : IClassFixture<
         """;
 
     [Fact]
-    public async Task Commands_ListPauseResumeAndDrop()
+    public async Task Commands_ListPauseResumeDropAndSkip()
     {
         Assert.Equal("There are no projections.\n", (await RunAsync("list")).Error);
         long hourAgo = DateTime.UtcNow.AddHours(-1).Ticks;
@@ -53,6 +53,10 @@ public sealed class ProjectionCommandTests(RealCluster cluster) : IClassFixture<
         string keys = (await cluster.RunAsync("get", "--prefix", "/harmony/")).Output;
         Assert.Contains("/2/", keys, StringComparison.Ordinal);
         Assert.DoesNotContain("/10/", keys, StringComparison.Ordinal);
+
+        Assert.Contains("version 2, parked ", (await RunAsync("skip", "balances")).Output, StringComparison.Ordinal);
+        Assert.Matches(@"balances +2 +stopped +- +3 +0\.0 s +1", (await RunAsync("list")).Output);
+        Assert.Equal(ExitCode.Failed, (await RunAsync("skip", "balances")).ExitCode);
     }
 
     [Fact]

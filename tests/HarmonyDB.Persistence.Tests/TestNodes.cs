@@ -54,10 +54,12 @@ internal sealed class TestNodes : IAsyncDisposable
     public IHost HostOf(ActorSystem system) =>
         _hosts.Single(host => host.Services.GetRequiredService<ActorSystem>() == system);
 
-    public async Task<ActorSystem> StartAsync(Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> configure)
+    public async Task<ActorSystem> StartAsync(
+        Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> configure, Action<IServiceCollection>? services = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddAkka("shop", akka => configure(akka.AddHocon(AkkaSettings, HoconAddMode.Prepend)));
+        services?.Invoke(builder.Services);
         IHost host = builder.Build();
         try
         {

@@ -68,39 +68,8 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     /// waits as long as the projection is paused, failing or without an owner, so give it a token with a deadline.
     /// </summary>
     /// <exception cref="InvalidDataException">The checkpoint key was overwritten with another value.</exception>
-    public async Task WaitAsync(string name, int version, CancellationToken cancellationToken = default)
-    {
-        var keys = new ProjectionKeys(name, version);
-        long? target = null;
-        while (true)
-        {
-            StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
-            if (stored is { Checkpoint: { } value, Dropping: null })
-            {
-                // Positions alone cannot tell: the journal's last event may have another tag, or be deleted.
-                ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(value);
-                EventQuery last = Pending(checkpoint) with { Through = target ?? long.MaxValue, Last = 1 };
-                target = checkpoint.Position >= target
-                    ? null
-                    : (await FirstAsync(checkpoint, last, cancellationToken).ConfigureAwait(false))?.Position;
-                if (target is null)
-                {
-                    return;
-                }
-            }
-
-            using var recheck = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            recheck.CancelAfter(RecheckInterval);
-            try
-            {
-                await stored.WaitForChangeAsync(database, keys.Checkpoint, recheck.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-            }
-        }
-    }
+    public Task WaitAsync(string name, int version, CancellationToken cancellationToken = default) =>
+        WaitAsync(name, version, null, cancellationToken);
 
     /// <summary>Lists the events that the projection has parked, in the journal's order.</summary>
     /// <exception cref="InvalidDataException">The key of one was overwritten with another value.</exception>
@@ -125,6 +94,43 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         return InterruptAsync(keys, change, cancellationToken);
     }
 
+    /// <summary>Parks the event at which a projection is failing, so that it continues with the next one.</summary>
+    /// <param name="name">The projection.</param>
+    /// <param name="version">Its version.</param>
+    /// <param name="position">The position of its status's failure. So a repeated call skips no second event.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>False if that event is not failing, or is not the next one; nothing was changed then.</returns>
+    /// <exception cref="InvalidDataException">One of its keys was overwritten with another value.</exception>
+    public async Task<bool> SkipAsync(
+        string name, int version, long position, CancellationToken cancellationToken = default)
+    {
+        var keys = new ProjectionKeys(name, version);
+        while (await ReadAsync(keys, cancellationToken).ConfigureAwait(false)
+            is { Checkpoint: { } value, Failure: { } failure, Dropping: null } stored)
+        {
+            ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(value);
+            if (ProjectionJson.DecodeFailure(failure).Position != position
+                || (await NextAsync(checkpoint, cancellationToken).ConfigureAwait(false))?.Position != position)
+            {
+                break;
+            }
+
+            TxnOperation[] writes =
+            [
+                new PutRequest(keys.ParkedAt(position), failure.Value),
+                new PutRequest(keys.Checkpoint, ProjectionJson.Encode(checkpoint with { Position = position })),
+                new DeleteRangeRequest(keys.Failure),
+                new DeleteRangeRequest(keys.Owner),
+            ];
+            if (await TryAsync(stored.IsUnchanged(keys.Checkpoint), writes, cancellationToken).ConfigureAwait(false))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>
     /// Deletes a version's read model, parked events and checkpoint, in steps. An external target is not touched. If a
     /// running program still has this version, it then starts again from the beginning.
@@ -141,6 +147,40 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
 
         await FinishDropAsync(keys, cancellationToken).ConfigureAwait(false);
         return true;
+    }
+
+    /// <summary>Waits as the public method does, and lets the caller reject each checkpoint that it reads.</summary>
+    internal async Task WaitAsync(
+        string name, int version, Action<ProjectionCheckpoint>? check, CancellationToken cancellationToken)
+    {
+        var keys = new ProjectionKeys(name, version);
+        long? target = null;
+        while (true)
+        {
+            StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+            if (stored is { Checkpoint: { } value, Dropping: null })
+            {
+                ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(value);
+                check?.Invoke(checkpoint);
+
+                // Positions alone cannot tell: the journal's last event may have another tag, or be deleted.
+                target = checkpoint.Position >= target
+                    ? null
+                    : await new ProjectionEvents(database, checkpoint.Definition)
+                        .LastAsync(checkpoint.Position, target ?? long.MaxValue, cancellationToken)
+                        .ConfigureAwait(false);
+                if (target is null)
+                {
+                    return;
+                }
+            }
+
+            // A long wait would otherwise begin traces for every batch.
+            BackgroundWork.Begin();
+            await stored
+                .WaitForChangeAsync(database, keys.Checkpoint, keys.Checkpoint, RecheckInterval, cancellationToken)
+                .ConfigureAwait(false);
+        }
     }
 
     /// <summary>Completes a drop, if one has begun. Any number of callers may do that at the same time.</summary>
@@ -181,9 +221,6 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             cancellationToken);
     }
 
-    private static EventQuery Pending(ProjectionCheckpoint checkpoint) =>
-        new() { Tag = checkpoint.Definition.Tag, After = checkpoint.Position, Limit = 1 };
-
     private async Task<ProjectionStatus> AddProgressAsync(
         ProjectionStatus status, ProjectionKeys keys, StoredProjection stored, CancellationToken cancellationToken)
     {
@@ -193,7 +230,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         }
 
         ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(stored.Checkpoint);
-        StoredEvent? next = await FirstAsync(checkpoint, Pending(checkpoint), cancellationToken).ConfigureAwait(false);
+        StoredEvent? next = await NextAsync(checkpoint, cancellationToken).ConfigureAwait(false);
         var count = new RangeRequest(keys.Parked, RangeEnd.OfPrefix(keys.Parked)) { CountOnly = true };
         return status with
         {
@@ -225,8 +262,6 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     private Task<StoredProjection> ReadAsync(ProjectionKeys keys, CancellationToken cancellationToken) =>
         StoredProjection.ReadAsync(database, keys, cancellationToken);
 
-    private async Task<StoredEvent?> FirstAsync(
-        ProjectionCheckpoint checkpoint, EventQuery query, CancellationToken cancellationToken) =>
-        (await database.Streams(checkpoint.Definition.Journal).ReadAsync(query, cancellationToken)
-            .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false))?[0];
+    private Task<StoredEvent?> NextAsync(ProjectionCheckpoint checkpoint, CancellationToken cancellationToken) =>
+        new ProjectionEvents(database, checkpoint.Definition).FirstAsync(checkpoint.Position, cancellationToken);
 }

@@ -6,16 +6,26 @@ using System.Text.Json.Serialization.Metadata;
 namespace HarmonyDB.Client;
 
 /// <summary>What is fixed for a version of a projection.</summary>
-/// <param name="Kind"><c>read-model</c> or <c>external</c>.</param>
+/// <param name="Kind"><c>read-model</c> or <c>external</c>; with <c>+tags</c> if it has several.</param>
 /// <param name="Journal">The journal's name.</param>
 /// <param name="Tag">The tag of its events; null for all events.</param>
 /// <param name="Indexes">Describes a read model's indexes.</param>
 internal sealed record ProjectionDefinition(string Kind, string Journal, string? Tag = null, string? Indexes = null)
 {
+    /// <summary>Two or more tags in ordinal order, in place of <see cref="Tag"/>.</summary>
+    public IReadOnlyList<string>? Tags { get; init; }
+
+    public bool Matches(ProjectionDefinition other) =>
+        this == other with { Tags = Tags } && (Tags ?? []).SequenceEqual(other.Tags ?? []);
+
     /// <summary>Describes it in messages.</summary>
-    public override string ToString() =>
-        $"[{Kind}, journal \"{Journal}\", {(Tag is null ? "all events" : $"tag \"{Tag}\"")}"
-        + $"{(Indexes is null ? "" : $", indexes {Indexes}")}]";
+    public override string ToString()
+    {
+        string events = Tags is not null ? $"tags \"{string.Join("\", \"", Tags)}\""
+            : Tag is not null ? $"tag \"{Tag}\""
+            : "all events";
+        return $"[{Kind}, journal \"{Journal}\", {events}{(Indexes is null ? "" : $", indexes {Indexes}")}]";
+    }
 }
 
 /// <summary>The value of a projection's checkpoint key.</summary>
@@ -31,6 +41,12 @@ internal sealed record ProjectionCheckpoint(ProjectionDefinition Definition, ulo
 
     /// <summary>The position that an external target has. It is lower after an event that was parked.</summary>
     public long TargetPosition { get; init; }
+
+    /// <summary>A position that the target had while the journal ended before it; null for none.</summary>
+    public long? ForeignPosition { get; init; }
+
+    /// <summary>The most events of the next batch, after one that was too slow; null for no limit.</summary>
+    public int? BatchLimit { get; init; }
 
     /// <summary>Whether it has reached the end of the journal once.</summary>
     public bool HasCaughtUp { get; init; }

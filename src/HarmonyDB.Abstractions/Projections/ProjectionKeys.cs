@@ -29,6 +29,7 @@ internal sealed class ProjectionKeys
         State = Key("state");
         Checkpoint = Key("state", "checkpoint");
         Owner = Key("state", "owner");
+        Handover = Key("state", "handover");
         Paused = Key("state", "paused");
         Dropping = Key("state", "dropping");
         Failure = Key("state", "failure");
@@ -43,13 +44,16 @@ internal sealed class ProjectionKeys
 
     public int Version { get; }
 
-    /// <summary>The prefix of the next five keys.</summary>
+    /// <summary>The prefix of the next six keys.</summary>
     public byte[] State { get; }
 
     /// <summary>Every commit compares and rewrites it, so any other write of it fences the owner.</summary>
     public byte[] Checkpoint { get; }
 
     public byte[] Owner { get; }
+
+    /// <summary>The owner key that another node asks for. It sorts between the failure and the owner.</summary>
+    public byte[] Handover { get; }
 
     public byte[] Paused { get; }
 
@@ -73,6 +77,9 @@ internal sealed class ProjectionKeys
 
     /// <summary>The key of a parked event. These keys sort by position.</summary>
     public byte[] ParkedAt(long position) => Key("parked", position.ToString("D19", CultureInfo.InvariantCulture));
+
+    /// <summary>The prefix of the outbox's ledger. All versions share it, and a drop keeps it.</summary>
+    public string Outbox(string journal) => $"{Root}outbox/{Name}/{Uri.EscapeDataString(journal)}/";
 
     /// <summary>Names the projection in messages.</summary>
     public override string ToString() => $"{Name} (version {Version})";

@@ -56,8 +56,8 @@ public enum ProjectionState
 }
 
 /// <summary>An error of a projection: one that is being retried, or that of a parked event.</summary>
-/// <param name="Error">The exception's type and message, cut to 1,000 characters.</param>
-/// <param name="Attempts">How many attempts have failed.</param>
+/// <param name="Error">The types and messages of the exception and its causes, cut to 1,000 characters.</param>
+/// <param name="Attempts">How many attempts have failed, without those during an outage of the database.</param>
 /// <param name="Time">When the last attempt failed.</param>
 public sealed record ProjectionFailure(string Error, int Attempts, DateTimeOffset Time)
 {

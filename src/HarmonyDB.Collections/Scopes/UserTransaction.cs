@@ -22,6 +22,7 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
     /// <summary>Notes a write that cannot join the body that caused it. Only one attempt may make those.</summary>
     public static void NoteOutsideWrite()
     {
+        WriterScope.ThrowIfInBatch();
         if (Current.Value is { } attempt
             && (Interlocked.CompareExchange(ref attempt.Owner._wroteOutside, attempt, null) ?? attempt) != attempt)
         {
@@ -56,7 +57,7 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         }
 
         scope.ThrowIfNestedFailed();
-        if (outer is not null && transaction.Writes.Count > 0)
+        if (transaction.Writes.Count > 0)
         {
             Current.Value = outer;
             NoteOutsideWrite();

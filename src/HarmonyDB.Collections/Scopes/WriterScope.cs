@@ -12,27 +12,73 @@ namespace HarmonyDB.Collections;
 /// </remarks>
 /// <param name="catalog">The prefix and the indexes.</param>
 /// <param name="reader">Reads the state after the owner's last commit. Only keys and values are used.</param>
-internal sealed class WriterScope(Catalog catalog, ICollectionReader reader)
+/// <param name="outbox">Takes the operations on queues; null rejects queues.</param>
+internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, WriterOutbox? outbox = null)
     : TransactionScope(catalog, new Transaction(reader, TransactionMode.Exclusive))
 {
     // 64 groups of 48 leave room for 16 operations and 80 comparisons of the owner in a request of 128.
     private const int GroupSize = 48;
 
+    private static readonly AsyncLocal<WriterScope?> Current = new();
+
     /// <summary>The number of keys written.</summary>
-    public int WriteCount => Transaction.Writes.Count;
+    public int WriteCount => Transaction.Writes.Count + (outbox?.Transaction.Writes.Count ?? 0);
 
     /// <summary>The bytes of the keys and values written.</summary>
-    public long WriteBytes => Transaction.Writes.Bytes;
+    public long WriteBytes => Transaction.Writes.Bytes + (outbox?.Transaction.Writes.Bytes ?? 0);
+
+    /// <summary>Whether no commit can hold the batch.</summary>
+    public bool IsTooLarge => WriteCount > Transaction.MaxWrites || outbox?.Transaction.Reads.IsOverLimit == true;
+
+    /// <summary>Rejects a write that would commit on its own, if the caller is part of a batch.</summary>
+    public static void ThrowIfInBatch()
+    {
+        if (Current.Value is { HasEnded: false })
+        {
+            throw new InvalidOperationException(
+                "A projection's handler writes outside of its model, which every retry and rebuild would repeat. Use "
+                + "model.Open(queue) for a queue, and In(model) for reminders. To change another collection of the "
+                + "application, enqueue an item whose worker does that.");
+        }
+    }
+
+    /// <summary>Makes the rest of the calling async method a part of this batch, until the batch ends.</summary>
+    public void ForbidOutsideWrites() => Current.Value = this;
+
+    public override THandle Open<THandle>(CollectionDefinition<THandle> definition) =>
+        outbox is not null && definition is { Descriptor.Kind: CollectionKind.Queue }
+            ? outbox.Open(this, definition)
+            : base.Open(definition);
 
     /// <summary>Sets the savepoint, in place of any earlier one.</summary>
-    public void Save() => Transaction.Writes.Save();
+    /// <param name="position">Identifies the cause of the following writes to the outbox.</param>
+    public void Save(long position = 0)
+    {
+        Transaction.Writes.Save();
+        outbox?.Save(position);
+    }
 
     /// <summary>Discards the writes since the savepoint.</summary>
-    public void Rollback() => Transaction.Writes.Rollback();
+    public void Rollback()
+    {
+        Transaction.Writes.Rollback();
+        outbox?.Rollback();
+    }
 
-    /// <summary>A put or a delete for each key written, in key order.</summary>
+    public void ThrowIfTooLarge()
+    {
+        if (IsTooLarge)
+        {
+            throw new TransactionTooLargeException(
+                $"The event writes more than {Transaction.MaxWrites} keys, with two for each item of a queue, or reads "
+                + $"more than {ReadSet.MaxGuards} keys of queues.");
+        }
+    }
+
+    /// <summary>A put or a delete for each key written under the prefix, in key order.</summary>
     public TxnOperation[] Writes() => Transaction.Writes.ToOperations();
 
     /// <summary>The writes as at most 64 operations of a request, to which the owner may add 16.</summary>
-    public TxnOperation[] ToOperations() => CommitRequest.Nest(Writes(), GroupSize);
+    public TxnOperation[] ToOperations() =>
+        CommitRequest.Nest([.. Writes(), .. outbox?.Transaction.Writes.ToOperations() ?? []], GroupSize);
 }

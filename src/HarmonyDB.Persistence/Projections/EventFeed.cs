@@ -18,11 +18,7 @@ internal sealed class EventFeed : IAsyncDisposable
     private long _readyBytes;
     private long _missedPosition;
 
-    public EventFeed(IEventStreams streams, string? tag, long after)
-    {
-        var query = new EventQuery { Tag = tag, After = after, Follow = true, OnMissed = NoteMissed };
-        _reading = Task.Run(() => ReadAsync(streams, query));
-    }
+    public EventFeed(ProjectionEvents events, long after) => _reading = Task.Run(() => ReadAsync(events, after));
 
     /// <summary>The position of the newest event that was deleted before it was read; 0 for none.</summary>
     public long MissedPosition => Volatile.Read(ref _missedPosition);
@@ -63,24 +59,24 @@ internal sealed class EventFeed : IAsyncDisposable
     // The empty page wakes the consumer. If there is no capacity for it, the consumer is not waiting.
     private void NoteMissed(long position)
     {
-        if (position > MissedPosition)
+        while (MissedPosition is var known && position > known)
         {
-            Volatile.Write(ref _missedPosition, position);
+            Interlocked.CompareExchange(ref _missedPosition, position, known);
             _pages.Writer.TryWrite([]);
         }
     }
 
-    private async Task ReadAsync(IEventStreams streams, EventQuery query)
+    private async Task ReadAsync(ProjectionEvents events, long after)
     {
         try
         {
             await foreach (IReadOnlyList<StoredEvent> page in
-                streams.ReadAsync(query, _stop.Token).ConfigureAwait(false))
+                events.FollowAsync(after, NoteMissed, _stop.Token).ConfigureAwait(false))
             {
                 await _pages.Writer.WriteAsync(page, _stop.Token).ConfigureAwait(false);
             }
 
-            _pages.Writer.Complete(new InvalidOperationException($"No event can follow position {query.After}."));
+            _pages.Writer.Complete(new InvalidOperationException($"No event can follow position {after}."));
         }
         catch (Exception e)
         {

@@ -28,6 +28,7 @@ public abstract class ExternalProjection(string name, int version = 1) : Project
     /// <summary>
     /// Handles a batch, whose effects must be durable when the task completes. After an exception the events come
     /// again, one stored event at a time. After a takeover a batch may repeat while the old owner still runs it.
+    /// A call whose token was cancelled has failed, even if it returns; the events then come in smaller batches.
     /// </summary>
     /// <param name="batch">At least one event.</param>
     /// <param name="cancellationToken">Cancelled on a timeout, and when this node loses the projection.</param>
@@ -49,7 +50,7 @@ public abstract class ExternalProjection(string name, int version = 1) : Project
     /// <param name="cancellationToken">As for <see cref="HandleAsync"/>.</param>
     public virtual Task OnRestoredAsync(long position, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    internal override ProjectionDefinition Define(string journal) => new("external", journal, Tag);
+    internal override ProjectionDefinition Define(string journal) => Define("external", journal, null);
 
     internal override IProjectionSink CreateSink(ProjectionTerm term) => new ExternalSink(this, term);
 }

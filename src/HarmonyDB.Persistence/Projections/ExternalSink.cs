@@ -16,7 +16,7 @@ internal sealed class ExternalSink(ExternalProjection projection, ProjectionTerm
     {
         using HandlerCall call = term.BeginCall(cancellationToken);
         (ProjectionCheckpoint next, bool isTargetAhead) =
-            await ResumeAsync(checkpoint, call.Token).ConfigureAwait(false);
+            await ResumeAsync(checkpoint, call).ConfigureAwait(false);
         if (!isTargetAhead && checkpoint.ClusterId == term.ClusterId)
         {
             return next;
@@ -25,8 +25,9 @@ internal sealed class ExternalSink(ExternalProjection projection, ProjectionTerm
         // The application may rewind its target in response.
         long position = next.Position;
         term.Log.Restored(position);
-        await projection.OnRestoredAsync(position, call.Token).ConfigureAwait(false);
-        (next, _) = await ResumeAsync(checkpoint, call.Token).ConfigureAwait(false);
+        await call.RunAsync<ExternalProjection>(term.Instances, target => target.OnRestoredAsync(position, call.Token))
+            .ConfigureAwait(false);
+        (next, _) = await ResumeAsync(checkpoint, call).ConfigureAwait(false);
         return next with { RestoredPosition = position };
     }
 
@@ -66,7 +67,7 @@ internal sealed class ExternalSink(ExternalProjection projection, ProjectionTerm
         {
             _delivered.UnionWith(lanes.Where((_, lane) => errors[lane] is null)
                 .SelectMany(lane => lane.Events, (_, envelope) => ((Sequence)envelope.Offset).Value));
-            return new SinkResult(0) { Error = failure, Suspects = count };
+            return new SinkResult(0) { Error = failure, Suspects = [.. events.Take(count)] };
         }
 
         _delivered.RemoveWhere(position => position <= through);
@@ -76,13 +77,20 @@ internal sealed class ExternalSink(ExternalProjection projection, ProjectionTerm
 
     // Where to continue, and whether the target has a position that a restore has lost.
     private async Task<(ProjectionCheckpoint Checkpoint, bool IsTargetAhead)> ResumeAsync(
-        ProjectionCheckpoint checkpoint, CancellationToken cancellationToken)
+        ProjectionCheckpoint checkpoint, HandlerCall call)
     {
-        long? stored = await projection.LoadPositionAsync(cancellationToken).ConfigureAwait(false);
+        CancellationToken cancellationToken = call.Token;
+        long? stored = null;
+        await call.RunAsync<ExternalProjection>(
+            term.Instances, async target => stored = await target.LoadPositionAsync(call.Token).ConfigureAwait(false))
+            .ConfigureAwait(false);
         if (stored is not null && projection.Parallelism > 1)
         {
             throw new InvalidOperationException("A target that stores the position needs a Parallelism of 1.");
         }
+
+        bool isForeign = stored == checkpoint.ForeignPosition;
+        checkpoint = checkpoint with { ForeignPosition = null };
 
         // If the target is as it was left, the checkpoint is still right, and may be past events that were parked.
         _after = stored ?? checkpoint.Position;
@@ -93,11 +101,9 @@ internal sealed class ExternalSink(ExternalProjection projection, ProjectionTerm
 
         PositionLoss? loss = await term.Streams.FindLossAsync(_after, cancellationToken).ConfigureAwait(false);
         long end = (await term.Streams.StatisticsAsync(cancellationToken).ConfigureAwait(false)).Position;
-        if (loss is null && (_after < 0 || _after > end))
+        if (isForeign || (loss is null && (_after < 0 || _after > end)))
         {
-            throw new InvalidOperationException(
-                $"The target has the position {_after}, and the journal ends at {end}. If it was filled from "
-                + "another journal, empty it.");
+            throw new ForeignPositionException(_after, end);
         }
 
         long position = Math.Max(loss?.KeptThrough ?? _after, checkpoint.Start);
@@ -108,12 +114,21 @@ internal sealed class ExternalSink(ExternalProjection projection, ProjectionTerm
     {
         try
         {
-            await projection.HandleAsync(batch, call.Token).ConfigureAwait(false);
+            await call.RunAsync<ExternalProjection>(term.Instances, target => target.HandleAsync(batch, call.Token))
+                .ConfigureAwait(false);
             return null;
         }
         catch (Exception e)
         {
-            return call.Explain(e);
+            return e;
         }
     }
+}
+
+/// <summary>The target has a position that is not from this journal, however far that grows.</summary>
+internal sealed class ForeignPositionException(long position, long end) : InvalidOperationException(
+    $"The target had the position {position} before the journal did; the journal ends at {end}. If it was filled from "
+    + "another journal, empty it. If the position is right, drop this version of the projection.")
+{
+    public long Position => position;
 }

@@ -33,8 +33,24 @@ internal sealed class HandlerCall : IDisposable
         _cancellation.CancelAfter(_timeout);
     }
 
-    /// <summary>Replaces a cancellation with the timeout that caused it.</summary>
-    public Exception Explain(Exception error) => error is OperationCanceledException && Token.IsCancellationRequested
+    /// <summary>Runs the application's code. If the token has fired it has failed, even if it returns.</summary>
+    /// <exception cref="TimeoutException">The token has fired.</exception>
+    public async Task RunAsync<T>(ProjectionInstances instances, Func<T, Task> attempt)
+        where T : Projection
+    {
+        try
+        {
+            await instances.UseAsync(attempt).ConfigureAwait(false);
+            Token.ThrowIfCancellationRequested();
+        }
+        catch (Exception e) when (Token.IsCancellationRequested)
+        {
+            throw Explain(e);
+        }
+    }
+
+    /// <summary>Names the timeout if there was one. Clients report a cancellation with all kinds of errors.</summary>
+    public Exception Explain(Exception error) => Token.IsCancellationRequested
         ? new TimeoutException($"The handler took longer than its HandlerTimeout of {_timeout}.", error)
         : error;
 

@@ -23,14 +23,14 @@ public sealed class HarmonyProjections(ActorSystem system)
     /// Adds a projection to this node until its ActorSystem stops; for programs without Akka.Hosting. It leaves
     /// <c>harmony.compaction.mode</c> as it is, so turn that on.
     /// </summary>
-    /// <param name="projection">The projection.</param>
+    /// <param name="projection">The projection. It is not disposed.</param>
     /// <param name="role">Only nodes with this role in <c>akka.cluster.roles</c> run it; null for all nodes.</param>
     /// <exception cref="ArgumentException">The node has a projection of that name.</exception>
     /// <exception cref="ConfigurationException">Its journal is not one of HarmonyDB's.</exception>
     public void Start(Projection projection, string? role = null)
     {
         ArgumentNullException.ThrowIfNull(projection);
-        _node.Start(projection, role);
+        _node.Start(new ProjectionInstances(projection), role);
     }
 
     /// <summary>
@@ -46,6 +46,7 @@ public sealed class HarmonyProjections(ActorSystem system)
     /// out outages, pauses and failing events, so give it a token with a deadline.
     /// </summary>
     /// <exception cref="NodeStoppedException">This node has stopped.</exception>
+    /// <exception cref="InvalidDataException">The version is stored with another definition.</exception>
     public async Task WaitAsync(string name, CancellationToken cancellationToken = default)
     {
         ProjectionContext context = _node.Find(name);
@@ -53,7 +54,9 @@ public sealed class HarmonyProjections(ActorSystem system)
         {
             try
             {
-                await context.Catalog.WaitAsync(name, context.Keys.Version, cancellationToken).ConfigureAwait(false);
+                await context.Catalog
+                    .WaitAsync(name, context.Keys.Version, context.ThrowIfDefinitionDiffers, cancellationToken)
+                    .ConfigureAwait(false);
                 return;
             }
             catch (HarmonyException e) when (e.IsTransient)
@@ -83,6 +86,13 @@ public sealed class HarmonyProjections(ActorSystem system)
     {
         ProjectionContext context = _node.Find(name);
         return context.Catalog.SetPausedAsync(name, context.Keys.Version, paused, cancellationToken);
+    }
+
+    /// <inheritdoc cref="ProjectionCatalog.SkipAsync"/>
+    public Task<bool> SkipAsync(string name, long position, CancellationToken cancellationToken = default)
+    {
+        ProjectionContext context = _node.Find(name);
+        return context.Catalog.SkipAsync(name, context.Keys.Version, position, cancellationToken);
     }
 
     /// <inheritdoc cref="ProjectionCatalog.DropAsync"/>

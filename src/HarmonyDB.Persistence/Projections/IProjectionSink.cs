@@ -5,7 +5,7 @@ namespace HarmonyDB.Persistence;
 /// <summary>Calls one kind of projection's handler during one term of ownership. Not thread-safe.</summary>
 internal interface IProjectionSink
 {
-    /// <summary>Prepares for events: at first, and after every failure, whose writes it forgets.</summary>
+    /// <summary>Prepares for events: at first, and after every failure.</summary>
     /// <returns>The checkpoint to continue from.</returns>
     /// <exception cref="Exception">The application's code failed.</exception>
     Task<ProjectionCheckpoint> StartAsync(ProjectionCheckpoint checkpoint, CancellationToken cancellationToken);
@@ -22,12 +22,18 @@ internal sealed record SinkResult(int Handled)
     /// <summary>The writes to commit with the checkpoint.</summary>
     public IReadOnlyList<TxnOperation> Writes { get; init; } = [];
 
+    /// <summary>What the outbox has read. The commit needs it to be unchanged.</summary>
+    public IReadOnlyList<TxnCompare> Guards { get; init; } = [];
+
+    /// <summary>Runs after the commit.</summary>
+    public Action? Committed { get; init; }
+
     /// <summary>The position that an external target has now; null if that has not changed.</summary>
     public long? TargetPosition { get; init; }
 
     /// <summary>Why it has handled no more; null if nothing failed.</summary>
     public Exception? Error { get; init; }
 
-    /// <summary>How many of the following events may have caused the error.</summary>
-    public int Suspects { get; init; } = 1;
+    /// <summary>The events that may have caused the error; null for the one after those handled.</summary>
+    public IReadOnlyList<StoredEvent>? Suspects { get; init; }
 }

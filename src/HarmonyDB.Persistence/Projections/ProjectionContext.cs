@@ -12,18 +12,21 @@ internal sealed class ProjectionContext
     private readonly Lazy<HarmonyReadJournal> _readJournal;
 
     /// <param name="system">The node.</param>
-    /// <param name="projection">The projection.</param>
+    /// <param name="instances">The projection.</param>
     /// <param name="journal">Its journal's section.</param>
     /// <param name="database">Its journal's database.</param>
     public ProjectionContext(
-        ExtendedActorSystem system, Projection projection, PluginSettings journal, IHarmonyDb database)
+        ExtendedActorSystem system, ProjectionInstances instances, PluginSettings journal, IHarmonyDb database)
     {
         _readJournal = new(() => new HarmonyReadJournal(system, journal.PluginId));
-        Projection = projection;
+        Projection projection = instances.First;
+        Instances = instances;
         Database = database;
         Streams = database.Streams(journal.JournalName);
         Catalog = new ProjectionCatalog(database);
         Definition = projection.Define(journal.JournalName);
+        Events = new ProjectionEvents(database, Definition);
+        QueueRunner = new TransactionRunner(database, new CollectionOptions());
         ReadModel = projection is ReadModelProjection model ? StandaloneScope.ReadOnly(model.Catalog, database) : null;
         NodeName = system.Provider.DefaultAddress is { Host: { } host, Port: { } port }
             ? $"{host}:{port}"
@@ -32,7 +35,10 @@ internal sealed class ProjectionContext
         Metrics = new ProjectionMetrics(projection.Keys);
     }
 
-    public Projection Projection { get; }
+    public ProjectionInstances Instances { get; }
+
+    /// <summary>The instance that provides the options.</summary>
+    public Projection Projection => Instances.First;
 
     public ProjectionKeys Keys => Projection.Keys;
 
@@ -42,6 +48,11 @@ internal sealed class ProjectionContext
     public bool HoldsData => Database is HarmonyDb;
 
     public IEventStreams Streams { get; }
+
+    public ProjectionEvents Events { get; }
+
+    /// <summary>The database and the clock of the outbox's queues.</summary>
+    public TransactionRunner QueueRunner { get; }
 
     public ProjectionCatalog Catalog { get; }
 
@@ -57,24 +68,21 @@ internal sealed class ProjectionContext
 
     public ProjectionMetrics Metrics { get; }
 
-    /// <summary>Why this program cannot run the stored version; null if it can.</summary>
-    public string? Conflict { get; private set; }
-
-    /// <summary>Deserializes an event, and applies the journal's event adapters.</summary>
-    public List<EventEnvelope> Decode(StoredEvent stored) => _readJournal.Value.Envelopes(stored);
+    /// <summary>Deserializes an event, and applies the journal's event adapters. Empty if it is left out.</summary>
+    public List<EventEnvelope> Decode(StoredEvent stored) =>
+        Projection.IncludesInternalEvents || !InternalStreams.Contains(stored.Stream)
+            ? _readJournal.Value.Envelopes(stored)
+            : [];
 
     /// <summary>Keeps a program from continuing a checkpoint that means something else.</summary>
     /// <exception cref="InvalidDataException">The version was created with another definition.</exception>
     public void ThrowIfDefinitionDiffers(ProjectionCheckpoint? checkpoint)
     {
-        string? conflict = checkpoint is null || checkpoint.Definition == Definition
-            ? null
-            : $"The projection {Keys} was created as {checkpoint.Definition}, and this program has it as {Definition}. "
-                + "Give it a higher version.";
-        Conflict = conflict;
-        if (conflict is not null)
+        if (checkpoint is not null && !checkpoint.Definition.Matches(Definition))
         {
-            throw new InvalidDataException(conflict);
+            throw new InvalidDataException(
+                $"The projection {Keys} was created as {checkpoint.Definition}, and this program has it as "
+                + $"{Definition}. Give it a higher version.");
         }
     }
 }

@@ -6,31 +6,62 @@ namespace HarmonyDB.Persistence;
 /// <summary>Judges a node's projections. They are never worse than degraded, since a restart would not help.</summary>
 internal static class ProjectionHealth
 {
+    private const int MaxNamedEvents = 3;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1.5);
 
-    public static async Task<HealthCheckResult> CheckAsync(
-        IReadOnlyCollection<ProjectionContext> projections, CancellationToken cancellationToken)
+    public static async Task<HealthCheckResult> CheckAsync(ProjectionNode node, CancellationToken cancellationToken)
     {
-        string?[] found = await Task.WhenAll(projections.Select(context => ProblemAsync(context, cancellationToken)))
-            .ConfigureAwait(false);
-        return found.OfType<string>().Order(StringComparer.Ordinal).ToArray() is [_, ..] problems
-            ? HealthCheckResult.Degraded(string.Join('\n', problems))
-            : HealthCheckResult.Healthy("All projections are running.");
+        BackgroundWork.Begin();
+        if (!node.HasStarted)
+        {
+            return HealthCheckResult.Degraded("The projections are starting.");
+        }
+
+        Finding[] found = await Task.WhenAll(node.All
+            .OrderBy(context => context.Keys.Name, StringComparer.Ordinal)
+            .Select(context => ExamineAsync(context, cancellationToken))).ConfigureAwait(false);
+        string parked = string.Concat(found.Select(finding => finding.Parked));
+        return found.Select(finding => finding.Problem).OfType<string>().ToArray() is [_, ..] problems
+            ? HealthCheckResult.Degraded(string.Join('\n', problems) + parked)
+            : HealthCheckResult.Healthy($"All projections are running.{parked}");
     }
 
-    private static async Task<string?> ProblemAsync(ProjectionContext context, CancellationToken cancellationToken)
+    private static async Task<Finding> ExamineAsync(ProjectionContext context, CancellationToken cancellationToken)
     {
-        ProjectionStatus status;
+        ProjectionKeys keys = context.Keys;
+        IHarmonyDb database = context.Database.WithTimeout(Timeout);
+        var catalog = new ProjectionCatalog(database);
         try
         {
-            status = await new ProjectionCatalog(context.Database.WithTimeout(Timeout))
-                .StatusAsync(context.Keys.Name, context.Keys.Version, cancellationToken).ConfigureAwait(false);
+            StoredProjection stored =
+                await StoredProjection.ReadAsync(database, keys, cancellationToken).ConfigureAwait(false);
+            context.ThrowIfDefinitionDiffers(
+                stored.Checkpoint is { } value ? ProjectionJson.DecodeCheckpoint(value) : null);
+            ProjectionStatus status =
+                await catalog.StatusAsync(keys.Name, keys.Version, cancellationToken).ConfigureAwait(false);
+            if (status.Parked == 0)
+            {
+                return new Finding(ProblemOf(context, status));
+            }
+
+            List<ProjectionFailure> first = await catalog.ParkedAsync(keys.Name, keys.Version, cancellationToken)
+                .Take(MaxNamedEvents).ToListAsync(cancellationToken).ConfigureAwait(false);
+            return new Finding(
+                ProblemOf(context, status),
+                $"\nThe projection {keys} has parked {status.Parked} of its events: {string.Join("; ", first)}");
+        }
+        catch (InvalidDataException e)
+        {
+            return new Finding(e.Message);
         }
         catch (HarmonyException e)
         {
-            return $"The status of the projection {context.Keys} cannot be read: {e.Message}";
+            return new Finding($"The status of the projection {keys} cannot be read: {e.Message}");
         }
+    }
 
+    private static string? ProblemOf(ProjectionContext context, ProjectionStatus status)
+    {
         string? problem = status switch
         {
             { State: ProjectionState.Dropping } => "is being dropped.",
@@ -42,6 +73,9 @@ internal static class ProjectionHealth
                 $"misses events that were deleted before it got them; the newest had offset {missed}.",
             _ => null,
         };
-        return context.Conflict ?? (problem is null ? null : $"The projection {context.Keys} {problem}");
+        return problem is null ? null : $"The projection {context.Keys} {problem}";
     }
+
+    // Parked events stay until a rebuild. If they degraded the check, they would hide every later problem.
+    private sealed record Finding(string? Problem, string Parked = "");
 }

@@ -20,17 +20,23 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
     public void CaughtUp(long position) =>
         log.Info("The projection {0} has caught up, at offset {1}.", projection, position);
 
-    public void Failed(ProjectionFailure failure, Exception error) => log.Error(
-        error, "The projection {0} has failed in attempt {1}, and retries: {2}", projection, failure.Attempts, failure);
+    public void Failed(ProjectionFailure failure, Exception error, bool isLast) => log.Error(
+        error,
+        "The projection {0} has failed in attempt {1}, {2}: {3}",
+        projection,
+        failure.Attempts,
+        isLast ? "the last one" : "and retries",
+        failure);
 
     public void BatchFailed(int events, Exception error) => log.Warning(
         error, "A batch of {0} events has failed. The projection {1} retries them one by one.", events, projection);
 
-    public void Parked(ProjectionFailure failure, Exception error) =>
-        log.Error(error, "The projection {0} has parked {1}", projection, failure);
+    public void Parked(ProjectionFailure failure) =>
+        log.Error("The projection {0} has parked {1}", projection, failure);
 
-    public void Stalled(ProjectionFailure failure) => log.Error(
-        "This node gives up the projection {0} until its handler returns: {1}", projection, failure);
+    public void Stalled() => log.Error("This node gives up the projection {0} until its handler returns.", projection);
+
+    public void NotDisposed(Exception error) => log.Error(error, "Disposing the projection {0} failed.", projection);
 
     public void Missed(long position) => log.Warning(
         "The projection {0} misses events that were deleted before it got them; the newest had offset {1}. Call "

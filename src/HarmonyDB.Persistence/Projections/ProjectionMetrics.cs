@@ -4,18 +4,19 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>One projection's instruments in the meter <c>HarmonyDB</c>. docs/projections.md lists them.</summary>
+/// <summary>One projection's instruments and spans, under <c>HarmonyDB</c>. docs/projections.md lists them.</summary>
 internal sealed class ProjectionMetrics(ProjectionKeys keys)
 {
     private const string MeterName = "HarmonyDB";
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5);
     private static readonly Meter Meter = new(MeterName);
+    private static readonly ActivitySource Source = new(MeterName);
 
     private static readonly Counter<long> Events = Meter.CreateCounter<long>(
         "harmonydb.projection.events", "{event}", "Events that were handled or parked, and attempts that failed.");
 
-    private static readonly Histogram<double> BatchDuration = Meter.CreateHistogram<double>(
-        "harmonydb.projection.batch.duration", "s", "Time to handle and commit a batch.");
+    private static readonly Histogram<double> BatchDuration =
+        Meter.CreateDuration("harmonydb.projection.batch.duration", "Time to handle and commit a batch.");
 
     private readonly KeyValuePair<string, object?> _name = new("projection", keys.Name);
     private readonly KeyValuePair<string, object?> _version = new("version", keys.Version);
@@ -23,11 +24,22 @@ internal sealed class ProjectionMetrics(ProjectionKeys keys)
 
     public void CountEvent(string outcome) => Events.Add(1, _name, _version, new("outcome", outcome));
 
-    public void RecordBatch(int events, TimeSpan duration)
+    /// <summary>Begins the span of a batch, which is the parent of the handler's own spans.</summary>
+    public Activity? StartBatch() => Source.HasListeners()
+        ? Source.StartActivity(ActivityKind.Consumer, tags: [_name, _version], name: $"project {keys.Name}")
+        : null;
+
+    public void RecordBatch(Activity? span, SinkResult result, TimeSpan duration)
     {
-        if (events > 0)
+        span?.SetTag("events", result.Handled);
+        if (result.Error is { } error)
         {
-            Events.Add(events, _name, _version, new("outcome", "handled"));
+            span?.SetTag("error.type", error.GetType().FullName).SetStatus(ActivityStatusCode.Error, error.Message);
+        }
+
+        if (result.Handled > 0)
+        {
+            Events.Add(result.Handled, _name, _version, new("outcome", "handled"));
             BatchDuration.Record(duration.TotalSeconds, _name, _version);
         }
     }

@@ -6,17 +6,25 @@ namespace HarmonyDB.Persistence;
 /// <summary>
 /// Runs a projection on one node: campaigns for the owner key, and runs a worker while it holds the key.
 /// </summary>
-internal sealed class ProjectionRunner(ProjectionContext context, OwnerLease lease)
+internal sealed class ProjectionRunner(ProjectionContext context, ProjectionBalancer balancer)
 {
+    private const int AttemptsPerOwner = 3;
     private const int DelayPerOwnedMilliseconds = 20;
     private const int MaxOwnedDelayMilliseconds = 160;
     private const int WithoutDataDelayMilliseconds = 100;
     private static readonly TimeSpan ErrorDelay = TimeSpan.FromSeconds(5);
 
+    // The failure with which this node's last term ended.
+    private ProjectionFailure? _ownFailure;
+
     private ProjectionKeys Keys => context.Keys;
 
+    private OwnerLease Lease => balancer.Lease;
+
     /// <summary>Runs until it is cancelled or the node has stopped. It does not fail.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    /// <param name="stopping">Ends it after the batch in progress.</param>
+    /// <param name="aborted">Also cancels that batch.</param>
+    public async Task RunAsync(CancellationToken stopping, CancellationToken aborted)
     {
         int failures = 0;
         string? logged = null;
@@ -24,7 +32,7 @@ internal sealed class ProjectionRunner(ProjectionContext context, OwnerLease lea
         {
             try
             {
-                await CampaignAsync(stopping).ConfigureAwait(false);
+                await CampaignAsync(stopping, aborted).ConfigureAwait(false);
                 failures = 0;
                 logged = null;
             }
@@ -54,7 +62,7 @@ internal sealed class ProjectionRunner(ProjectionContext context, OwnerLease lea
     }
 
     // Takes the one step that the stored state calls for.
-    private async Task CampaignAsync(CancellationToken stopping)
+    private async Task CampaignAsync(CancellationToken stopping, CancellationToken aborted)
     {
         StoredProjection stored =
             await StoredProjection.ReadAsync(context.Database, Keys, stopping).ConfigureAwait(false);
@@ -68,103 +76,157 @@ internal sealed class ProjectionRunner(ProjectionContext context, OwnerLease lea
             stored.Checkpoint is { } value ? ProjectionJson.DecodeCheckpoint(value) : null);
         if (stored.Owner is null)
         {
+            // Nodes that are busy or hold no data let the others go first.
+            int delay = Math.Min(Lease.Owned * DelayPerOwnedMilliseconds, MaxOwnedDelayMilliseconds)
+                + (context.HoldsData ? 0 : WithoutDataDelayMilliseconds)
+                + Random.Shared.Next(DelayPerOwnedMilliseconds);
+            await Task.WhenAll(Lease.GetAsync().WaitAsync(stopping), Task.Delay(delay, stopping)).ConfigureAwait(false);
             await ClaimAsync(stored, stopping).ConfigureAwait(false);
         }
-        else if (stored.Owner.Lease == lease.Id)
+        else if (stored.Owner.Lease == Lease.Id)
         {
-            await OwnAsync(stored, stopping).ConfigureAwait(false);
+            await OwnAsync(stored, stopping, aborted).ConfigureAwait(false);
         }
         else
         {
-            await stored.WaitForChangeAsync(context.Database, Keys.Owner, stopping).ConfigureAwait(false);
+            await StandByAsync(stored, stopping).ConfigureAwait(false);
         }
+    }
+
+    private async Task StandByAsync(StoredProjection stored, CancellationToken stopping)
+    {
+        balancer.Standby[(Keys.Name, Keys.Version)] = context;
+        try
+        {
+            if (!await stored.WaitForChangeAsync(context.Database, Keys.Failure, Keys.Owner, TurnIn(stored), stopping)
+                .ConfigureAwait(false))
+            {
+                await ClaimAsync(stored, stopping).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            balancer.Standby.TryRemove((Keys.Name, Keys.Version), out _);
+        }
+    }
+
+    // When this node takes over from an owner that keeps failing; null for not now. That falls into the owner's pause
+    // between two attempts. Nodes that have not tried go first, and before the attempt that would park the event.
+    private TimeSpan? TurnIn(StoredProjection stored)
+    {
+        if (stored is not { Failure: { } value, Paused: null } || value.ModRevision < stored.Owner!.ModRevision)
+        {
+            _ownFailure = stored.Failure is null ? null : _ownFailure;
+            return null;
+        }
+
+        ProjectionFailure failure = ProjectionJson.DecodeFailure(value);
+        if (_ownFailure?.Position == failure.Position)
+        {
+            return failure.Attempts >= _ownFailure.Attempts + AttemptsPerOwner
+                ? Attempts.DelayAfter(failure.Attempts) * 0.75
+                : null;
+        }
+
+        int first = Math.Clamp((context.Projection.ParkAfterAttempts ?? int.MaxValue) - 1, 1, AttemptsPerOwner);
+        return failure.Attempts >= first && !context.Projection.Parks(failure) ? TimeSpan.Zero : null;
     }
 
     private async Task ClaimAsync(StoredProjection stored, CancellationToken stopping)
     {
-        // Nodes that are busy or hold no data let the others go first.
-        int delay = Math.Min(lease.Owned * DelayPerOwnedMilliseconds, MaxOwnedDelayMilliseconds)
-            + (context.HoldsData ? 0 : WithoutDataDelayMilliseconds)
-            + Random.Shared.Next(DelayPerOwnedMilliseconds);
-        Task<long> leaseId = lease.GetAsync();
-        await Task.WhenAll(leaseId, Task.Delay(delay, stopping)).ConfigureAwait(false);
+        long lease = await Lease.GetAsync().WaitAsync(stopping).ConfigureAwait(false);
         var claim = new TxnRequest
         {
             Compares =
             [
-                TxnCompare.Version(Keys.Owner, TxnCompareResult.Equal, 0),
+                stored.IsUnchanged(Keys.Owner),
+                stored.IsUnchanged(Keys.Failure),
                 TxnCompare.CreateRevision(
                     Keys.Checkpoint, TxnCompareResult.Equal, stored.Checkpoint?.CreateRevision ?? 0),
             ],
-            Success = [new PutRequest(Keys.Owner, Encoding.UTF8.GetBytes(context.NodeName)) { Lease = leaseId.Result }],
+            Success = MakeOwner(Encoding.UTF8.GetBytes(context.NodeName), lease),
         };
         await context.Database.TxnAsync(claim, stopping).ConfigureAwait(false);
     }
 
-    // Returns only when the worker has ended, so a node never has two calls of one lane in progress.
-    private async Task OwnAsync(StoredProjection owned, CancellationToken stopping)
+    // Returns only when the handler has, so a node never has two calls of one lane in progress.
+    private async Task OwnAsync(StoredProjection owned, CancellationToken stopping, CancellationToken aborted)
     {
         ProjectionTerm term = await ProjectionTerm.BeginAsync(context, owned, stopping).ConfigureAwait(false);
         context.Log.Owned(term.Checkpoint.Position, isPaused: term.Stored.Paused is not null);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        Task watching = WatchOwnerAsync(term, ended);
-        Task working = Task.Run(() => new ProjectionWorker(context, term).RunAsync(ended.Token), ended.Token);
-        lease.CountOwned(1);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted);
+        using var finishing = CancellationTokenSource.CreateLinkedTokenSource(stopping, ended.Token);
+        var worker = new ProjectionWorker(context, term, finishing.Token, ended.Token);
+        Task watching = WatchOwnerAsync(term.Stored, finishing, ended);
+        Lease.CountOwned(1);
         try
         {
-            if (await Task.WhenAny(working, term.Stalled).ConfigureAwait(false) != working)
-            {
-                await ResignAsync(term, working, stopping).ConfigureAwait(false);
-            }
-
-            await working.ConfigureAwait(false);
+            await worker.RunAsync().ConfigureAwait(false);
         }
-        catch (Exception) when (ended.IsCancellationRequested)
+        catch (Exception) when (finishing.IsCancellationRequested)
         {
-            // The owner key is gone, or the node stops.
+            // The owner key is gone or asked for, or the node stops.
         }
         finally
         {
-            lease.CountOwned(-1);
+            Lease.CountOwned(-1);
+            _ownFailure = term.Failure;
+            bool resigns = term.Stalled.IsCompleted || finishing.IsCancellationRequested;
             await ended.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.WhenAll(watching, working).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(watching, worker.Call, resigns ? ResignAsync(owned, stopping) : Task.CompletedTask)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task WatchOwnerAsync(ProjectionTerm term, CancellationTokenSource ended)
+    private async Task WatchOwnerAsync(
+        StoredProjection began, CancellationTokenSource finishing, CancellationTokenSource ended)
     {
-        await term.Stored.WaitForChangeAsync(context.Database, Keys.Owner, ended.Token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await ended.CancelAsync().ConfigureAwait(false);
+        try
+        {
+            for (StoredProjection stored = began; stored.Owner?.ModRevision == began.Owner!.ModRevision;)
+            {
+                await (stored.Handover is null ? Task.CompletedTask : finishing.CancelAsync()).ConfigureAwait(false);
+                await stored.WaitForChangeAsync(context.Database, Keys.Handover, Keys.Owner, null, ended.Token)
+                    .ConfigureAwait(false);
+                stored = await StoredProjection.ReadAsync(context.Database, Keys, ended.Token).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+        }
     }
 
-    // Records the stall, fences the worker, and frees the owner key. It tries for as long as the stall lasts.
-    private async Task ResignAsync(ProjectionTerm term, Task working, CancellationToken stopping)
+    // Gives the owner key to the node that has asked for it, or frees it. A node that stops revokes its lease instead.
+    private async Task ResignAsync(StoredProjection owned, CancellationToken stopping)
     {
-        var error = new TimeoutException($"The handler on {context.NodeName} ignores its cancellation token.");
-        ProjectionFailure failure = ProjectionWorker.Describe(error, term.Stalled.Result, term.Failure?.Attempts ?? 1);
-        context.Log.Stalled(failure);
-        var resignation = new TxnRequest
-        {
-            Compares = [TxnCompare.ModRevision(Keys.Owner, TxnCompareResult.Equal, term.Stored.Owner!.ModRevision)],
-            Success =
-            [
-                new PutRequest(Keys.Failure, ProjectionJson.Encode(failure)),
-                new PutRequest(Keys.Checkpoint, default) { IgnoreValue = true },
-                new DeleteRangeRequest(Keys.Owner),
-            ],
-        };
-        for (int failures = 1; !working.IsCompleted; failures++)
+        for (int failures = 1; !stopping.IsCancellationRequested; failures++)
         {
             try
             {
-                await context.Database.TxnAsync(resignation, stopping).ConfigureAwait(false);
+                StoredProjection stored =
+                    await StoredProjection.ReadAsync(context.Database, Keys, stopping).ConfigureAwait(false);
+                if (stored.Owner?.ModRevision == owned.Owner!.ModRevision)
+                {
+                    var resignation = new TxnRequest
+                    {
+                        Compares = [stored.IsUnchanged(Keys.Owner)],
+                        Success = stored.Handover is { } next
+                            ? MakeOwner(next.Value, next.Lease)
+                            : [new DeleteRangeRequest(Keys.Owner)],
+                    };
+                    await context.Database.TxnAsync(resignation, stopping).ConfigureAwait(false);
+                }
+
                 return;
             }
-            catch (HarmonyException)
+            catch (HarmonyException e) when (e is not NodeStoppedException)
             {
                 await Task.Delay(Backoff.After(failures), stopping).ConfigureAwait(false);
             }
         }
     }
+
+    private TxnOperation[] MakeOwner(ReadOnlyMemory<byte> node, long lease) =>
+        [new PutRequest(Keys.Owner, node) { Lease = lease }, new DeleteRangeRequest(Keys.Handover)];
 }

@@ -1,5 +1,6 @@
 using Akka.Persistence.Query;
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 
 namespace HarmonyDB.Persistence;
 
@@ -10,6 +11,9 @@ namespace HarmonyDB.Persistence;
 /// <remarks>A term must not be used after a commit that failed with an unknown outcome. Not thread-safe.</remarks>
 internal sealed class ProjectionTerm
 {
+    // What fits beside the groups of a WriterScope.
+    private const int MaxPlainCompares = 80;
+
     private readonly ProjectionContext _context;
     private readonly TaskCompletionSource<StoredEvent?> _stalled =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -21,6 +25,7 @@ internal sealed class ProjectionTerm
         _context = context;
         _storedCheckpoint = stored.Checkpoint!.Value;
         Stored = stored;
+        Outages = new OutageDetector(context, stored.Header.RaftTerm);
         Revision = FencingToken;
         Checkpoint = ProjectionJson.DecodeCheckpoint(stored.Checkpoint);
         Failure = stored.Failure is null ? null : ProjectionJson.DecodeFailure(stored.Failure);
@@ -47,6 +52,12 @@ internal sealed class ProjectionTerm
     /// <summary>Completes when a call into the application has not ended in time; with its event, if known.</summary>
     public Task<StoredEvent?> Stalled => _stalled.Task;
 
+    public OutageDetector Outages { get; }
+
+    public ProjectionInstances Instances => _context.Instances;
+
+    public TransactionRunner QueueRunner => _context.QueueRunner;
+
     public IHarmonyDb Database => _context.Database;
 
     public IEventStreams Streams => _context.Streams;
@@ -64,27 +75,13 @@ internal sealed class ProjectionTerm
         ProjectionContext context, StoredProjection owned, CancellationToken cancellationToken)
     {
         ProjectionKeys keys = context.Keys;
-        var rewrite = new PutRequest(keys.Checkpoint, default) { IgnoreValue = true };
-        if (owned.Checkpoint is null)
-        {
-            long start = context.Projection.StartsAtEnd
-                ? (await context.Streams.StatisticsAsync(cancellationToken).ConfigureAwait(false)).Position
-                : 0;
-            var first = new ProjectionCheckpoint(context.Definition, owned.Header.ClusterId)
-            {
-                Start = start,
-                Position = start,
-            };
-            rewrite = new PutRequest(keys.Checkpoint, ProjectionJson.Encode(first));
-        }
-
+        PutRequest rewrite = owned.Checkpoint is null
+            ? await FirstCheckpoint.PutAsync(context, owned.Header.ClusterId, DateTime.UtcNow, cancellationToken)
+                .ConfigureAwait(false)
+            : new PutRequest(keys.Checkpoint, default) { IgnoreValue = true };
         var request = new TxnRequest
         {
-            Compares =
-            [
-                TxnCompare.ModRevision(keys.Owner, TxnCompareResult.Equal, owned.Owner!.ModRevision),
-                TxnCompare.ModRevision(keys.Checkpoint, TxnCompareResult.Equal, owned.Checkpoint?.ModRevision ?? 0),
-            ],
+            Compares = [owned.IsUnchanged(keys.Owner), owned.IsUnchanged(keys.Checkpoint)],
             Success = [rewrite, StoredProjection.Request(keys)],
         };
         TxnResult result = await context.Database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
@@ -102,10 +99,19 @@ internal sealed class ProjectionTerm
 
     /// <summary>Commits writes together with the checkpoint and the failure, unless nothing changes.</summary>
     /// <exception cref="TermEndedException">The checkpoint was rewritten, or the database restored.</exception>
+    public Task CommitAsync(
+        ProjectionCheckpoint checkpoint,
+        ProjectionFailure? failure,
+        IReadOnlyList<TxnOperation> writes,
+        CancellationToken cancellationToken) => CommitAsync(checkpoint, failure, writes, [], cancellationToken);
+
+    /// <summary>The same, if the guards of the outbox hold.</summary>
+    /// <exception cref="OutboxConflictException">They do not. Nothing was written, and the term continues.</exception>
     public async Task CommitAsync(
         ProjectionCheckpoint checkpoint,
         ProjectionFailure? failure,
         IReadOnlyList<TxnOperation> writes,
+        IReadOnlyList<TxnCompare> guards,
         CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -131,13 +137,21 @@ internal sealed class ProjectionTerm
             [
                 TxnCompare.ModRevision(Keys.Checkpoint, TxnCompareResult.Equal, Revision),
                 TxnCompare.Value(Keys.Checkpoint, TxnCompareResult.Equal, _storedCheckpoint),
+                .. guards,
             ],
             Success = operations,
+            Failure = guards is [] ? [] : [new RangeRequest(Keys.Checkpoint)],
         };
+
+        // The comparisons of a request's only nested transaction count 64 as one.
+        bool isNested = request.Compares.Count > MaxPlainCompares;
+        request = isNested ? new TxnRequest { Success = [request] } : request;
         TxnResult result = await Database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
-        if (!result.Succeeded)
+        if ((isNested ? result.Results[0] : result) is TxnResult { Succeeded: false, Results: var read })
         {
-            throw new TermEndedException();
+            bool isOwner = read is [RangeResult { KeyValues: [var current] }]
+                && current.ModRevision == Revision && current.Value.Span.SequenceEqual(_storedCheckpoint.Span);
+            throw isOwner ? new OutboxConflictException() : new TermEndedException();
         }
 
         Revision = result.Header.Revision;
@@ -160,6 +174,9 @@ internal sealed class ProjectionTerm
         }
     }
 }
+
+/// <summary>A batch must be handled again. That is no attempt.</summary>
+internal sealed class OutboxConflictException() : Exception("A worker or another version has changed a queue.");
 
 /// <summary>A term has lost its right to commit. The node campaigns again.</summary>
 internal sealed class TermEndedException() : Exception("Another node or an operator has taken the projection over.");

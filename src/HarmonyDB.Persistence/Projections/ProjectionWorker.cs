@@ -5,99 +5,101 @@ namespace HarmonyDB.Persistence;
 
 /// <summary>Runs a projection for one term: takes the events that are ready, handles them, and commits.</summary>
 /// <remarks>A failure of the database ends the term. A failing event is recorded, and retried or parked.</remarks>
-internal sealed class ProjectionWorker(ProjectionContext context, ProjectionTerm term)
+/// <param name="context">The projection.</param>
+/// <param name="term">The term.</param>
+/// <param name="finishing">Ends the work after the batch in progress.</param>
+/// <param name="aborted">Ends it at once; <paramref name="finishing"/> is then cancelled too.</param>
+internal sealed class ProjectionWorker(
+    ProjectionContext context, ProjectionTerm term, CancellationToken finishing, CancellationToken aborted)
 {
-    private const int MaxBatchEvents = 1000;
-    private const int MaxErrorLength = 1000;
-    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
-
     private readonly IProjectionSink _sink = context.Projection.CreateSink(term);
-
-    // Up to this position events are handled one by one, to find the one that made a batch fail.
-    private long _singlyThrough;
+    private readonly BatchSizer _sizer = new(context.Projection, term.Checkpoint.BatchLimit);
     private long _journalEnd = long.MaxValue;
+    private int _outages;
 
-    /// <summary>Describes a failed attempt. <paramref name="stored"/> is null if it is not an event's.</summary>
-    public static ProjectionFailure Describe(Exception error, StoredEvent? stored, int attempts)
-    {
-        string text = $"{error.GetType().Name}: {error.Message}";
-        return new ProjectionFailure(text[..Math.Min(text.Length, MaxErrorLength)], attempts, DateTimeOffset.UtcNow)
-        {
-            Position = stored?.Position ?? 0,
-            PersistenceId = stored?.Stream,
-            SequenceNumber = stored?.SequenceNumber ?? 0,
-        };
-    }
+    /// <summary>The last call of the sink. After a stall it outlasts the worker.</summary>
+    public Task Call { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Runs until it is cancelled or the term ends.</summary>
+    /// <summary>Runs until it is cancelled or the term ends. It returns if the handler has stalled.</summary>
     /// <exception cref="TermEndedException">The term has ended.</exception>
     /// <exception cref="HarmonyException">The database has failed.</exception>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public async Task RunAsync()
     {
         if (term.Stored.Paused is not null)
         {
-            await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Timeout.Infinite, finishing).ConfigureAwait(false);
         }
 
         while (true)
         {
-            if (await TryStartAsync(cancellationToken).ConfigureAwait(false))
+            if (await TryStartAsync().ConfigureAwait(false))
             {
-                await RunUntilFailureAsync(cancellationToken).ConfigureAwait(false);
+                await RunUntilFailureAsync().ConfigureAwait(false);
             }
 
-            if (term.Failure is { } failure)
+            if (term.Stalled.IsCompleted)
             {
-                TimeSpan delay = FirstRetryDelay * Math.Pow(2, Math.Clamp(failure.Attempts - 1, 0, 16));
-                await Task.Delay(delay < MaxRetryDelay ? delay : MaxRetryDelay, cancellationToken)
-                    .ConfigureAwait(false);
+                context.Log.Stalled();
+                return;
+            }
+
+            if (term.Failure is { } failure && !context.Projection.Parks(failure))
+            {
+                await Task.Delay(Attempts.DelayAfter(failure.Attempts + _outages), finishing).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<bool> TryStartAsync(CancellationToken cancellationToken)
+    private async Task<bool> TryStartAsync()
     {
-        ProjectionCheckpoint checkpoint;
+        finishing.ThrowIfCancellationRequested();
+        ProjectionCheckpoint checkpoint = term.Checkpoint;
         try
         {
-            checkpoint = await _sink.StartAsync(term.Checkpoint, cancellationToken).ConfigureAwait(false);
+            checkpoint = await CallAsync(() => _sink.StartAsync(checkpoint, aborted)).ConfigureAwait(false)
+                ?? throw Stall();
         }
-        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (!aborted.IsCancellationRequested)
         {
-            ProjectionFailure failure = NextAttempt(e, null);
-            await term.CommitAsync(term.Checkpoint, failure, [], cancellationToken).ConfigureAwait(false);
-            context.Log.Failed(failure, e);
+            long? foreign = (e as ForeignPositionException)?.Position ?? checkpoint.ForeignPosition;
+            await RecordAsync(checkpoint with { ForeignPosition = foreign }, e, null).ConfigureAwait(false);
             return false;
         }
 
-        await CommitAsync(checkpoint with { ClusterId = term.ClusterId }, [], cancellationToken).ConfigureAwait(false);
+        // If the target was elsewhere, that was the cause of the last failure, and no event.
+        bool hasMoved = checkpoint.TargetPosition != term.Checkpoint.TargetPosition;
+        _sizer.SinglyThrough = hasMoved ? 0 : _sizer.SinglyThrough;
+        await CommitAsync(checkpoint with { ClusterId = term.ClusterId }, new(0)).ConfigureAwait(false);
         if (term.Failure is { Position: var failed }
-            && await LastAsync(failed - 1, failed, cancellationToken).ConfigureAwait(false) == 0)
+            && (hasMoved || await context.Events.LastAsync(failed - 1, failed, aborted).ConfigureAwait(false) is null))
         {
-            // The failing event was deleted.
-            await term.CommitAsync(term.Checkpoint, null, [], cancellationToken).ConfigureAwait(false);
+            await term.CommitAsync(term.Checkpoint, null, [], aborted).ConfigureAwait(false);
         }
 
         return true;
     }
 
-    private async Task RunUntilFailureAsync(CancellationToken cancellationToken)
+    private async Task RunUntilFailureAsync()
     {
-        var feed = new EventFeed(context.Streams, context.Projection.Tag, term.Checkpoint.Position);
+        var feed = new EventFeed(context.Events, term.Checkpoint.Position);
         await using (feed.ConfigureAwait(false))
         {
-            while (true)
+            while (!term.Stalled.IsCompleted)
             {
-                bool isSingle = term.Failure is not null || term.Checkpoint.Position < _singlyThrough;
                 IReadOnlyList<StoredEvent> events =
-                    await feed.PeekAsync(isSingle ? 1 : MaxBatchEvents, cancellationToken).ConfigureAwait(false);
-                SinkResult result =
-                    await HandleAsync(events, feed.MissedPosition, cancellationToken).ConfigureAwait(false);
+                    _sizer.Take(await feed.PeekAsync(_sizer.Size, finishing).ConfigureAwait(false), term.Failure);
+                finishing.ThrowIfCancellationRequested();
+                if (term.Failure is { } failure && context.Projection.Parks(failure)
+                    && events is [var next] && next.Position == failure.Position)
+                {
+                    await ParkAsync(failure, feed.MissedPosition).ConfigureAwait(false);
+                    return;
+                }
+
+                SinkResult result = await HandleAsync(events, feed.MissedPosition).ConfigureAwait(false);
                 if (result.Error is { } error)
                 {
-                    await RecordAsync(error, [.. events.Skip(result.Handled).Take(result.Suspects)], cancellationToken)
-                        .ConfigureAwait(false);
+                    await RecordAsync(error, result.Suspects ?? [events[result.Handled]]).ConfigureAwait(false);
                     return;
                 }
 
@@ -107,95 +109,121 @@ internal sealed class ProjectionWorker(ProjectionContext context, ProjectionTerm
     }
 
     // Handles a batch, and commits what has succeeded.
-    private async Task<SinkResult> HandleAsync(
-        IReadOnlyList<StoredEvent> events, long missedPosition, CancellationToken cancellationToken)
+    private async Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, long missedPosition)
     {
-        cancellationToken.ThrowIfCancellationRequested();
         long started = Stopwatch.GetTimestamp();
-        SinkResult result = events.Count == 0
+        using Activity? span = events is [] ? null : context.Metrics.StartBatch();
+        SinkResult result = events is []
             ? new SinkResult(0)
-            : await _sink.HandleAsync(events, cancellationToken).ConfigureAwait(false);
-        bool hasMissed = missedPosition > (term.Checkpoint.MissedPosition ?? 0);
-        ProjectionCheckpoint next = term.Checkpoint with
+            : await CallAsync(() => _sink.HandleAsync(events, aborted)).ConfigureAwait(false)
+                ?? new SinkResult(0) { Error = Stall(), Suspects = term.Stalled.Result is { } one ? [one] : events };
+        _sizer.Succeeded(result.Handled, Stopwatch.GetElapsedTime(started));
+        ProjectionCheckpoint next = WithMissed(missedPosition) with
         {
             Position = result.Handled > 0 ? events[result.Handled - 1].Position : term.Checkpoint.Position,
             TargetPosition = result.TargetPosition ?? term.Checkpoint.TargetPosition,
-            MissedPosition = hasMissed ? missedPosition : term.Checkpoint.MissedPosition,
+            BatchLimit = _sizer.Limit,
         };
         try
         {
-            await CommitAsync(next, result.Writes, cancellationToken).ConfigureAwait(false);
+            await CommitAsync(next, result).ConfigureAwait(false);
+            _outages = result.Handled > 0 ? 0 : _outages;
         }
         catch (InvalidRequestException e) when (result.Writes.Count > 0)
         {
             // The writes break a limit of the database.
-            return new SinkResult(0) { Error = e, Suspects = result.Handled };
+            result = new SinkResult(0) { Error = e, Suspects = [.. events.Take(result.Handled)] };
         }
-
-        if (hasMissed)
+        catch (OutboxConflictException)
         {
-            context.Log.Missed(missedPosition);
+            _sizer.Shrink();
+            result = new SinkResult(0);
         }
 
-        context.Metrics.RecordBatch(result.Handled, Stopwatch.GetElapsedTime(started));
+        context.Metrics.RecordBatch(span, result, Stopwatch.GetElapsedTime(started));
         return result;
     }
 
-    private async Task RecordAsync(Exception error, StoredEvent[] suspects, CancellationToken cancellationToken)
+    // Null if the call has stalled. It runs on another thread, since a handler may block.
+    private async Task<T?> CallAsync<T>(Func<Task<T>> call)
+        where T : class
     {
-        if (suspects is not [var failed])
-        {
-            _singlyThrough = suspects[^1].Position;
-            context.Log.BatchFailed(suspects.Length, error);
-            return;
-        }
+        Task<T> running = Task.Run(call);
+        Call = running;
+        await Task.WhenAny(running, term.Stalled).ConfigureAwait(false);
+        return running.IsCompleted ? await running.ConfigureAwait(false) : null;
+    }
 
-        ProjectionFailure failure = NextAttempt(error, failed);
-        if (failure.Attempts >= context.Projection.ParkAfterAttempts)
+    private TimeoutException Stall() =>
+        new($"The handler on {context.NodeName} is over its HandlerTimeout, and ignores its cancellation token.");
+
+    private async Task RecordAsync(Exception error, IReadOnlyList<StoredEvent> suspects)
+    {
+        if (suspects is [var failed])
         {
-            var record = new PutRequest(context.Keys.ParkedAt(failed.Position), ProjectionJson.Encode(failure));
-            await CommitAsync(term.Checkpoint with { Position = failed.Position }, [record], cancellationToken)
-                .ConfigureAwait(false);
-            context.Log.Parked(failure, error);
-            context.Metrics.CountEvent("parked");
+            _sizer.SinglyThrough = 0;
+            await RecordAsync(term.Checkpoint, error, failed).ConfigureAwait(false);
+        }
+        else if (error is TimeoutException)
+        {
+            _sizer.Shrink();
+            await RecordAsync(term.Checkpoint with { BatchLimit = _sizer.Limit }, error, null).ConfigureAwait(false);
         }
         else
         {
-            await term.CommitAsync(term.Checkpoint, failure, [], cancellationToken).ConfigureAwait(false);
-            context.Log.Failed(failure, error);
-            context.Metrics.CountEvent("failed");
+            _sizer.SinglyThrough = suspects[^1].Position;
+            context.Log.BatchFailed(suspects.Count, error);
         }
     }
 
-    private ProjectionFailure NextAttempt(Exception error, StoredEvent? stored) => Describe(
-        error, stored, term.Failure is { } last && last.Position == (stored?.Position ?? 0) ? last.Attempts + 1 : 1);
+    // A failure during an outage is shown, but not counted.
+    private async Task RecordAsync(ProjectionCheckpoint checkpoint, Exception error, StoredEvent? stored)
+    {
+        bool isOutage = Attempts.IsOutage(error) || await term.Outages.HadOutageAsync(aborted).ConfigureAwait(false);
+        _outages += isOutage ? 1 : 0;
+        int earlier = term.Failure is { } last && last.Position == (stored?.Position ?? 0) ? last.Attempts : 0;
+        ProjectionFailure failure = Attempts.Describe(error, stored, isOutage ? earlier : earlier + 1);
+        await term.CommitAsync(checkpoint, failure, [], aborted).ConfigureAwait(false);
+        context.Log.Failed(failure, error, isLast: context.Projection.Parks(failure));
+        context.Metrics.CountEvent("failed");
+    }
+
+    private async Task ParkAsync(ProjectionFailure failure, long missedPosition)
+    {
+        var record = new PutRequest(context.Keys.ParkedAt(failure.Position), ProjectionJson.Encode(failure));
+        await CommitAsync(WithMissed(missedPosition) with { Position = failure.Position }, new(0) { Writes = [record] })
+            .ConfigureAwait(false);
+        context.Log.Parked(failure);
+        context.Metrics.CountEvent("parked");
+    }
+
+    private ProjectionCheckpoint WithMissed(long position) => position > (term.Checkpoint.MissedPosition ?? 0)
+        ? term.Checkpoint with { MissedPosition = position }
+        : term.Checkpoint;
 
     // Commits progress. A failure is over once its event is passed.
-    private async Task CommitAsync(
-        ProjectionCheckpoint next, IReadOnlyList<TxnOperation> writes, CancellationToken cancellationToken)
+    private async Task CommitAsync(ProjectionCheckpoint next, SinkResult result)
     {
         // The end as of the previous commit counts too: in a busy journal there is always a newer event.
         if (!next.HasCaughtUp && next.Position < _journalEnd)
         {
-            _journalEnd = await LastAsync(next.Position, long.MaxValue, cancellationToken).ConfigureAwait(false);
+            _journalEnd =
+                await context.Events.LastAsync(next.Position, long.MaxValue, aborted).ConfigureAwait(false) ?? 0;
         }
 
-        bool catchesUp = !next.HasCaughtUp && next.Position >= _journalEnd;
+        ProjectionCheckpoint before = term.Checkpoint;
+        next = next with { HasCaughtUp = next.HasCaughtUp || next.Position >= _journalEnd };
         ProjectionFailure? failure = term.Failure?.Position > next.Position ? term.Failure : null;
-        await term.CommitAsync(catchesUp ? next with { HasCaughtUp = true } : next, failure, writes, cancellationToken)
-            .ConfigureAwait(false);
-        if (catchesUp)
+        await term.CommitAsync(next, failure, result.Writes, result.Guards, aborted).ConfigureAwait(false);
+        result.Committed?.Invoke();
+        if (next.HasCaughtUp != before.HasCaughtUp)
         {
             context.Log.CaughtUp(next.Position);
         }
-    }
 
-    // The position of the projection's last event in a range; 0 if there is none.
-    private async Task<long> LastAsync(long after, long through, CancellationToken cancellationToken)
-    {
-        var last = new EventQuery { Tag = context.Projection.Tag, After = after, Through = through, Last = 1 };
-        IReadOnlyList<StoredEvent>? page = await context.Streams.ReadAsync(last, cancellationToken)
-            .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false);
-        return page?[0].Position ?? 0;
+        if (next.MissedPosition is { } missed && missed != before.MissedPosition)
+        {
+            context.Log.Missed(missed);
+        }
     }
 }

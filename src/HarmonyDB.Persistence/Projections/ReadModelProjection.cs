@@ -25,6 +25,10 @@ public abstract class ReadModelProjection(string name, int version = 1) : Projec
     /// Applies one event. Calls come one at a time, in the journal's order. A call may be repeated, so it must have no
     /// effects outside the model. If it throws, all writes of the stored event are discarded, and it is retried.
     /// </summary>
+    /// <remarks>
+    /// A queue that is opened from the model is the application's own, in the journal's database, and so are reminders
+    /// with <c>In(model)</c>. They change with the checkpoint, once for each event over all versions and rebuilds.
+    /// </remarks>
     /// <param name="envelope">The event, after the journal's event adapters.</param>
     /// <param name="model">The read model with all earlier writes. Its handles are valid during this call only.</param>
     /// <param name="cancellationToken">Cancelled on a timeout, and when this node loses the projection.</param>
@@ -36,7 +40,7 @@ public abstract class ReadModelProjection(string name, int version = 1) : Projec
         IEnumerable<string> indexes = Indexes.Where(Catalog.Has)
             .Select(index => $"{index}({index.Descriptor.Key}{(index.IsUnique ? "; unique" : "")})");
         string described = string.Join(", ", indexes.Distinct().Order(StringComparer.Ordinal));
-        return new ProjectionDefinition("read-model", journal, Tag, described.Length == 0 ? null : described);
+        return Define("read-model", journal, described.Length == 0 ? null : described);
     }
 
     internal override IProjectionSink CreateSink(ProjectionTerm term) => new ReadModelSink(this, term);

@@ -17,23 +17,11 @@ internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) :
     private ExceptionDispatchInfo? _failure;
 
     /// <inheritdoc/>
-    public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
-    {
-        try
-        {
-            // A follower can learn that a commit has succeeded before it has applied it.
-            RangeResult local = await term.Database.RangeAsync(request with { Serializable = true }, cancellationToken)
-                .ConfigureAwait(false);
-            return local.Header.Revision >= term.Revision
-                ? local
-                : await term.Database.RangeAsync(request, cancellationToken).ConfigureAwait(false);
-        }
-        catch (HarmonyException e) when (e is not InvalidRequestException)
-        {
-            _failure = ExceptionDispatchInfo.Capture(e);
-            throw;
-        }
-    }
+    public ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
+        ObserveAsync(ReadAsync(request, cancellationToken));
+
+    /// <summary>Another reader, whose failures count as this one's.</summary>
+    public ICollectionReader Observe(ICollectionReader other) => new Observed(this, other);
 
     /// <inheritdoc/>
     public async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
@@ -55,7 +43,7 @@ internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) :
     /// <summary>Rethrows a failure of the database, even if the handler has caught it.</summary>
     public void ThrowIfFailed() => _failure?.Throw();
 
-    /// <summary>Puts the writes of a batch into the cache.</summary>
+    /// <summary>Puts the writes of a committed batch into the cache.</summary>
     public void Remember(TxnOperation[] writes)
     {
         foreach (TxnOperation write in writes)
@@ -63,13 +51,6 @@ internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) :
             byte[] key = (write is PutRequest put ? put.Key : ((DeleteRangeRequest)write).Key).ToArray();
             Remember(key, write is PutRequest { Value: var value } ? new KeyValue(key, value, 0, 0, 0, 0) : null);
         }
-    }
-
-    /// <summary>Empties the cache.</summary>
-    public void Clear()
-    {
-        _cache.Clear();
-        _cacheBytes = 0;
     }
 
     private static long SizeOf(byte[] key, KeyValue? value) => BytesPerEntry + key.Length + (value?.Value.Length ?? 0);
@@ -80,7 +61,42 @@ internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) :
         _cache.Add(key, value);
         if (_cacheBytes > maxCacheBytes)
         {
-            Clear();
+            _cache.Clear();
+            _cacheBytes = 0;
         }
+    }
+
+    // A follower can learn that a commit has succeeded before it has applied it.
+    private async ValueTask<RangeResult> ReadAsync(RangeRequest request, CancellationToken cancellationToken)
+    {
+        RangeResult local = await term.Database.RangeAsync(request with { Serializable = true }, cancellationToken)
+            .ConfigureAwait(false);
+        return local.Header.Revision >= term.Revision
+            ? local
+            : await term.Database.RangeAsync(request, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async ValueTask<RangeResult> ObserveAsync(ValueTask<RangeResult> read)
+    {
+        term.Outages.BeginRead();
+        try
+        {
+            return await read.ConfigureAwait(false);
+        }
+        catch (HarmonyException e) when (e is not InvalidRequestException)
+        {
+            _failure = ExceptionDispatchInfo.Capture(e);
+            throw;
+        }
+        finally
+        {
+            term.Outages.EndRead();
+        }
+    }
+
+    private sealed class Observed(ReadModelReader owner, ICollectionReader reader) : ICollectionReader
+    {
+        public ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
+            owner.ObserveAsync(reader.RangeAsync(request, cancellationToken));
     }
 }

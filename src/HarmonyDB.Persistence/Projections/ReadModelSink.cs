@@ -14,31 +14,52 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
     private static readonly TimeSpan MaxBatchTime = TimeSpan.FromMilliseconds(250);
 
     private readonly ReadModelReader _reader = new(term, projection.MaxCacheBytes);
+    private readonly Catalog _queues = new(CollectionKeys.Root, []);
+    private readonly string _ledger = projection.Keys.Outbox(term.Checkpoint.Definition.Journal);
 
     /// <inheritdoc/>
-    public Task<ProjectionCheckpoint> StartAsync(ProjectionCheckpoint checkpoint, CancellationToken cancellationToken)
-    {
-        _reader.Clear();
-        return Task.FromResult(checkpoint);
-    }
+    public Task<ProjectionCheckpoint> StartAsync(
+        ProjectionCheckpoint checkpoint, CancellationToken cancellationToken) => Task.FromResult(checkpoint);
 
     /// <inheritdoc/>
     public async Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, CancellationToken cancellationToken)
     {
-        long started = Stopwatch.GetTimestamp();
-        var model = new WriterScope(projection.Catalog, _reader);
         using HandlerCall call = term.BeginCall(cancellationToken);
+        var result = new SinkResult(0);
+        try
+        {
+            await term.Instances.UseAsync<ReadModelProjection>(
+                async handler => result = await HandleAsync(handler, events, call).ConfigureAwait(false))
+                .ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            _reader.ThrowIfFailed();
+            result = new SinkResult(0) { Error = e };
+        }
+
+        return result;
+    }
+
+    private async Task<SinkResult> HandleAsync(
+        ReadModelProjection handler, IReadOnlyList<StoredEvent> events, HandlerCall call)
+    {
+        long started = Stopwatch.GetTimestamp();
+        var snapshot = new SnapshotReader(term.Database);
+        var outbox = new WriterOutbox(_queues, term.QueueRunner, _reader.Observe(snapshot), _ledger);
+        var model = new WriterScope(handler.Catalog, _reader, outbox);
+        model.ForbidOutsideWrites();
         int handled = 0;
         Exception? error;
         bool isFull;
         do
         {
-            model.Save();
-            error = await TryHandleAsync(events[handled], model, call).ConfigureAwait(false);
+            model.Save(events[handled].Position);
+            error = await TryHandleAsync(handler, events[handled], model, call).ConfigureAwait(false);
             _reader.ThrowIfFailed();
 
             // An event that does not fit begins the next batch. Only the first one can be too large by itself.
-            isFull = handled > 0 && (model.WriteCount > Transaction.MaxWrites || model.WriteBytes > MaxBatchBytes);
+            isFull = handled > 0 && (model.IsTooLarge || model.WriteBytes > MaxBatchBytes);
         }
         while (error is null && !isFull && ++handled < events.Count
             && !call.Token.IsCancellationRequested && Stopwatch.GetElapsedTime(started) < MaxBatchTime);
@@ -49,21 +70,29 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
             model.Rollback();
         }
 
-        // If the commit fails, the term ends or this sink starts again, and either empties the cache.
-        _reader.Remember(model.Writes());
-        return new SinkResult(handled) { Writes = model.ToOperations(), Error = isFull ? null : error };
+        Transaction queues = outbox.Transaction;
+        return new SinkResult(handled)
+        {
+            Writes = model.ToOperations(),
+            Guards = queues.Writes.Count == 0 ? [] : queues.Reads.ToGuards(snapshot.Revision),
+            Committed = queues.Committed + (() => _reader.Remember(model.Writes())),
+            Error = isFull ? null : error,
+        };
     }
 
-    private async ValueTask<Exception?> TryHandleAsync(StoredEvent stored, WriterScope model, HandlerCall call)
+    private async ValueTask<Exception?> TryHandleAsync(
+        ReadModelProjection handler, StoredEvent stored, WriterScope model, HandlerCall call)
     {
         try
         {
             call.Restart(stored);
             foreach (EventEnvelope envelope in term.Decode(stored))
             {
-                await projection.HandleAsync(envelope, model, call.Token).ConfigureAwait(false);
+                await handler.HandleAsync(envelope, model, call.Token).ConfigureAwait(false);
+                call.Token.ThrowIfCancellationRequested();
             }
 
+            model.ThrowIfTooLarge();
             return null;
         }
         catch (Exception e)

@@ -30,6 +30,7 @@ internal sealed class ProjectionNode(ActorSystem system)
     private const int EventsPerSecond = 1000;
 
     private static readonly DictionaryDefinition<string, Balance> ByAccount = new("by-account");
+    private static readonly DictionaryDefinition<long, Deposited> ByOffset = new("by-offset");
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     private readonly IHarmonyDb _database = HarmonyDb.Connect(system).WithTimeout(Timeout);
@@ -72,6 +73,7 @@ internal sealed class ProjectionNode(ActorSystem system)
         ["index"] => await IndexAsync(),
         ["fill", var events] => await FillAsync(Number(events)),
         ["start", var name, var from] => Start(name, startsAtEnd: from == "end"),
+        ["copy", var name, var into] => await CopyAsync(name, enqueues: into == "queue"),
         ["wait", var name] => await WaitAsync(name),
         ["pause", var name] => await _projections.SetPausedAsync(name, true),
         ["count", var name] => await _projections.ReadModel(name).Open(ByAccount).ScanAsync()
@@ -91,6 +93,22 @@ internal sealed class ProjectionNode(ActorSystem system)
     {
         _projections.Start(new Balances(name) { StartsAtEnd = startsAtEnd });
         return true;
+    }
+
+    // Copies each event into a queue or a dictionary. Responds with the events a second.
+    private async Task<double> CopyAsync(string name, bool enqueues)
+    {
+        long events = (await _database.Streams().StatisticsAsync()).Events;
+        QueueDefinition<Deposited>? queue = enqueues ? new(name) : null;
+        long started = Stopwatch.GetTimestamp();
+        _projections.Start(new Copies(name, queue));
+        await _projections.WaitAsync(name);
+        double rate = events / Stopwatch.GetElapsedTime(started).TotalSeconds;
+        await _projections.SetPausedAsync(name, true);
+        long copies = queue is null
+            ? await _projections.ReadModel(name).Open(ByOffset).CountAsync()
+            : await new HarmonyCollections(_database).Open(queue).CountAsync();
+        return copies == events ? rate : throw new InvalidOperationException($"{events} events gave {copies} copies.");
     }
 
     // Responds with the owner.
@@ -208,6 +226,23 @@ internal sealed class ProjectionNode(ActorSystem system)
             var balance =
                 new Balance((found ? old.Total : 0) + deposited.Amount, found ? old.Count + 1 : 1, deposited.Sent);
             await balances.SetAsync(envelope.PersistenceId, balance, null, cancellationToken);
+        }
+    }
+
+    private sealed class Copies(string name, QueueDefinition<Deposited>? queue) : ReadModelProjection(name)
+    {
+        public override async ValueTask HandleAsync(
+            EventEnvelope envelope, ICollectionScope model, CancellationToken cancellationToken)
+        {
+            var copy = (Deposited)envelope.Event;
+            if (queue is null)
+            {
+                await model.Open(ByOffset).SetAsync(((Sequence)envelope.Offset).Value, copy, null, cancellationToken);
+            }
+            else
+            {
+                await model.Open(queue).EnqueueAsync(copy, cancellationToken: cancellationToken);
+            }
         }
     }
 

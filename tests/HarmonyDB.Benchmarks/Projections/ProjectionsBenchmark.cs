@@ -18,6 +18,7 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
     [
         new($"{Prefix}catchup-1n", Verb, "events/s of a catch-up on one node, over Marten's", 3),
         new($"{Prefix}catchup-3n", Verb, "the same on three nodes", 1.5),
+        new($"{Prefix}outbox-rate", Verb, "a catch-up with an item for each event, over one with an entry", 0.4),
         new($"{Prefix}p99-ms", Verb, "from Persist to a visible read model at 1,000 events/s", 20, IsCeiling: true),
         new($"{Prefix}takeover-s", Verb, "takeover after kill -9 of the owner", 8, IsCeiling: true),
         new($"{Prefix}takeover-graceful-s", Verb, "takeover after a graceful stop", 0.5, IsCeiling: true),
@@ -44,6 +45,7 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
         };
         await (hasPeer && Wants("catchup-1n", "catchup-3n", "p99-ms") ? MeasureMartenAsync() : Task.CompletedTask);
         await WithClusterAsync(1, Wants("catchup-1n", "scale-rate", "scale-memory"), MeasureOneNodeAsync);
+        await WithClusterAsync(1, Wants("outbox-rate"), MeasureOutboxAsync);
         await WithClusterAsync(3, Wants("catchup-3n"), MeasureThreeNodesAsync);
         await WithClusterAsync(3, Wants("p99-ms"), MeasureLatencyAsync);
         await WithClusterAsync(3, Wants("takeover-s", "takeover-graceful-s"), MeasureTakeoversAsync);
@@ -158,6 +160,19 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
         }
     }
 
+    private async Task MeasureOutboxAsync(ProjectionCluster cluster)
+    {
+        LineProcess node = cluster.Nodes[0];
+        await node.AskAsync($"fill {WarmUpEvents}");
+        await node.AskAsync("copy warm-entries dictionary");
+        await node.AskAsync("copy warm-items queue");
+        await node.AskAsync($"fill {_events}");
+        double entries = (await node.MeasureAsync("copy entries dictionary"))[0];
+        double items = (await node.MeasureAsync("copy items queue"))[0];
+        Add("outbox-items", items, "events/s");
+        Add("outbox-rate", items / entries, "x");
+    }
+
     private Task MeasureThreeNodesAsync(ProjectionCluster cluster) => CompareCatchUpAsync(cluster, "catchup-3n");
 
     // The node that persists and reads is not the owner.
@@ -207,7 +222,7 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
             }
         }
 
-        await Task.Delay(TimeSpan.FromSeconds(65), cancellationToken);
+        await Task.Delay(TimeSpan.FromSeconds(75), cancellationToken);
         double before = (await cluster.Nodes[0].MeasureAsync("index"))[0];
         await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
         Add("idle-entries", (await cluster.Nodes[0].MeasureAsync("index"))[0] - before, "entries/min");

@@ -9,6 +9,7 @@ using HarmonyDB.Persistence;
 namespace HarmonyDB.Faults.Journal;
 
 /// <summary>A projection that folds all events into one hash, which exposes any loss, repeat or reordering.</summary>
+/// <remarks>It also puts each event into its outbox.</remarks>
 internal sealed class HashChain() : ReadModelProjection(ProjectionName)
 {
     /// <summary>The hash of no events.</summary>
@@ -16,15 +17,20 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
 
     private const string ProjectionName = "chain";
     private static readonly DictionaryDefinition<int, string> Hashes = new("hashes");
+    private static readonly QueueDefinition<string> Outbox = new("outbox");
 
     public static string Fold(string hash, object name) =>
         Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes($"{hash} {name}")), 0, 8);
+
+    public static string FoldSorted(IEnumerable<string> names) =>
+        names.Order(StringComparer.Ordinal).Aggregate(Empty, Fold);
 
     /// <summary>Keeps reporting the owner, and the hash with the checkpoint of the same revision.</summary>
     public static async Task SampleAsync(IHarmonyDb database)
     {
         var sample = new TxnRequest
         {
+            Compares = [TxnCompare.Version(Under("state", "dropping").Key, TxnCompareResult.Equal, 0)],
             Success = [Under("state", "checkpoint"), Under("state", "owner"), Under("data", $"{Hashes.Name}/e/")],
         };
         for (; ; await Task.Delay(200))
@@ -46,16 +52,27 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
         }
     }
 
-    /// <summary>Reports the hash once the projection has all events.</summary>
-    public static async Task ReportFinalAsync(HarmonyProjections projections)
+    /// <summary>Reports the hash once the projection has all events, and the outbox after a rebuild.</summary>
+    public static async Task ReportFinalAsync(HarmonyProjections projections, IHarmonyDb database)
     {
         await projections.WaitAsync(ProjectionName);
         JournalNode.Report($"final-chain {await ReadAsync(projections.ReadModel(ProjectionName))}");
+        await projections.DropAsync(ProjectionName, 1);
+        await projections.WaitAsync(ProjectionName);
+
+        // An item's value ends with its payload. Reading the keys leaves the queue intact for another dump.
+        byte[] prefix = Encoding.UTF8.GetBytes($"/harmony/collections/{Outbox.Name}/q/");
+        List<string> items = await database.ScanAsync(new ScanRequest(prefix, RangeEnd.OfPrefix(prefix)))
+            .Select(item => Encoding.Latin1.GetString(item.Value.Span).Split('"')[^2]).ToListAsync();
+        JournalNode.Report($"outbox {items.Count} {FoldSorted(items)}");
     }
 
     public override async ValueTask HandleAsync(
-        EventEnvelope envelope, ICollectionScope model, CancellationToken cancellationToken) =>
+        EventEnvelope envelope, ICollectionScope model, CancellationToken cancellationToken)
+    {
         await model.Open(Hashes).SetAsync(0, Fold(await ReadAsync(model), envelope.Event), null, cancellationToken);
+        await model.Open(Outbox).EnqueueAsync($"{envelope.Event}", cancellationToken: cancellationToken);
+    }
 
     // docs/format.md has the keys.
     private static RangeRequest Under(string kind, string rest)

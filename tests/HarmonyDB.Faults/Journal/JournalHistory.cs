@@ -68,6 +68,9 @@ internal sealed class JournalHistory
             .. from final in Of("final-chain")
                where final[0] != last
                select "After WaitAsync the projection differed from the journal.",
+            .. from outbox in Of("outbox")
+               where outbox[1] != HashChain.FoldSorted(tag.Select(e => e[3]))
+               select $"The outbox's {outbox[0]} items are not one for each of the {tag.Length} events.",
         ];
     }
 

@@ -20,6 +20,7 @@ public sealed class JournalHistoryTests
     [InlineData("|read 9 10 d", "a reader got d")]
     [InlineData("|chain 0 -", null)]
     [InlineData("|chain 3 -", "checkpoint 3")]
+    [InlineData("|outbox 0 -", "The outbox")]
     [InlineData("|final-chain -", "After WaitAsync")]
     [InlineData("|error it broke", "it broke")]
     public void Violations_NameWhatIsLostRepeatedOrOutOfOrder(string more, string? expected)

@@ -195,7 +195,7 @@ internal static class JournalNode
         await queries.CurrentEventsByTag(Tag).RunForeach(
             e => Report($"event {((Sequence)e.Offset).Value} {e.PersistenceId} {e.SequenceNr} {e.Event}"),
             system.Materializer());
-        await HashChain.ReportFinalAsync(new HarmonyProjections(system));
+        await HashChain.ReportFinalAsync(new HarmonyProjections(system), HarmonyDb.Connect(system));
         Report("dumped");
     }
 

@@ -166,7 +166,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         {
             if (asked != _nodes[^1])
             {
-                _history.Forget("state", "event", "final-chain");
+                _history.Forget("state", "event", "final-chain", "outbox");
                 (asked = _nodes[^1]!).Send(JournalNode.Dump);
             }
 

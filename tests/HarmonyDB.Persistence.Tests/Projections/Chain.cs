@@ -99,7 +99,7 @@ internal sealed class Chain(string name, int version = 1) : ReadModelProjection(
 }
 
 /// <summary>An external projection whose methods are delegates.</summary>
-internal sealed class Outbox(string name, Func<ProjectionBatch, CancellationToken, Task> handle)
+internal sealed class External(string name, Func<ProjectionBatch, CancellationToken, Task> handle)
     : ExternalProjection(name)
 {
     public Func<long?>? Position { get; init; }

@@ -21,7 +21,7 @@ public sealed class ExternalProjectionTests(ProjectionHost host) : IClassFixture
         var twoLanes = new TaskCompletionSource();
         int calls = 0;
         int failures = 0;
-        _projections.Start(new Outbox(Name, HandleAsync) { JournalPluginId = _plugins.JournalId, Parallelism = 4 });
+        _projections.Start(new External(Name, HandleAsync) { JournalPluginId = _plugins.JournalId, Parallelism = 4 });
 
         await _projections.WaitForAsync(Name);
 
@@ -48,7 +48,7 @@ public sealed class ExternalProjectionTests(ProjectionHost host) : IClassFixture
         await _plugins.WriteAsync("a", 1, "e1", "bad", "bad", "e2", "e3", "bad");
         List<object> rows = [];
         long position = 0;
-        _projections.Start(new Outbox(Name, HandleAsync)
+        _projections.Start(new External(Name, HandleAsync)
         {
             JournalPluginId = _plugins.JournalId,
             ParkAfterAttempts = 2,
@@ -82,7 +82,7 @@ public sealed class ExternalProjectionTests(ProjectionHost host) : IClassFixture
     public async Task TargetWithAnImpossiblePosition_FailsWithTheReason(int lanes, long position, string reason)
     {
         await _plugins.WriteAsync("a", 1, "e1");
-        _projections.Start(new Outbox(Name, (_, _) => Task.CompletedTask)
+        _projections.Start(new External(Name, (_, _) => Task.CompletedTask)
         {
             JournalPluginId = _plugins.JournalId,
             Parallelism = lanes,
@@ -102,7 +102,7 @@ public sealed class ExternalProjectionTests(ProjectionHost host) : IClassFixture
         ConcurrentQueue<ProjectionBatch> batches = [];
         await _plugins.WriteAsync("a", 1, "e1", "e2");
         await _plugins.Streams.AppendAsync(new("garbage", [new(1, new byte[] { 255 })]));
-        _projections.Start(new Outbox(Name, (batch, token) => Task.Run(() => batches.Enqueue(batch), token))
+        _projections.Start(new External(Name, (batch, token) => Task.Run(() => batches.Enqueue(batch), token))
         {
             JournalPluginId = _plugins.JournalId,
             ParkAfterAttempts = 1,

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Akka.Actor;
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 using HarmonyDB.Tests;
 using Xunit;
 
@@ -35,6 +36,11 @@ internal static class ProjectionCalls
     public static Task WriteTaggedAsync(
         this Plugins plugins, string tag, string id, long first, params IEnumerable<object> events) =>
         plugins.WriteAsync(id, first, events.Select(object (e) => Plugins.Tag(e, tag)));
+
+    /// <summary>Receives all items of a queue.</summary>
+    public static async Task<List<string>> ItemsAsync(HarmonyCollections collections, QueueDefinition<string> queue) =>
+        await collections.Open(queue).ReceiveAsync(TimeSpan.FromHours(1)).Select(delivery => delivery.Item)
+            .Take((int)await collections.Open(queue).CountAsync()).ToListAsync().AsTask().WaitAsync(Plugins.Timeout);
 
     public static object[] Texts(int first, int count) => [.. Enumerable.Range(first, count).Select(n => $"e{n}")];
 }
@@ -108,4 +114,38 @@ public class StallingMember : DispatchProxy
             throw new RequestTimeoutException("The disk has stalled."),
         _ => targetMethod.Invoke(_inner, BindingFlags.DoNotWrapExceptions, null, args, null),
     };
+}
+
+/// <summary>Runs projections as another node would, with a lease of its own.</summary>
+internal sealed class OtherNode : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Plugins _plugins;
+    private readonly IHarmonyDb _database;
+    private readonly ProjectionBalancer _balancer;
+    private readonly List<Task> _running;
+
+    public OtherNode(Plugins plugins)
+    {
+        _plugins = plugins;
+        _database = HarmonyDb.Connect(plugins.System);
+        _balancer = new ProjectionBalancer(_database, new OwnerLease(_database, _stop.Token));
+        _running = [_balancer.RunAsync(_stop.Token)];
+    }
+
+    public int Owned => _balancer.Lease.Owned;
+
+    public ProjectionCatalog Run(Projection projection)
+    {
+        var journal = PluginSettings.From(_plugins.System, _plugins.JournalId);
+        var context = new ProjectionContext((ExtendedActorSystem)_plugins.System, new(projection), journal, _database);
+        _running.Add(new ProjectionRunner(context, _balancer).RunAsync(_stop.Token, _stop.Token));
+        return context.Catalog;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll([_stop.CancelAsync(), .. _running]).WaitAsync(Plugins.Timeout);
+        _stop.Dispose();
+    }
 }

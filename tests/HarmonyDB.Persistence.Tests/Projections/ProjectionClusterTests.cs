@@ -80,7 +80,7 @@ public sealed class ProjectionClusterTests
         TestNode client = cluster.Nodes.Except(cluster.Members).Single();
         var late = new Chain("late") { MaxCacheBytes = 0 };
         var remote = new Chain("remote") { MaxCacheBytes = 0 };
-        ProjectionNode.Of(follower.System).Start(late, null, LocalReads.Replace(follower.Database, ReadLateAsync));
+        ProjectionNode.Of(follower.System).Start(new(late), null, LocalReads.Replace(follower.Database, ReadLateAsync));
         Of(client).Start(remote);
 
         for (int i = 1; i <= 25; i++)

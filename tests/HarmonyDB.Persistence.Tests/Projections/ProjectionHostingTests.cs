@@ -117,6 +117,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         await Poll.UntilAsync("health names the conflict", async () =>
             (await HealthAsync(system)).Description!.EndsWith("Give it a higher version.", StringComparison.Ordinal));
         Assert.Null((await new HarmonyProjections(system).StatusAsync(Name)).Owner);
+        await Assert.ThrowsAsync<InvalidDataException>(() => new HarmonyProjections(system).WaitForAsync(Name));
     }
 
     [Fact]
@@ -136,9 +137,10 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         bool storesPosition, bool isInBackup)
     {
         List<object> rows = [];
+        var mail = new QueueDefinition<string>("mail");
         List<long> restores = [];
         long position = 0;
-        ActorSystem system = await StartAsync("old", isInBackup ? [new Chain(Name), Target()] : [new Chain(Name)]);
+        ActorSystem system = await StartAsync("old", isInBackup ? [Model(), Target()] : [Model()]);
         var projections = new HarmonyProjections(system);
         await new Plugins(system).WriteAsync("a", 1, "e1", "e2");
         await Task.WhenAll(ProjectionNode.Of(system).All.Select(known => projections.WaitForAsync(known.Keys.Name)));
@@ -156,7 +158,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         await _nodes.HostOf(system).StopAsync();
         SnapshotFile.Restore(backup, Path.Combine(_nodes.Root, "new"), member.Name, member.RaftAddress, []);
 
-        system = await StartAsync("new", new Chain(Name), Target());
+        system = await StartAsync("new", Model(), Target());
         projections = new HarmonyProjections(system);
         await new Plugins(system).WriteAsync("a", 3, "e3");
 
@@ -169,8 +171,16 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         Assert.Equal([2], restores);
         Assert.Equal(2, (await projections.StatusAsync("target")).RestoredPosition);
         Assert.Null((await projections.StatusAsync(Name)).MissedPosition);
+        await projections.DropAsync(Name, 1);
+        await projections.WaitForAsync(Name);
+        Assert.Equal(["e1", "e2", "e3"], await ItemsAsync(new(HarmonyDb.Connect(system)), mail));
 
-        Outbox Target() => new("target", HandleAsync)
+        Chain Model() => new(Name)
+        {
+            Then = (e, model, token) => model.Open(mail).EnqueueAsync($"{e}", cancellationToken: token).AsTask(),
+        };
+
+        External Target() => new("target", HandleAsync)
         {
             Position = () => storesPosition ? position : null,
             Restored = restores.Add,

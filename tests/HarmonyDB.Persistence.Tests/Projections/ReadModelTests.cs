@@ -266,7 +266,7 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
     {
         var chain = new Chain(Name) { JournalPluginId = _plugins.JournalId };
         var journal = PluginSettings.From(host.System, _plugins.JournalId);
-        var context = new ProjectionContext((ExtendedActorSystem)host.System, chain, journal, Database);
+        var context = new ProjectionContext((ExtendedActorSystem)host.System, new(chain), journal, Database);
         ProjectionTerm suspended = await BeginTermAsync(context);
 
         // Each leaves the checkpoint with the value that the suspended owner knows.
@@ -299,7 +299,7 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
         });
         var journal = PluginSettings.From(host.System, _plugins.JournalId);
         ProjectionTerm term =
-            await BeginTermAsync(new((ExtendedActorSystem)host.System, new Chain(Name), journal, restored));
+            await BeginTermAsync(new((ExtendedActorSystem)host.System, new(new Chain(Name)), journal, restored));
 
         await Assert.ThrowsAsync<TermEndedException>(
             () => term.CommitAsync(term.Checkpoint with { Position = 1 }, null, [], default));
@@ -314,8 +314,8 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
             : Database.RangeAsync(request));
         await _plugins.WriteAsync("a", 1, "one");
 
-        ProjectionNode.Of(host.System)
-            .Start(new Chain(Name) { JournalPluginId = _plugins.JournalId, ParkAfterAttempts = 1 }, null, unreliable);
+        ProjectionNode.Of(host.System).Start(
+            new(new Chain(Name) { JournalPluginId = _plugins.JournalId, ParkAfterAttempts = 1 }), null, unreliable);
 
         Assert.Equal(Link.Of("one"), await _projections.LinkAsync(Name));
         Assert.True(reads > 3);
@@ -327,9 +327,10 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
         var chain = new Chain(Name) { JournalPluginId = _plugins.JournalId };
         var member = StallingMember.Over(Database);
         var journal = PluginSettings.From(host.System, _plugins.JournalId);
-        var context = new ProjectionContext((ExtendedActorSystem)host.System, chain, journal, (IHarmonyDb)member);
+        var context = new ProjectionContext((ExtendedActorSystem)host.System, new(chain), journal, (IHarmonyDb)member);
         using var stop = new CancellationTokenSource(Plugins.Timeout);
-        Task running = new ProjectionRunner(context, new OwnerLease(context.Database, stop.Token)).RunAsync(stop.Token);
+        var balancer = new ProjectionBalancer(context.Database, new OwnerLease(context.Database, stop.Token));
+        Task running = new ProjectionRunner(context, balancer).RunAsync(stop.Token, stop.Token);
         await _plugins.WriteAsync("a", 1, "before");
         await context.Catalog.WaitAsync(Name, 1, stop.Token);
         _projections.Start(chain);
@@ -363,14 +364,15 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
     [Fact]
     public void Misuse_ThrowsAtOnce()
     {
-        _projections.Start(new Outbox(Name, (_, _) => Task.CompletedTask) { JournalPluginId = _plugins.JournalId });
+        _projections.Start(new External(Name, (_, _) => Task.CompletedTask) { JournalPluginId = _plugins.JournalId });
         var sameName = new IndexDefinition<string, int>(Rows, "text", _ => 1);
         Action[] misuses =
         [
             () => _ = new Chain("a/b"), () => _ = new Chain(""), () => _ = new Chain("a", 0),
             () => _ = new Chain("a") { Tag = "" }, () => _ = new Chain("a") { ParkAfterAttempts = 0 },
+            () => _ = new Chain("a") { Tags = [null!] }, () => _ = new Chain("a") { MaxBatchSize = 0 },
             () => _ = new Chain("a") { HandlerTimeout = TimeSpan.Zero },
-            () => _ = new Outbox("a", null!) { Parallelism = 0 },
+            () => _ = new External("a", null!) { Parallelism = 0 },
             () => _projections.Start(new Chain(Name, 2)), () => _projections.ReadModel(Name),
             () => _projections.StatusAsync("unknown"),
             () => _projections.Start(new Chain("a") { Indexes = [ByText, sameName] }),

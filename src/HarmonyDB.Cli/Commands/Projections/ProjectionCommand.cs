@@ -30,6 +30,7 @@ internal abstract class ProjectionCommand(CommandHost host, GlobalOptions global
         new ProjectionListCommand(host, globals),
         new ProjectionPauseCommand(host, globals, pauses: true),
         new ProjectionPauseCommand(host, globals, pauses: false),
+        new ProjectionSkipCommand(host, globals),
         new ProjectionParkedCommand(host, globals),
         new ProjectionDropCommand(host, globals),
     ];

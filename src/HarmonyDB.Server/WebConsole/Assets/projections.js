@@ -103,15 +103,17 @@ async function describe(stored, signal) {
   try {
     checkpoint = JSON.parse(stored.checkpoint);
     failure = stored.failure && JSON.parse(stored.failure);
-    next = { journal: checkpoint.definition.journal, tag: checkpoint.definition.tag, after: checkpoint.position };
+    const { journal, tags = [checkpoint.definition.tag] } = checkpoint.definition;
+    next = tags.map(tag => ({ journal, tag, after: checkpoint.position, limit: 1 }));
   } catch {
     return { ...stored, checkpoint: {}, failure: { error: 'Its keys were overwritten with other values.' } };
   }
   const [responses, parked] = await Promise.all([
-    collect(stream('journal/events', { ...next, limit: 1 }, signal)),
+    Promise.all(next.map(query => collect(stream('journal/events', query, signal)))),
     call('kv/range', { ...parkedRange(stored), count_only: true }, signal),
   ]);
-  const [pending] = responses.flatMap(response => response.events ?? []);
+  const [pending] = responses.flat().flatMap(response => response.events ?? [])
+    .sort((a, b) => Number(BigInt(a.position) - BigInt(b.position)));
   const written = pending && Number((BigInt(pending.timestamp ?? 0) - UNIX_EPOCH_TICKS) / 10000n);
   const lag = pending && Math.max(0, Date.now() - written) / 1000;
   return { ...stored, checkpoint, failure, parked: parked.count, lag };

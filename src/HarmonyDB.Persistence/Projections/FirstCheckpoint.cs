@@ -1,0 +1,68 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>Decides where a version of a projection begins.</summary>
+internal static class FirstCheckpoint
+{
+    private const int EventsPerStep = 256;
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
+
+    /// <summary>The checkpoint of a version that was started at the given time.</summary>
+    public static async Task<PutRequest> PutAsync(
+        ProjectionContext context, ulong clusterId, DateTime started, CancellationToken cancellationToken)
+    {
+        long start = context.Projection.StartsAtEnd
+            ? await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false)
+            : 0;
+        var first = new ProjectionCheckpoint(context.Definition, clusterId) { Start = start, Position = start };
+        return new PutRequest(context.Keys.Checkpoint, ProjectionJson.Encode(first));
+    }
+
+    /// <summary>Stores it unless there is one, without an owner. It waits out outages, and does not fail.</summary>
+    public static async Task EnsureAsync(ProjectionContext context, DateTime started, CancellationToken stopping)
+    {
+        for (int failures = 1; !stopping.IsCancellationRequested; failures++)
+        {
+            try
+            {
+                StoredProjection stored =
+                    await StoredProjection.ReadAsync(context.Database, context.Keys, stopping).ConfigureAwait(false);
+                if (stored.Checkpoint is null)
+                {
+                    var create = new TxnRequest
+                    {
+                        Compares = [TxnCompare.Version(context.Keys.Checkpoint, TxnCompareResult.Equal, 0)],
+                        Success = [await PutAsync(context, stored.Header.ClusterId, started, stopping)
+                            .ConfigureAwait(false)],
+                    };
+                    await context.Database.TxnAsync(create, stopping).ConfigureAwait(false);
+                }
+
+                return;
+            }
+            catch (Exception e) when (e is HarmonyException or OperationCanceledException)
+            {
+                await Task.Delay(Backoff.After(failures), stopping)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    // Nodes without the projection write while this one connects. Only their timestamps can show that.
+    private static async Task<long> EndAtAsync(
+        IEventStreams streams, DateTime time, CancellationToken cancellationToken)
+    {
+        long end = (await streams.StatisticsAsync(cancellationToken).ConfigureAwait(false)).Position;
+        long latest = (DateTime.UtcNow + MaxClockSkew).Ticks;
+        while (await streams.ReadAsync(new() { Through = end, Last = EventsPerStep }, cancellationToken)
+            .SelectMany(page => page)
+            .FirstOrDefaultAsync(e => e.Timestamp >= time.Ticks && e.Timestamp <= latest, cancellationToken)
+            .ConfigureAwait(false) is { } newer)
+        {
+            end = newer.Position - 1;
+        }
+
+        return end;
+    }
+}

@@ -1,0 +1,102 @@
+using Akka.Persistence.Query;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>Runs a projection's handler in memory, for unit tests. It needs no ActorSystem and no database.</summary>
+/// <remarks>
+/// Not thread-safe. Codecs, indexes and the limit of keys apply as in a cluster. The handler gets every event as it is
+/// given: tags, serializers, event adapters, timeouts and retries play no part.
+/// </remarks>
+public sealed class ProjectionTester
+{
+    private readonly Projection _projection;
+    private readonly MemoryReader _store = new();
+    private readonly Catalog _queues = new(CollectionKeys.Root, []);
+    private readonly Dictionary<string, long> _sequenceNumbers = [];
+
+    // Within a transaction, queues use only its clock.
+    private readonly TransactionRunner _runner = new(null!, new CollectionOptions());
+    private long _position;
+
+    /// <summary>Begins with an empty read model, at position 0.</summary>
+    /// <param name="projection">The projection. It is not disposed.</param>
+    public ProjectionTester(Projection projection)
+    {
+        ArgumentNullException.ThrowIfNull(projection);
+        _projection = projection;
+    }
+
+    /// <summary>The read model, read-only. Its handles also see later events.</summary>
+    /// <exception cref="InvalidOperationException">It is an external projection.</exception>
+    public ICollectionScope Model => _projection is ReadModelProjection model
+        ? new View(model.Catalog, _store, null)
+        : throw new InvalidOperationException("An external projection has no read model. Check its target.");
+
+    /// <summary>Handles events of one persistence id, one at a time, with the next numbers and offsets.</summary>
+    /// <exception cref="Exception">What the handler has thrown. That event's writes are discarded.</exception>
+    public async Task HandleAsync(string persistenceId, params object[] events)
+    {
+        ArgumentNullException.ThrowIfNull(events);
+        foreach (object next in events)
+        {
+            long number = _sequenceNumbers.GetValueOrDefault(persistenceId) + 1;
+            var offset = new Sequence(_position + 1);
+            await HandleAsync(new EventEnvelope(offset, persistenceId, number, next, DateTime.UtcNow.Ticks, []))
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Handles an event whose timestamp, tags or numbers matter.</summary>
+    /// <exception cref="Exception">What the handler has thrown. The event's writes are discarded.</exception>
+    public async Task HandleAsync(EventEnvelope envelope)
+    {
+        ArgumentNullException.ThrowIfNull(envelope);
+        long position = Math.Max(_position + 1, (envelope.Offset as Sequence)?.Value ?? 0);
+        if (_projection is ReadModelProjection readModel)
+        {
+            var outbox = new WriterOutbox(_queues, _runner, _store, _projection.Keys.Outbox(""));
+            var model = new WriterScope(readModel.Catalog, _store, outbox);
+            model.ForbidOutsideWrites();
+            model.Save(position);
+            await readModel.HandleAsync(envelope, model, default).ConfigureAwait(false);
+            await model.EndAsync().ConfigureAwait(false);
+            model.ThrowIfTooLarge();
+            _store.Apply([.. model.Writes(), .. outbox.Transaction.Writes.ToOperations()]);
+        }
+        else
+        {
+            await ((ExternalProjection)_projection).HandleAsync(new([envelope], _position, position, 1), default)
+                .ConfigureAwait(false);
+        }
+
+        (_position, _sequenceNumbers[envelope.PersistenceId]) = (position, envelope.SequenceNr);
+    }
+
+    /// <summary>The items that the handler has left in a queue, by due time.</summary>
+    /// <typeparam name="T">The type of the items.</typeparam>
+    /// <param name="queue">The queue.</param>
+    public async Task<IReadOnlyList<QueueItem<T>>> EnqueuedAsync<T>(QueueDefinition<T> queue)
+    {
+        HarmonyQueue<T> handle = new View(_queues, _store, _runner).Open(queue);
+        StoredCollection stored = _queues.Of(queue);
+        var ids = new RangeCursor(new Transaction(_store, TransactionMode.ReadOnly), KeyRange.Of(stored.Keys.Entries));
+        List<QueueItem<T>> items = [];
+        while (await ids.NextAsync(default).ConfigureAwait(false) is { } entry)
+        {
+            string id = stored.DecodeKey<string>(entry.Key.Span[stored.Keys.Entries.Length..]);
+            items.Add((await handle.PeekAsync(id).ConfigureAwait(false))!);
+        }
+
+        return [.. items.OrderBy(item => item.Due)];
+    }
+
+    private sealed class View(Catalog catalog, MemoryReader store, TransactionRunner? runner) : Scope(catalog)
+    {
+        public override TransactionRunner? Runner => runner;
+
+        public override ValueTask<T> RunAsync<T>(
+            Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
+            operation(new Transaction(store, TransactionMode.ReadOnly));
+    }
+}

@@ -1,0 +1,23 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>Holds a node's writes to a journal back until readers have recorded its end. Thread-safe.</summary>
+internal sealed class WriteGate : IExtension
+{
+    private readonly ConcurrentDictionary<string, Task> _opened = new();
+
+    public static WriteGate Of(ActorSystem system) => new Provider().Apply(system);
+
+    /// <summary>Closes the gate until a task, which must not fail, has completed.</summary>
+    public void CloseUntil(string pluginId, Task done) =>
+        _opened.AddOrUpdate(pluginId, done, (_, earlier) => Task.WhenAll(earlier, done));
+
+    public Task WhenOpen(string pluginId) => _opened.GetValueOrDefault(pluginId, Task.CompletedTask);
+
+    private sealed class Provider : ExtensionIdProvider<WriteGate>
+    {
+        public override WriteGate CreateExtension(ExtendedActorSystem system) => new();
+    }
+}

@@ -1,0 +1,127 @@
+using HarmonyDB.Collections;
+using Xunit;
+using static HarmonyDB.Persistence.Tests.ProjectionCalls;
+
+namespace HarmonyDB.Persistence.Tests;
+
+public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
+{
+    private readonly Plugins _plugins = Plugins.Add(host.System);
+    private readonly HarmonyProjections _projections = new(host.System);
+    private readonly HarmonyCollections _collections = new(HarmonyDb.Connect(host.System));
+
+    private string Name => _plugins.Identifier;
+
+    private QueueDefinition<string> Mail => field ??= new(Name);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task EachEvent_GivesItsItemsOnce_AcrossFullBatchesAndARebuild(bool hasIds)
+    {
+        await _plugins.WriteAsync("a", 1, Texts(1, 40));
+        Chain chain = Sender(1, async (e, mail) =>
+        {
+            for (int copy = 0; copy < 50; copy++)
+            {
+                await mail.EnqueueAsync($"{e}", id: hasIds ? $"{e}/{copy}" : null);
+            }
+        });
+        _projections.Start(chain);
+        await _projections.WaitForAsync(Name);
+        Assert.Equal(2000, await _collections.Open(Mail).CountAsync());
+        await _collections.DropAsync(Mail);
+
+        await _projections.DropAsync(Name, 1);
+        await _plugins.WriteAsync("a", 41, "new");
+
+        Assert.Equal(41, await chain.CheckEveryRevisionAsync(_plugins));
+        Assert.Equal(Enumerable.Repeat("new", 50), await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
+    public async Task TwoVersions_ThatRace_SendEachEventOnce_AlsoThoseThatOneIgnores()
+    {
+        var gate = new Gate();
+        await _plugins.WriteAsync("a", 1, Texts(1, 1100));
+        Chain old = Sender(1, async (e, mail) =>
+        {
+            await mail.EnqueueAsync($"{e}");
+            await gate.PassAsync();
+        });
+        _projections.Start(old);
+        await gate.Reached;
+
+        await using (var other = new OtherNode(_plugins))
+        {
+            await other.Run(Sender(2, (e, mail) => e is "e7" ? Task.CompletedTask : mail.EnqueueAsync($"{e}").AsTask()))
+                .WaitAsync(Name, 2).WaitAsync(Plugins.Timeout);
+        }
+
+        gate.Open();
+        await _plugins.WriteAsync("a", 1101, "e1101");
+
+        Assert.Equal(1101, await old.CheckEveryRevisionAsync(_plugins));
+        Assert.Equal(Texts(1, 1101).Cast<string>().Order(), (await ItemsAsync(_collections, Mail)).Order());
+    }
+
+    [Fact]
+    public async Task ParkedEvent_SendsNothing_UntilARebuildHandlesIt()
+    {
+        bool isBroken = true;
+        await _plugins.WriteAsync("a", 1, Texts(1, 3));
+        _projections.Start(Sender(1, async (e, mail) =>
+        {
+            await mail.EnqueueAsync($"{e}");
+            Assert.False(isBroken && e is "e2");
+        }));
+        await _projections.WaitForAsync(Name);
+        Assert.Equal(2, await _collections.Open(Mail).CountAsync());
+
+        isBroken = false;
+        await _projections.DropAsync(Name, 1);
+        await _projections.WaitForAsync(Name);
+
+        Assert.Equal(["e1", "e3", "e2"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
+    public async Task Cancel_ThatFoundNothing_IsNotRepeatedByARebuild()
+    {
+        await _plugins.WriteAsync("a", 1, "cancel", "send");
+        _projections.Start(Sender(
+            1, (e, mail) => e is "send" ? mail.EnqueueAsync("x", id: "id").AsTask() : mail.CancelAsync("id").AsTask()));
+        await _projections.WaitForAsync(Name);
+
+        await _projections.DropAsync(Name, 1);
+        await _projections.WaitForAsync(Name);
+
+        Assert.Equal(["x"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
+    public async Task Writes_ThroughInjectedCollections_FailWithTheRemedy_AndReadsWork()
+    {
+        await _plugins.WriteAsync("a", 1, "enqueue", "transact", "add", "read");
+        _projections.Start(Sender(1, (e, _) => e switch
+        {
+            "enqueue" => _collections.Open(Mail).EnqueueAsync("x").AsTask(),
+            "transact" => _collections.TransactAsync(async tx => await tx.Open(Mail).EnqueueAsync("x")),
+            "add" => _collections.Open(new CounterDefinition("counter")).AddAsync().AsTask(),
+            _ => _collections.TransactAsync(async tx => await tx.Open(Mail).CountAsync()),
+        }));
+
+        Assert.Equal(Link.Of("read"), await _projections.LinkAsync(Name));
+        Assert.All(
+            await _projections.ParkedAsync(Name).ToListAsync(),
+            parked => Assert.Contains("model.Open(queue)", parked.Error, StringComparison.Ordinal));
+        Assert.Equal(0, await _collections.Open(Mail).CountAsync());
+    }
+
+    private Chain Sender(int version, Func<object, HarmonyQueue<string>, Task> send) => new(Name, version)
+    {
+        JournalPluginId = _plugins.JournalId,
+        ParkAfterAttempts = 1,
+        Then = (e, model, _) => send(e, model.Open(Mail)),
+    };
+}
