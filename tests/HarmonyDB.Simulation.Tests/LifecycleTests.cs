@@ -182,6 +182,36 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void RefusedClone_StartsInPlaceOfItsOriginal_IsStillRefused()
+    {
+        SimulatedNode original = _world.Bootstrap(3)[0];
+        SimulatedNode clone = _world.Start(original.Snapshot());
+        _world.Await("the clone to stop", () => !clone.IsUp);
+        _world.Stop(original);
+
+        SimulatedNode again = _world.Start(clone.Unmount(), original);
+
+        Assert.False(again.IsUp);
+        Assert.Contains("is a copy", again.StopReason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void ZoneNeedlesslyHasAMajority_IsDegraded_UntilAVoteHasMoved()
+    {
+        SimulatedNode[] voters = [.. "abb".Select(zone => _world.Start(profile: Profile with { Zone = $"{zone}" }))];
+        _world.AwaitHealth();
+        SimulatedNode spare = _world.Start(profile: Profile with { Zone = "c" });
+        Network.Delivers = (_, to, message) =>
+            to != spare || message is not (SnapshotChunk or PeerFrame { Message: Raft.Messages.AppendEntries });
+        _world.Run(AWhile);
+
+        Assert.All(voters, voter => AssertHealth(voter, HealthLevel.Degraded, "zone"));
+        Network.Delivers = null;
+        _world.AwaitHealth();
+        Assert.Contains(spare.Address, Voters());
+    }
+
+    [Fact]
     public void SeedRestartsInAnAkkaClusterOfItsOwn_AllAreDegraded_AndItIsNeverReplaced()
     {
         SimulatedNode[] pods = _world.Bootstrap(4);

@@ -20,7 +20,7 @@ public sealed class RulesTests(ITestOutputHelper output)
     {
         Guid[] before = BirthIds(world);
 
-        new VolumeMishaps(world, _random).RevertAll();
+        new VolumeMishaps(world, _random).RevertAll(isNewestLate: true);
 
         Assert.Equal(2, BirthIds(world).Intersect(before).Count());
     }, compacts: false);

@@ -11,9 +11,9 @@ using Microsoft.Build.Utilities;
 /// </summary>
 public sealed class WeaveMutants : Task
 {
-    /// <summary>The bank.</summary>
+    /// <summary>The files that define the mutants.</summary>
     [Required]
-    public string Bank { get; set; }
+    public string[] Banks { get; set; }
 
     /// <summary>The directory that the paths in the bank begin at.</summary>
     [Required]
@@ -84,7 +84,7 @@ public sealed class WeaveMutants : Task
         string id = null;
         string file = null;
         Edit edit = null;
-        foreach (var line in File.ReadAllLines(Bank))
+        foreach (var line in Banks.SelectMany(File.ReadAllLines))
         {
             if (line.Length == 0 || line[0] == '#')
             {

@@ -37,8 +37,9 @@ internal sealed class RandomOperator
             ];
             _accidents.AddRange(
             [
-                volumes.CloneBeside, volumes.StrayRestore, volumes.StagingReturns, volumes.StrayAtFullRestart,
-                outages.CrashWhileNewcomerCopies, outages.BrokenLink, outages.PartialPartition, outages.Partition,
+                volumes.CloneBeside, volumes.StrayRestore, volumes.StagingReturns, volumes.StagingAtFullRestart,
+                volumes.StrayAtFullRestart, outages.CrashWhileNewcomerCopies, outages.BrokenLink,
+                outages.PartialPartition, outages.Partition,
             ]);
             _accidents.AddRange(akka.HasZones ? [outages.ZoneOutage, outages.ZoneOutage] : []);
         }

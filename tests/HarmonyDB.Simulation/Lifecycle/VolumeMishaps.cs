@@ -22,9 +22,12 @@ internal sealed class VolumeMishaps(Orchestrator world, SimulatedRandom random)
     }
 
     /// <summary>
-    /// All volumes go back to snapshots of different moments. The newest starts last, once the others have written.
+    /// All volumes go back to snapshots of different moments. The newest starts last, or with the others.
     /// </summary>
-    public void RevertAll()
+    public void RevertAll() => RevertAll(isNewestLate: random.Chance(600));
+
+    /// <inheritdoc cref="RevertAll()"/>
+    public void RevertAll(bool isNewestLate)
     {
         SimulatedNode newest = random.Pick(world.Followers);
         SimulatedNode[] older = [.. world.Running.Where(node => node != newest && node.CanRead)];
@@ -48,8 +51,12 @@ internal sealed class VolumeMishaps(Orchestrator world, SimulatedRandom random)
         // No connection outlives both its ends, so the messages in flight are lost.
         world.Run(seconds: 3);
         SimulatedNode[] started = [.. older.Zip(volumes, (node, volume) => world.Start(volume, node, node.Profile))];
-        world.AwaitWrite(seconds: 60);
-        world.Run(random.Next(6000) / 1000.0);
+        if (isNewestLate)
+        {
+            world.AwaitWrite(seconds: 60);
+            world.Run(random.Next(6000) / 1000.0);
+        }
+
         world.Start(last, newest, newest.Profile);
         foreach (SimulatedNode node in started.Prepend(newest))
         {
@@ -68,8 +75,35 @@ internal sealed class VolumeMishaps(Orchestrator world, SimulatedRandom random)
     /// <summary>A restored backup starts beside its source. It has a quorum by itself.</summary>
     public void StrayRestore() => Reject(world.Start(world.Restore(world.Leader)));
 
-    /// <summary>Staging is cloned from production and shrinks to one node, which then gets production's seeds.</summary>
+    /// <summary>The last node of a staging that was cloned from production gets production's seeds.</summary>
     public void StagingReturns()
+    {
+        (VolumeImage volume, SimulatedNode node) = ShrinkStaging();
+        Reject(world.Start(volume, random.Chance(500) ? node : null));
+    }
+
+    /// <summary>The same at a full restart. Each side has a majority, so the operator may have to choose.</summary>
+    public void StagingAtFullRestart()
+    {
+        SimulatedNode clone = RestartBeside(ShrinkStaging().Volume, areUpTogether: true);
+        world.RunUntil(() => !clone.IsUp, seconds: 20);
+        world.Production.Cluster.MinMembers = 1;
+        world.Stop(clone);
+        clone.Unmount();
+    }
+
+    /// <summary>All of production restarts, beside one of the three volumes of an older database.</summary>
+    public void StrayAtFullRestart()
+    {
+        Site staging = world.NewSite();
+        world.Bootstrap(3, world.Simulation.NewProfile(staging) with { ExpectedVoters = 3 });
+        SimulatedNode stray = RestartBeside(Close(staging)[0], areUpTogether: random.Chance(700));
+        world.Await("the stray node to stop", () => !stray.IsUp);
+        world.Production.Cluster.MinMembers = 1;
+        Reject(stray);
+    }
+
+    private (VolumeImage Volume, SimulatedNode Node) ShrinkStaging()
     {
         Site staging = world.NewSite();
         var profile = new NodeProfile(staging) { ExpectedVoters = 1, ReplaceAfter = TimeSpan.FromSeconds(5) };
@@ -85,27 +119,16 @@ internal sealed class VolumeMishaps(Orchestrator world, SimulatedRandom random)
         world.Await("staging to shrink", () => kept.View.Configuration!.Members.Count == 1);
         world.Stop(kept);
         world.Simulation.Network.Delivers = null;
-        VolumeImage[] volumes = Close(staging);
-
-        Reject(world.Start(volumes[Array.IndexOf(clones, kept)], random.Chance(500) ? kept : null));
+        return (Close(staging)[Array.IndexOf(clones, kept)], kept);
     }
 
-    /// <summary>All of production restarts, beside one of the three volumes of an older database.</summary>
-    public void StrayAtFullRestart()
+    private SimulatedNode RestartBeside(VolumeImage volume, bool areUpTogether)
     {
-        Site staging = world.NewSite();
-        world.Bootstrap(3, world.Simulation.NewProfile(staging) with { ExpectedVoters = 3 });
-        VolumeImage stray = Close(staging)[0];
-
         SimulatedNode[] nodes = world.Running;
         world.Kill(nodes);
-        world.Production.Cluster.MinMembers = random.Chance(700) ? nodes.Length + 1 : 1;
+        world.Production.Cluster.MinMembers = areUpTogether ? nodes.Length + 1 : 1;
         Array.ForEach(nodes, node => node.Start());
-        SimulatedNode other = world.Start(stray);
-        world.Await("the stray node to stop", () => !other.IsUp);
-        world.Production.Cluster.MinMembers = 1;
-        world.AwaitReads(nodes);
-        Reject(other);
+        return world.Start(volume);
     }
 
     private void Write()
