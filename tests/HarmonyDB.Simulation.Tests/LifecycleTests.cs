@@ -182,6 +182,26 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void ServingMemberMeetsAStrayBeforeItsVotersHaveJoined_OnlyTheStrayStops()
+    {
+        VolumeImage other = SingleVoterVolume();
+        _world.Bootstrap(3);
+        SimulatedNode first = _world.Followers[0];
+        NodeProfile next = Profile with { Cluster = new(_world.Simulation) };
+        _world.Kill(first);
+        _world.AwaitReads(_world.Start(first.Unmount(), first, next));
+
+        SimulatedNode stray = _world.Start(other, profile: next);
+        _world.Run(seconds: 6);
+        SimulatedNode second = _world.Followers.Single(node => node != first);
+        _world.Kill(second);
+        _world.Start(second.Unmount(), second, next);
+
+        _world.Await("the stray to stop", () => !stray.IsUp);
+        Assert.True(first.IsUp);
+    }
+
+    [Fact]
     public void RefusedClone_StartsInPlaceOfItsOriginal_IsStillRefused()
     {
         SimulatedNode original = _world.Bootstrap(3)[0];

@@ -10,9 +10,13 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
 {
     private static readonly TimeSpan ConflictMemory = TimeSpan.FromMinutes(1);
 
+    // Restarted members reach each other some seconds before all have joined Akka.Cluster.
+    private static readonly TimeSpan JoinGrace = TimeSpan.FromSeconds(15);
+
     private bool _hasServed;
     private bool _hasEnded;
     private bool _wasVouchedFor;
+    private TimeSpan? _upSince;
     private TimeSpan? _disputedSince;
     private (string Text, TimeSpan SeenAt, TimeSpan LoggedAt)? _conflict;
 
@@ -51,6 +55,7 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
             return;
         }
 
+        _upSince ??= self.Node.Status == ClusterNodeStatus.Joining ? null : now;
         if (Rivals.Original(census) is { } original)
         {
             Yield(original, Rivals.CopyMessage(state.Identity, original), state, now);
@@ -122,12 +127,13 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
     }
 
     // Without the winner's quorum nothing is recorded, and a member waits for it. But the winner is held for as long as
-    // this member serves, so one that has no majority here stops.
+    // this member serves, so one that has no majority here stops, once its voters have had time to join.
     private void Yield(CensusEntry winner, string reason, ReplicaState state, TimeSpan now)
     {
         LiveQuorum? quorum = winner.Quorum(now);
         _hasEnded = parts.Retirement.Decide(RetirementStep.RecordRefusal, quorum, state, reason);
-        if (!_hasEnded && _hasServed && (quorum is not null || !Rivals.HasMajority(census, census.Self!)))
+        bool isAlone = now - _upSince >= JoinGrace && !Rivals.HasMajority(census, census.Self!);
+        if (!_hasEnded && _hasServed && (quorum is not null || isAlone))
         {
             _hasEnded = true;
             parts.Emit(new StopEffect(reason));
