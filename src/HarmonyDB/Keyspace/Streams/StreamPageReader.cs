@@ -1,5 +1,6 @@
 using System.Buffers;
 using Google.Protobuf;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
 using static HarmonyDB.Messages.StreamQuery.Types;
@@ -258,13 +259,17 @@ internal sealed class StreamPageReader
         var found = new EventCodec(ref rest);
         bool isSelected = _query.Of != Kind.EventsWithTag || found.HasTag(_query.Name.Span);
         bool isDeleted = _stream.Number == 0 || found.Sequence <= _stream.DeletedThrough;
-        if (isSelected && isDeleted && _query.ReportsMissed)
+        if (isSelected && isDeleted && _query.ReportsMissed && !IsInternal(stream))
         {
             NoteDeleted(position);
         }
 
         return isSelected && !isDeleted;
     }
+
+    private bool IsInternal(long stream) =>
+        StreamRecord.Find(_streams, _journal, stream, out ReadOnlySpan<byte> name).Number != 0
+        && InternalStreams.Contains(name);
 
     private void NoteDeleted(long position) =>
         _page.MissedPosition = Math.Max(_page.MissedPosition, position > _query.After ? position : 0);

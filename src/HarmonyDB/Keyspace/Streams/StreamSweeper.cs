@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
@@ -37,9 +38,11 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
         for (_units = units; _units > 0 && HasWork; _units--)
         {
             (StreamKey journal, JournalRecord counters, long number) = First();
-            StreamRecord stream = StreamRecord.Find(new TreeView(trees[StreamTree.Streams]), journal, number, out _);
+            StreamRecord stream = StreamRecord.Find(
+                new TreeView(trees[StreamTree.Streams]), journal, number, out ReadOnlySpan<byte> name);
             bool isGone = stream.Number == 0;
-            SweepEvents(journal, counters, number, isGone ? long.MaxValue : stream.DeletedThrough);
+            bool isMarked = isGone || !InternalStreams.Contains(name);
+            SweepEvents(journal, counters, number, isGone ? long.MaxValue : stream.DeletedThrough, isMarked);
             marks.Write(journal);
             if (isGone)
             {
@@ -69,7 +72,7 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
         return (journal, counters, number);
     }
 
-    private void SweepEvents(in StreamKey journal, JournalRecord counters, long stream, long through)
+    private void SweepEvents(in StreamKey journal, JournalRecord counters, long stream, long through, bool isMarked)
     {
         StreamKey index = journal.With(stream);
         Span<long> tags = stackalloc long[StreamLayout.MaxTags];
@@ -92,7 +95,11 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
                 tags[count++] = StreamLayout.HashOfTag(EventCodec.ReadBytes(ref rest));
             }
 
-            marks.Note(position, tags[..count]);
+            if (isMarked)
+            {
+                marks.Note(position, tags[..count]);
+            }
+
             counters.Events--;
             counters.EventBytes -= found.Encoded.Length;
             _units -= 1 + count + (found.Encoded.Length / BytesPerUnit);
