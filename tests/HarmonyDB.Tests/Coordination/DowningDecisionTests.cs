@@ -1,4 +1,6 @@
 using HarmonyDB.Coordination;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using Xunit;
 
@@ -18,6 +20,21 @@ public sealed class DowningDecisionTests
     [InlineData("abcde", "bc cb bd db be eb cd dc ce ec de ed", "abcde", "")] // Only a star has a quorum.
     public void Leader_DownsFewNodes_AndKeepsTheQuorum(string nodes, string marks, string voters, string downed) =>
         Assert.Equal(downed, Decide(View("a", nodes, marks), Voters(voters), DowningStage.LeaderDecides));
+
+    [Fact]
+    public void JointConfiguration_AQuorumNeedsBothHalves()
+    {
+        NodeIdentity[] nodes = [.. Letters("abc").Select(name => new NodeIdentity(name, name, [], default, 1, 1))];
+        ClusterConfiguration before = ClusterConfiguration.Initial(1, nodes).WithLearner("d", wantsVote: false);
+        ClusterConfiguration after = before.WithVoter(new MemberId(4)).WithoutVote(new MemberId(3));
+        var joint = ClusterConfiguration.Parse(new ClusterConfigurationCodec()
+            .EncodeJoint(ClusterConfigurationCodec.Decode(before), ClusterConfigurationCodec.Decode(after)).Span);
+        var view = new ReplicaView(nodes[0], null, default, default, default, default, default, joint);
+
+        VoterSets voters = VoterSets.Of(view, isConfirmed: true)!;
+
+        Assert.Equal(["ab", "acd"], "ab ac ad acd".Split(' ').Where(side => voters.HaveQuorumIn(Letters(side))));
+    }
 
     [Fact]
     public void VoterThatDoesNotRespond_IsNotReliedOn() =>
