@@ -55,8 +55,12 @@ internal sealed class ClusterReader(Cluster cluster)
         _heard.IntersectWith(marks.Select(mark => mark.Subject));
         _heard.ExceptWith(marks.Except(_marks).Select(mark => mark.Subject));
         _marks = marks;
-        IEnumerable<Member> nodes = state.Members.Where(Stays).Order(Member.AgeOrdering);
-        return new Connectivity(self, [.. nodes.Select(node => AddressOf(node.Address))], marks, _heard);
+        Member[] nodes = [.. state.Members.Where(Stays).Order(Member.AgeOrdering)];
+        return new Connectivity(self, [.. nodes.Select(node => AddressOf(node.Address))], marks, _heard)
+        {
+            Joining = [.. nodes.Where(node => node.Status is MemberStatus.Joining or MemberStatus.WeaklyUp)
+                .Select(node => AddressOf(node.Address))],
+        };
     }
 
     private static string NodeOf(object record, PropertyInfo end) =>

@@ -31,6 +31,9 @@ internal sealed class Connectivity
     /// <summary>The nodes that are neither Down nor Exiting, oldest first.</summary>
     public IReadOnlyList<string> Nodes { get; }
 
+    /// <summary>The nodes that are not Up yet. None becomes Up while a node that is Up is unreachable.</summary>
+    public IReadOnlyList<string> Joining { get; init; } = [];
+
     /// <summary>Which node has marked which as unreachable. In a large cluster not every link is monitored.</summary>
     public IReadOnlySet<(string Observer, string Subject)> Marks { get; }
 

@@ -24,10 +24,17 @@ internal static class DowningDecision
         }
 
         // This node may only lag. Its leader will decide, or down itself.
+        string[] heard = [.. view.Nodes.Except(view.Unheard)];
         if (stage != DowningStage.Unstable && voters is { IsConfirmed: false } && voters.Leader != view.Self
-            && view.Nodes.Except(view.Unheard).Contains(voters.Leader))
+            && heard.Contains(voters.Leader))
         {
             return [];
+        }
+
+        // If these ended one by one, each would restart and join the others again, and none would ever become Up.
+        if (voters is not { IsConfirmed: true } && heard.All(view.Joining.Contains))
+        {
+            return SelfLast(view, heard);
         }
 
         string[] side = [.. view.Side];

@@ -49,6 +49,12 @@ public sealed class DowningDecisionTests
     public void LaggingMember_WaitsOnlyForALeaderThatItHears(string marks, string downed) =>
         Assert.Equal(downed, Decide(View("d", "abcd", marks), Voters("axy") with { IsConfirmed = false }));
 
+    [Theory]
+    [InlineData("bcd", "cdb")]
+    [InlineData("bc", "b")]
+    public void NoQuorumAndNoNodeIsUp_AllEndTogether(string joining, string downed) => Assert.Equal(
+        downed, Decide(new Connectivity("b", Letters("abcd"), [("b", "a")], []) { Joining = Letters(joining) }, null));
+
     [Fact]
     public void FormerLeaderAfterAPause_DownsOnlyItself() =>
         Assert.Equal("a", Decide(View("a", "abc", "ab ba"), Voters("abc") with { IsConfirmed = false }));

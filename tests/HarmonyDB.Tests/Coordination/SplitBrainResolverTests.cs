@@ -16,6 +16,8 @@ public sealed class SplitBrainResolverTests
     // What release 0.3.0 runs by default.
     private const string LeaseMajority = "akka.cluster.split-brain-resolver.active-strategy = lease-majority";
 
+    private const string StableAfter = "akka.cluster.split-brain-resolver.stable-after";
+
     private static readonly TestClusterOptions Three = new() { MembersFromAkkaCluster = true };
     private static readonly byte[] Key = [1];
 
@@ -57,7 +59,7 @@ public sealed class SplitBrainResolverTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(Three with
         {
-            Hocon = $"{DowningDefaults.Lease}.lease-operation-timeout = 20s",
+            Hocon = $"{DowningDefaults.Lease}.lease-operation-timeout = 20s, {StableAfter} = 1h",
         });
 
         // While a node is unreachable, no other becomes Up, and so none gets data.
@@ -66,7 +68,10 @@ public sealed class SplitBrainResolverTests
         await Poll.UntilAsync("it is joining", () => Cluster.Get(newcomer.System).State.Members.Count > 0);
 
         Assert.True(await LeaseProvider.Get(newcomer.System).GetLease("test", DowningDefaults.Lease, "n4").Acquire());
-        Assert.Equal(["n1", "n2", "n4"], Names(await cluster.SettleAsync()));
+
+        // This newcomer is the only node that decides.
+        await cluster.StartNodeAsync(cluster.Layout.ReserveMember(), $"{StableAfter} = 3s");
+        Assert.Equal(["n1", "n2", "n4", "n5"], Names(await cluster.SettleAsync()));
         await cluster["n1"].Database.PutAsync(Key, Key);
     }
 
