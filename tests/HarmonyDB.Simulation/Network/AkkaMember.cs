@@ -170,7 +170,10 @@ internal sealed class AkkaMember(ClusterSimulation simulation, SimulatedNode nod
             from observer in _members
             from subject in observer.Observation.Missed.SelectMany(Find)
             select (observer.Member.Node.Address, subject.Member.Node.Address),
-            reached.Select(other => other.Address));
+            reached.Select(other => other.Address))
+        {
+            Joining = [.. _members.Where(peer => peer.Status < Status.Up).Select(peer => peer.Member.Node.Address)],
+        };
         IReadOnlyList<string> downed = Resolver.Step(view, reached);
         Remove(_members.Where(peer => downed.Contains(peer.Member.Node.Address)));
 
