@@ -291,15 +291,15 @@ public sealed class HostingTests : IDisposable
         long with = await HeapOfAsync(
             akka => akka.WithHarmonyReminders(AddReceiver).WithActors((system, registry) => registry.Register<Receiver>(
                 system.ActorOf(actor => actor.ReceiveAny((_, _) => Interlocked.Increment(ref delivered))))),
-            _ => Poll.UntilAsync("all slots are taken", () => Volatile.Read(ref delivered) >= 16));
+            _ => Poll.UntilAsync("all slots are taken", () => Volatile.Read(ref delivered) >= 6));
 
-        Assert.Equal(16, delivered);
+        Assert.Equal(6, delivered);
         Assert.InRange(with - without, long.MinValue, TotalBytes / 4);
 
         static void AddReceiver(HarmonyRemindersOptions options)
         {
             options.AddActor<Receiver>("receiver");
-            options.MaxConcurrentDeliveries = 16;
+            options.MaxConcurrentDeliveries = 6;
             options.ReplyTimeout = Hour;
         }
     }

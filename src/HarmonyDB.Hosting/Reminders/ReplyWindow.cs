@@ -8,13 +8,15 @@ namespace HarmonyDB.Hosting;
 /// </remarks>
 internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider time)
 {
-    /// <summary>After this long without a reply one more is sent, so that unanswered ones block no others.</summary>
+    /// <summary>A silence of this long for each waiting one lets another pass the unanswered reminders.</summary>
     public static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(1);
 
     private readonly LinkedList<(long Sent, long Since)> _waiting = [];
-    private TimeSpan _fastest;
+    private TimeSpan? _fastest;
+    private TimeSpan _latest;
+    private long _replied;
     private long _changed;
     private bool _isCongested;
     private int _size = 1;
@@ -27,9 +29,11 @@ internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider ti
             TimeSpan quiet = time.GetElapsedTime(_changed);
             if (_waiting.Count == 0 && quiet >= IdleTime)
             {
+                (_fastest, _latest, _isCongested) = (null, TimeSpan.Zero, false);
                 Resize(1);
             }
-            else if (_waiting.Count >= _size && !_isCongested && quiet >= ProbeInterval)
+            else if (_waiting.Count >= _size && !_isCongested && quiet >= _size * ProbeInterval
+                && time.GetElapsedTime(_replied) >= 2 * _latest)
             {
                 Resize(_size + 1);
             }
@@ -43,11 +47,7 @@ internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider ti
         lock (_waiting)
         {
             long now = time.GetTimestamp();
-            if (_waiting.Count == 0)
-            {
-                (_fastest, _isCongested, _changed) = (timeout, false, now);
-            }
-
+            _changed = _waiting.Count == 0 ? now : _changed;
             return _waiting.AddLast((now, now));
         }
     }
@@ -75,9 +75,15 @@ internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider ti
                     later.ValueRef.Since = now;
                 }
 
-                TimeSpan taken = time.GetElapsedTime(entry.Value.Sent, now);
-                _fastest = taken < _fastest ? taken : _fastest;
-                _isCongested = taken > _fastest + (timeout / 4);
+                (_latest, _replied) = (time.GetElapsedTime(entry.Value.Sent, now), now);
+                _fastest = _fastest < _latest ? _fastest : _latest;
+                _isCongested = _latest > _fastest + ((timeout - _fastest) / 4);
+                if (_isCongested && _size == 1 && _latest < 0.6 * timeout)
+                {
+                    // Slow even for one at a time: the receiver may be concurrent, so this latency becomes acceptable.
+                    _fastest = _latest - ((timeout - _latest) / 4);
+                }
+
                 Resize(_isCongested ? _size - 1 : inUse >= _size / 2 ? _size + 1 : _size);
             }
 
