@@ -24,6 +24,7 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
         new(BulkInserts.Figure, Verb, "entries/s of a load with a unique index, over PostgreSQL's", 1),
         new("collections-contention", Verb, "rate with 256 callers on three nodes, over the best with fewer", 0.8),
         new("collections-depth", Verb, "time of a claim from a long queue, over a short one", 2, IsCeiling: true),
+        new("reminders-burst-deliveries", Verb, "deliveries for each reminder of a burst", 1.01, IsCeiling: true),
     ];
 
     private readonly TimeSpan _duration = TimeSpan.FromSeconds(arguments.Number("--seconds", 2, 1, 3600));
@@ -62,6 +63,12 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
                 "collections-depth",
                 await QueueDepth.MeasureAsync(_items, _directory, _figures, cancellationToken),
                 "x");
+        }
+
+        if (Wants("reminders-burst-deliveries"))
+        {
+            double deliveries = await new ReminderBurst(_items / 10).MeasureAsync(_directory, cancellationToken);
+            _figures.Add("reminders-burst-deliveries", deliveries, "x");
         }
 
         return ClusterFigure.Report(_figures, check, All);
