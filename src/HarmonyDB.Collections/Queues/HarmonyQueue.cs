@@ -120,7 +120,8 @@ public sealed class HarmonyQueue<T>
     {
         Claim claim = ClaimOf(delivery);
         delivery.IsSettling = true;
-        if (_scope.CommitsAlone() && await _acknowledgements!.SubmitAsync(claim, cancellationToken).ConfigureAwait(false))
+        if (_scope.CommitsAlone()
+            && await _acknowledgements!.SubmitAsync(claim, cancellationToken).ConfigureAwait(false))
         {
             Settled(delivery);
             CollectionMetrics.Item(_store.Stored.Name, "acknowledged");

@@ -31,6 +31,7 @@ internal abstract class CollectionsCommand(CommandHost host, GlobalOptions globa
         new CollectionsListCommand(host, globals),
         new CollectionsGetCommand(host, globals),
         new CollectionsExportCommand(host, globals),
+        new CollectionsRequeueCommand(host, globals),
     ];
 
     /// <inheritdoc/>

@@ -1,0 +1,88 @@
+using System.CommandLine;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Collections;
+using HarmonyDB.Server.Client;
+
+namespace HarmonyDB.Cli.Commands.Collections;
+
+/// <summary><c>harmony collections requeue</c>: moves dead letters back into their queue.</summary>
+internal sealed class CollectionsRequeueCommand(CommandHost host, GlobalOptions globals) : ICommand
+{
+    private const int ConcurrentRequests = 32;
+
+    private readonly Argument<string> _name = new("NAME") { Description = "The queue." };
+    private readonly Argument<string[]> _ids = new("ID") { Description = "The ids of the dead letters." };
+    private readonly Option<bool> _all = new("--all") { Description = "Requeue all of its dead letters." };
+
+    /// <inheritdoc/>
+    public string[] Examples =>
+        ["harmony collections requeue emails remind/ada", "harmony collections requeue emails --all"];
+
+    /// <inheritdoc/>
+    public string Notes =>
+        "Each becomes due now, with no attempts. A dead letter stays while the queue has another item with its id; "
+        + "the command then fails after it has requeued the others.";
+
+    /// <inheritdoc/>
+    public Command Describe() => new("requeue", "Move dead letters back into their queue.") { _name, _ids, _all };
+
+    /// <inheritdoc/>
+    public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        string name = arguments.GetRequiredValue(_name);
+        string[] ids = arguments.GetValue(_ids) ?? [];
+        if (arguments.GetValue(_all) == (ids.Length > 0))
+        {
+            throw new CommandException(ExitCode.Usage, "give either the ids of dead letters or --all");
+        }
+
+        using HarmonyDbClient client = globals.Connect(arguments);
+        if (await new CollectionInspector(client).DescribeAsync(name, cancellationToken)
+            is not { DeadLetters: not null, Problem: null } summary)
+        {
+            throw new CommandException(
+                ExitCode.NotFound, $"there is no queue {ByteText.Excerpt(name)}", "harmony collections list");
+        }
+
+        var queue = new HarmonyCollections(client).Open(new QueueDefinition<byte[]>(name, new RawCodec(summary.Value)));
+        IAsyncEnumerable<string> chosen = ids.Length > 0
+            ? ids.Distinct().ToAsyncEnumerable()
+            : queue.DeadLettersAsync(cancellationToken).Select(dead => dead.Id);
+        long requeued = 0;
+        long skipped = 0;
+        try
+        {
+            await foreach (string[] some in chosen.Chunk(ConcurrentRequests))
+            {
+                bool[] done = await Task.WhenAll(some.Select(id => queue.RequeueAsync(id, cancellationToken).AsTask()));
+                requeued += done.Count(isDone => isDone);
+                skipped += done.Count(isDone => !isDone);
+            }
+        }
+        catch (Exception e) when (e is ArgumentException or CollectionException)
+        {
+            throw new CommandException(
+                e is ArgumentException ? ExitCode.Usage : ExitCode.Failed, ByteText.ForLine(e.Message));
+        }
+
+        host.Terminal.WriteLine(globals.Format(arguments) == OutputFormat.Json
+            ? JsonReport.Write(json => JsonReport.Number(json, "requeued", requeued))
+            : $"{ByteText.Count(requeued, "dead letter")} requeued");
+        return skipped == 0 ? ExitCode.Success : throw new CommandException(
+            ExitCode.Failed,
+            $"{ByteText.Count(skipped, "id")} skipped: no such dead letter, or the queue has an item with that id",
+            $"harmony collections get {name} --dead");
+    }
+
+    // The queue checks the name of its codec.
+    private sealed class RawCodec(string name) : IValueCodec<byte[]>
+    {
+        public string Name => name;
+
+        public byte[] Encode(byte[] value) => value;
+
+        public byte[] Decode(ReadOnlySpan<byte> bytes) => bytes.ToArray();
+    }
+}
