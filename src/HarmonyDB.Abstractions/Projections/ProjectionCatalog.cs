@@ -169,7 +169,9 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
                     : await new ProjectionEvents(database, checkpoint.Definition)
                         .LastAsync(checkpoint.Position, target ?? long.MaxValue, cancellationToken)
                         .ConfigureAwait(false);
-                if (target is null)
+
+                // With StartsAtEnd the checkpoint exists before the first owner, which rewrites it.
+                if (target is null && (stored.Owner is not null || value.Version > 1))
                 {
                     return;
                 }

@@ -231,6 +231,7 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
         await _plugins.WriteAsync("a", 1, "old");
         _projections.Start(new Chain(Name) { JournalPluginId = _plugins.JournalId, StartsAtEnd = true });
         await _projections.WaitForAsync(Name);
+        Assert.NotNull((await _projections.StatusAsync(Name)).Owner);
         await _plugins.WriteAsync("a", 2, "new");
 
         Assert.Equal(Link.Of("new"), await _projections.LinkAsync(Name));
