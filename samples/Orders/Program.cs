@@ -1,5 +1,7 @@
+using Akka.Actor;
 using Akka.Hosting;
 using HarmonyDB.Hosting;
+using HarmonyDB.Persistence;
 using HarmonyDB.Samples;
 using HarmonyDB.Samples.Orders;
 using Microsoft.Extensions.DependencyInjection;
@@ -11,14 +13,19 @@ string directory = nodes.DirectoryOf(nodes.Ports[0]);
 using (IHost first = await StartAsync(directory))
 {
     Shop shop = first.Services.GetRequiredService<Shop>();
-    await shop.PayAsync(await shop.PlaceAsync(new Order("ada", 12.50m), payWithin: TimeSpan.FromDays(14)));
-    await shop.PayAsync(await shop.PlaceAsync(new Order("bob", 7), payWithin: TimeSpan.FromDays(14)));
+    IActorRef payments = first.Services.GetRequiredService<ActorSystem>().ActorOf<Payments>("payments");
+    foreach (Order order in new Order[] { new("ada", 12.50m), new("bob", 7) })
+    {
+        long id = await shop.PlaceAsync(order, payWithin: TimeSpan.FromDays(14));
+        await payments.Ask(new PaymentReceived(id), TimeSpan.FromMinutes(1));
+    }
+
     await shop.PlaceAsync(new Order("ada", 99), payWithin: TimeSpan.FromSeconds(1));
     Console.WriteLine("Three orders are placed, and two are paid. The application restarts.");
     await first.StopAsync();
 }
 
-// The queue and the reminder are in the database, so the next start resumes them.
+// The events, the queues and the reminder are in the database, so the next start resumes them.
 using IHost second = await StartAsync(directory);
 Shop restarted = second.Services.GetRequiredService<Shop>();
 using var stopping = new CancellationTokenSource(TimeSpan.FromMinutes(1));
@@ -39,9 +46,12 @@ static async Task<IHost> StartAsync(string directory)
 {
     HostApplicationBuilder builder = SampleNodes.CreateBuilder();
     builder.Services.AddSingleton<Shop>();
+    builder.Services.AddHarmonyWorker<long, Cashier>(PaymentOutbox.Paid);
     builder.Services.AddHarmonyWorker<long, Shipper>(Shop.Shipping);
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
         .WithHarmonyDb(db => db.DataDirectory = directory)
+        .WithHarmonyPersistence()
+        .WithHarmonyProjection<PaymentOutbox>()
         .WithHarmonyCollections(Shop.ByCustomer)
         .WithHarmonyReminders(options => options.AddActor<Deadlines>("deadlines"))
         .WithActors((system, registry, resolver) =>
