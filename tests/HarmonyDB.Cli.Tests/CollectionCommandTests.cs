@@ -54,6 +54,26 @@ public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<
     }
 
     [Fact]
+    public async Task Requeue_MovesTheNamedDeadLettersOrAll_AndReportsTheRest()
+    {
+        var bills = _collections.Open(new QueueDefinition<string>("bills", ValueCodec.Utf8) { MaxAttempts = 1 });
+        foreach (string id in (string[])["a", "a", "b", "c"])
+        {
+            await bills.EnqueueAsync($"bill {id}", id: id);
+            await bills.RetryAsync(await bills.ReceiveAsync(TimeSpan.FromHours(1)).FirstAsync());
+        }
+
+        Assert.Equal(ExitCode.Usage, (await RunAsync("requeue", "bills")).ExitCode);
+        Assert.Equal(ExitCode.Usage, (await RunAsync("requeue", "bills", "")).ExitCode);
+        Assert.Equal(ExitCode.NotFound, (await RunAsync("requeue", "none", "--all")).ExitCode);
+        Assert.Equal("1 dead letter requeued\n", await OutputAsync("requeue", "bills", "a"));
+        Assert.Equal(ExitCode.Failed, (await RunAsync("requeue", "bills", "--all")).ExitCode);
+
+        Assert.Equal((3, "bill c"), (await bills.CountAsync(), (await bills.PeekAsync("c"))!.Item));
+        Assert.StartsWith("a#dead-", (await bills.DeadLettersAsync().SingleAsync()).Id);
+    }
+
+    [Fact]
     public async Task Export_OfManyPages_IsCompleteAndCompressed_AndKeepsAnExistingFile()
     {
         var numbers = new DictionaryDefinition<(string, int), string>("numbers");
