@@ -53,8 +53,12 @@ internal sealed class HostedCollections : Setup
                 (ExtendedActorSystem)system,
                 Collections(system, database),
                 options,
-                Merged(hosted._added.FindAll(added => added.Database == database)).TimeProvider))
+                OptionsOf(system, database).TimeProvider))
             : throw Missing("WithHarmonyReminders", database);
+
+    /// <summary>The options of a database's collections; the defaults if none were added.</summary>
+    public static CollectionOptions OptionsOf(ActorSystem system, string? database) =>
+        Merged(Of(system)?._added.FindAll(added => added.Database == database) ?? []);
 
     /// <exception cref="InvalidOperationException">The database has reminders already.</exception>
     public void Add(HarmonyRemindersOptions options)

@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Persistence.Query;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
+using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
@@ -26,7 +27,7 @@ internal sealed class ProjectionContext
         Catalog = new ProjectionCatalog(database);
         Definition = projection.Define(journal.JournalName);
         Events = new ProjectionEvents(database, Definition);
-        QueueRunner = new TransactionRunner(database, new CollectionOptions());
+        QueueRunner = new TransactionRunner(database, HostedCollections.OptionsOf(system, journal.Database));
         ReadModel = projection is ReadModelProjection model ? StandaloneScope.ReadOnly(model.Catalog, database) : null;
         NodeName = system.Provider.DefaultAddress is { Host: { } host, Port: { } port }
             ? $"{host}:{port}"
