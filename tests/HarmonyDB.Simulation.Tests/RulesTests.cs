@@ -62,6 +62,23 @@ public sealed class RulesTests(ITestOutputHelper output)
         KeepsAllFiles(isListed: false, world => new VolumeMishaps(world, _random).StrayAtFullRestart());
 
     [Fact]
+    public void StrayVolumeCampaignsBeforeProductionStarts_OnlyTheStrayStops() => Run(isListed: false, world =>
+    {
+        SimulatedNode[] production = world.Running;
+        SimulatedNode[] staging = world.Bootstrap(3, world.Simulation.NewProfile(world.NewSite()));
+        world.Kill([.. staging, .. production]);
+        world.Run(seconds: 3);
+        SimulatedNode stray = world.Start(staging[0].Unmount());
+        world.Await("its campaign", () => stray.Raft!.Role == Raft.Role.Candidate);
+
+        Array.ForEach(production, node => node.Start());
+
+        world.Await("the stray to stop", () => !stray.IsUp);
+        Assert.Contains("Two databases", stray.StopReason, StringComparison.Ordinal);
+        stray.Unmount();
+    }, preVote: false);
+
+    [Fact]
     public void FollowerCrashesWhileANewcomerCopies_TheOthersLive() => Run(isListed: false, world =>
     {
         new Outages(world, _random).CrashWhileNewcomerCopies();
@@ -100,11 +117,11 @@ public sealed class RulesTests(ITestOutputHelper output)
         Assert.Equal(before, BirthIds(world));
     });
 
-    private void Run(bool isListed, Action<Orchestrator> script, bool compacts = true)
+    private void Run(bool isListed, Action<Orchestrator> script, bool compacts = true, bool preVote = true)
     {
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
-            Orchestrator world = Scripts.Begin(seed, isListed ? 3 : 0, compacts);
+            Orchestrator world = Scripts.Begin(seed, isListed ? 3 : 0, compacts, preVote);
             try
             {
                 if (!isListed)

@@ -88,13 +88,17 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
         bool isCleared = self.Node.Status != ClusterNodeStatus.Joining
             && isInPlace
             && isComplete
-            && contests.All(contest => contest.Rival.Report!.Phase == NodePhase.Held);
+            && contests.All(contest => CannotServe(contest.Rival));
         IsHeld &= !(isCleared || _wasVouchedFor);
     }
 
     // It would elect itself, whatever the member that vouches for it has.
     private static bool IsSoleVoter(ReplicaState state) =>
         state.Node!.Configuration.Voters is [var voter] && voter == state.Node.Id;
+
+    // A candidate that is held again reports itself as released, and without its voters it stays a candidate.
+    private bool CannotServe(CensusEntry rival) => rival.Report!.Phase == NodePhase.Held
+        || (rival.Report.Phase == NodePhase.Released && !Rivals.HasMajority(census, rival));
 
     private bool IsDisputed(CensusEntry self, TimeSpan now)
     {
