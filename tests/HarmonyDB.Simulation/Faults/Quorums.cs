@@ -46,8 +46,10 @@ internal sealed class Quorums(ClusterSimulation simulation)
         node.Folder.BirthId == birthId && (node.Folder.IsBlank || node.Folder.MemberId == memberId);
 
     // A leader that chooses the voters itself may give votes to all that are lost, before it can know that.
+    // A founder that was admitted late cannot vote until it has received a configuration.
     private bool RemainsWhoeverVotes(ClusterConfiguration configuration, SimulatedNode without) =>
-        2 * configuration.Members.Count(m => HolderOf(m) is not { Disk.IsDamaged: false } node || node == without)
+        2 * configuration.Members.Count(m => HolderOf(m) is not { Disk.IsDamaged: false } node || node == without
+            || (!m.IsLearner && node.Record.Durable.Commit == 0))
             < configuration.Members.Count(m => !m.IsLearner);
 
     private bool IsMajority(RepeatedField<ClusterMemberMessage> members, SimulatedNode? without, bool promotesTheLost)
