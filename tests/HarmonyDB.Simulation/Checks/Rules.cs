@@ -15,8 +15,20 @@ internal static class Rules
             node.Site.BeginTimeline(node.Timeline.Log.Entries.Take((int)node.Raft!.Commit.Value));
         }
 
-        Require(!HasDiverged(node), node, $"it serves, although its history is not the leader's (rule 1)");
-        node.Timeline = node.Site.Timeline;
+        Timeline agreed = node.Site.Timeline;
+        agreed.ClusterId = agreed.ClusterId == 0 ? node.Folder.ClusterId : agreed.ClusterId;
+        if (agreed.Log.Entries.Count == 0)
+        {
+            ReadOnlyMemory<byte> founders = node.Raft!.Configuration.Payload;
+            agreed.Log.Apply(new Entry(new LogIndex(1), new Term(1), EntryKind.Configuration, founders), node.Number);
+        }
+
+        Require(
+            node.Folder.ClusterId == agreed.ClusterId && !HasDiverged(node),
+            node,
+            $"it serves, although its history is not the leader's (rule 1)");
+        node.Timeline = agreed;
+        node.Site.Nodes.FindAll(n => n.IsUp).ForEach(n => n.Checks?.Identified(n, n.Files!.Identity));
     }
 
     /// <summary>Rule 2: a node deletes its files, or records what makes its next start quarantine them.</summary>

@@ -359,7 +359,7 @@ internal sealed class ClusterSimulation : IDisposable
         + (node.Akka is { } akka ? $", sees {akka.View.Count} nodes, {node.Health.Level}. {node.Health.Text}" : "");
 
     private bool HasAkkaConverged() => Settings.Akka is null || NodesInUse.All(node =>
-        node is { IsLeaving: false, Disk.IsDamaged: false }
+        node is { IsLeaving: false, Checks: not null, Disk.IsDamaged: false }
         && node.Akka?.View.Count == NodesInUse.Count
         && node.Akka.View.All(member => member is { Status: ClusterNodeStatus.Up, IsReachable: true }));
 

@@ -33,6 +33,9 @@ internal sealed class FolderHistory(bool isAlone)
     /// <summary>Its birth id, if it was ever opened.</summary>
     public Guid BirthId { get; private set; }
 
+    /// <summary>The cluster of its member, unless it is blank.</summary>
+    public ulong ClusterId { get; private set; }
+
     /// <summary>The member it belongs to; 0 for none.</summary>
     public ulong MemberId { get; private set; }
 
@@ -49,6 +52,7 @@ internal sealed class FolderHistory(bool isAlone)
     public void Identified(StoredIdentity identity)
     {
         BirthId = identity.BirthId;
+        ClusterId = identity.ClusterId;
         MemberId = identity.MemberId;
         Replaces = identity.Replaces.MemberId;
     }

@@ -67,7 +67,10 @@ internal sealed partial class SimulatedNode : IDisposable
     public Timeline Timeline { get; set; }
 
     /// <summary>Raft's invariants; null while its history is not known to be the one that its site serves.</summary>
-    public ClusterChecks? Checks => Timeline == Site.Timeline && !Site.IsUndecided ? Timeline.Checks : null;
+    public ClusterChecks? Checks => Timeline == Site.Timeline && !Site.IsUndecided
+        && (_simulation.Settings.Akka is null || _folder.IsBlank || _folder.ClusterId == Timeline.ClusterId)
+            ? Timeline.Checks
+            : null;
 
     /// <summary>The state of its running replica.</summary>
     public ReplicaView View => _replica!.View;
@@ -438,6 +441,12 @@ internal sealed partial class SimulatedNode : IDisposable
 
     private void RestartIfSupervised()
     {
+        if (_simulation.IsSupervised && Checks is null && Timeline.ClusterId != 0)
+        {
+            // The founder of an abandoned bootstrap. Its message tells the operator to empty it.
+            Wipe();
+        }
+
         // A member can return just as the leader removes it. It joins at its next start.
         if (_simulation.IsSupervised || _folder is { IsGivenUp: true, RemovalAsked: false })
         {

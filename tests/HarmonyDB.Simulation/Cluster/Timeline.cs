@@ -20,6 +20,12 @@ internal sealed class Timeline
         simulation.Timelines.Add(this);
     }
 
+    /// <summary>
+    /// In an Akka.Cluster, the cluster id of its first leader; 0 before. A founder can crash before it tells any node
+    /// of its bootstrap. The others then make their own, and its volume is a stray one.
+    /// </summary>
+    public ulong ClusterId { get; set; }
+
     public ClusterChecks Checks { get; }
 
     public ClientLoad Load { get; }
