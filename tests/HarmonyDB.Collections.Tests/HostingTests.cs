@@ -151,6 +151,30 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    public async Task CronReminder_RegisteredAgainAfterAnOutage_KeepsItsMissedOccurrence()
+    {
+        using IHost host = await StartAsync("", akka => akka
+            .WithHarmonyCollections(options => options.Options = new CollectionOptions { TimeProvider = _time })
+            .WithHarmonyReminders(options => options.AddActor<Receiver>("receiver")));
+        ActorReminders reminders = host.Services.GetRequiredService<HarmonyReminders>().ForActor<Receiver>();
+        DateTimeOffset missed = await RegisterAsync("a", "0 3 * * *");
+        _time.Advance(TimeSpan.FromDays(2));
+
+        Assert.Equal(missed, await RegisterAsync("a", "0 3 * * *"));
+        Assert.Equal(missed, await RegisterAsync("b", "0 3 * * *"));
+        Assert.True(await RegisterAsync("b", "0 4 * * *") > _time.GetUtcNow());
+        await host.StopAsync();
+
+        async Task<DateTimeOffset> RegisterAsync(string text, string cron)
+        {
+            await reminders.ScheduleAsync("report", new Note(text), new CronSchedule(cron, "UTC"));
+            Reminder stored = (await reminders.GetAsync("report"))!;
+            Assert.Equal(new Note(text), stored.Message);
+            return stored.Due;
+        }
+    }
+
+    [Fact]
     public async Task CronReminder_FollowsDaylightSaving_AndIsUnreadableForRelease030()
     {
         _time.SetUtcNow(Utc("03-26 12:00"));

@@ -258,6 +258,25 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
             () => Collections.TransactAsync(scope => Task.FromResult(scope.Open(_jobs).ReceiveAsync(Minute))));
     }
 
+    [Fact]
+    public async Task Job_ThatEnqueuesItsOwnId_AndIsThenAcknowledged_RunsAgain()
+    {
+        await Jobs.EnqueueAsync(1, id: "poll");
+        await using var consumer = Consume(Jobs, Minute);
+        Delivery<int> first = await NextAsync(consumer);
+
+        await Collections.TransactAsync(RepeatAsync);
+
+        Assert.Equal(2, (await NextAsync(consumer)).Item);
+        await Assert.ThrowsAsync<DeliveryLostException>(() => Collections.TransactAsync(RepeatAsync));
+
+        async Task RepeatAsync(ICollectionScope scope)
+        {
+            await scope.Open(_jobs).EnqueueAsync(2, id: "poll");
+            await scope.Open(_jobs).AckAsync(first);
+        }
+    }
+
     private static async Task<Delivery<int>> NextAsync(IAsyncEnumerator<Delivery<int>> consumer)
     {
         Assert.True(await consumer.MoveNextAsync());

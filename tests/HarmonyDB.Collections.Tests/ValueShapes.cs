@@ -212,3 +212,12 @@ internal sealed class JobConverter : JsonConverter<IJob>
 [JsonSerializable(typeof(Factory<Pet>))]
 [JsonSerializable(typeof(ReadonlyField<int>))]
 internal sealed partial class Generated : JsonSerializerContext;
+
+internal sealed class Tier
+{
+    private Tier(string name) => Name = name;
+
+    public static Tier Gold { get; } = new("gold");
+
+    public string Name { get; }
+}

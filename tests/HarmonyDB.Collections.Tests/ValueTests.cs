@@ -129,6 +129,7 @@ public sealed class ValueTests
         () => Rejected(new HashSet<string>(StringComparer.OrdinalIgnoreCase), "comparer"),
         () => Rejected(new SortedSet<string>(StringComparer.Ordinal), "comparer"),
         () => Rejected(new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase).AsReadOnly(), "comparer"),
+        () => Rejected(Tier.Gold, "Tier.Gold, and would read back as an unequal copy"),
         () => Rejected(new Secret(1), "_count would not be restored"),
         () => Rejected(new Locked(1), "Gate would read back as null"),
         () => Rejected(new Doubling(1), "Amount would read back with another value"),

@@ -129,7 +129,22 @@ public sealed class HarmonyQueue<T>
         }
 
         // This also finds a claim that was renewed, whose receipt a batch does not match.
-        await SettleAsync(delivery, tx => _store.Count(tx, "acknowledged"), cancellationToken).ConfigureAwait(false);
+        await _scope.RunAsync(
+            async tx =>
+            {
+                if (await _store.HasReplacedAsync(tx, claim, cancellationToken).ConfigureAwait(false))
+                {
+                    tx.Committed += () => Settled(delivery);
+                }
+                else
+                {
+                    await RemoveAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
+                }
+
+                _store.Count(tx, "acknowledged");
+                return true;
+            },
+            cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Moves the end of a claim to a delay from now: to keep working, or to try again later.</summary>

@@ -37,5 +37,6 @@ public sealed class QueueDefinition<T>(string name, IValueCodec<T>? codec = null
 
     internal override HarmonyQueue<T> Open(Scope scope, StoredCollection stored) => scope.Runner is { } runner
         ? new HarmonyQueue<T>(scope, new QueueStore(stored, runner, new(MaxAttempts, RetryDelay, MaxRetryDelay)), Codec)
-        : throw new NotSupportedException($"A read model cannot hold the queue \"{Name}\".");
+        : throw new NotSupportedException(
+            $"A read model cannot hold the queue \"{Name}\". Open it from HarmonyCollections.");
 }

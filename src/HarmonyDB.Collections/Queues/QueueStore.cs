@@ -111,6 +111,11 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
     /// <summary>Counts an event once its transaction has committed.</summary>
     public void Count(Transaction tx, string what) => tx.Committed += () => CollectionMetrics.Item(stored.Name, what);
 
+    /// <summary>Whether a claim holds, and this transaction has enqueued the next item with its id.</summary>
+    public async ValueTask<bool> HasReplacedAsync(Transaction tx, Claim claim, CancellationToken token) =>
+        Keys.Entry(claim.Record.Id) is var key && tx.Writes.Find(key)?.Value is { } next && !claim.Matches(next)
+        && await tx.GetStoredAsync(key, token).ConfigureAwait(false) is { } held && claim.Matches(held.Value.Span);
+
     private async Task ReleaseBatchAsync(Claim[] claims)
     {
         try

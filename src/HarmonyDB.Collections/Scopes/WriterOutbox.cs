@@ -23,6 +23,25 @@ internal sealed class WriterOutbox(Catalog catalog, TransactionRunner runner, IC
     /// <summary>Others write the queues too, so its reads are guarded, and trust no cached descriptor.</summary>
     public Transaction Transaction { get; } = new(reader, TransactionMode.Guarded) { IsRetry = true };
 
+    /// <summary>The last position in a ledger that has used any queue; null if there is none.</summary>
+    public static async Task<long?> LastPositionAsync(
+        ICollectionReader reader, string ledger, CancellationToken cancellationToken)
+    {
+        var range = KeyRange.Of(Encoding.UTF8.GetBytes(ledger));
+        var blocks = new RangeCursor(new Transaction(reader, TransactionMode.ReadOnly), range);
+        long? last = null;
+        while (await blocks.NextAsync(cancellationToken).ConfigureAwait(false) is { } block)
+        {
+            if (block.Value.Span is [.., var bits] && long.TryParse(block.Key.Span[^16..], out long number))
+            {
+                long position = (number * PositionsPerKey) + (8 * (block.Value.Length - 1)) + byte.Log2(bits);
+                last = Math.Max(last ?? 0, position);
+            }
+        }
+
+        return last;
+    }
+
     /// <summary>Sets the savepoint, and the position that the following operations belong to.</summary>
     public void Save(long position)
     {

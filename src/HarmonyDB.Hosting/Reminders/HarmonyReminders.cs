@@ -147,7 +147,7 @@ public sealed class ActorReminders
     /// <summary>Schedules a reminder for the times of a cron schedule, in place of any with this name.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="message">The message.</param>
-    /// <param name="schedule">When it fires. Missed occurrences fire once in all.</param>
+    /// <param name="schedule">When it fires. Missed occurrences fire once in all, unless it changes.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="ArgumentException">The schedule never occurs.</exception>
     public async Task ScheduleAsync(
@@ -157,7 +157,21 @@ public sealed class ActorReminders
         DateTimeOffset due = schedule.NextAfter(_time.GetUtcNow()) ?? throw new ArgumentException(
             $"\"{schedule.Expression}\" never occurs. Check its day and month.", nameof(schedule));
         StoredReminder reminder = ToStored(message, due, null).On(schedule);
-        await _scope.Open(_queue).EnqueueAsync(reminder, due, IdOf(name), cancellationToken).ConfigureAwait(false);
+
+        // Applications register their schedules at every start, which must not drop an occurrence that is pending.
+        HarmonyQueue<StoredReminder> queue = _scope.Open(_queue);
+        if (await queue.PeekAsync(IdOf(name), cancellationToken).ConfigureAwait(false) is { Item: var old }
+            && old.Cron == reminder.Cron)
+        {
+            if (old.Manifest == reminder.Manifest && old.Message.AsSpan().SequenceEqual(reminder.Message))
+            {
+                return;
+            }
+
+            reminder = reminder with { Due = old.Due };
+        }
+
+        await queue.EnqueueAsync(reminder, reminder.Due, IdOf(name), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Cancels a reminder, and returns whether it existed. A message in flight may still arrive.</summary>

@@ -25,9 +25,10 @@ internal sealed partial class HostedWorker<TItem, THandler>(
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
-        HarmonyCollections collections = options.Database is null
-            ? services.GetRequiredService<HarmonyCollections>()
-            : services.GetRequiredKeyedService<HarmonyCollections>(options.Database);
+        HarmonyCollections collections = services.GetKeyedService<HarmonyCollections>(options.Database)
+            ?? throw new InvalidOperationException(
+                $"The worker of \"{queue.Name}\" needs the service HarmonyCollections. Call WithHarmonyCollections, "
+                + "and services.AddHarmonyDb() if the callback of AddAkka has a block body.");
         var consumer = new Consumer(services, collections.Open(queue), options);
         _running = Background.RunAsync(() => consumer.RunAsync(_stop.Token, _abort.Token));
 

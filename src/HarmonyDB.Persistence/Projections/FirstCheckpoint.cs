@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 
 namespace HarmonyDB.Persistence;
 
@@ -12,8 +13,12 @@ internal static class FirstCheckpoint
     public static async Task<PutRequest> PutAsync(
         ProjectionContext context, ulong clusterId, DateTime started, CancellationToken cancellationToken)
     {
+        // An outbox continues where it was, or the backlog of a failing or dropped version would give no items.
+        string ledger = context.Keys.Outbox(context.Definition.Journal);
         long start = context.Projection.StartsAtEnd
-            ? await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false)
+            ? await WriterOutbox.LastPositionAsync(new SnapshotReader(context.Database), ledger, cancellationToken)
+                .ConfigureAwait(false)
+                ?? await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false)
             : 0;
         var first = new ProjectionCheckpoint(context.Definition, clusterId) { Start = start, Position = start };
         return new PutRequest(context.Keys.Checkpoint, ProjectionJson.Encode(first));

@@ -64,6 +64,7 @@ public abstract class Projection
     public string? JournalPluginId { get; init; }
 
     /// <summary>Whether it skips the events that exist when the first node with this version starts.</summary>
+    /// <remarks>Once a projection has used its outbox, a version starts after the last event that did.</remarks>
     public bool StartsAtEnd { get; init; }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using HarmonyDB.Collections;
 
@@ -6,7 +7,8 @@ namespace HarmonyDB.Persistence;
 /// <summary>Runs a projection's handler in memory, for unit tests. It needs no ActorSystem and no database.</summary>
 /// <remarks>
 /// Not thread-safe. Codecs, indexes and the limit of keys apply as in a cluster. The handler gets every event as it is
-/// given: tags, serializers, event adapters, timeouts and retries play no part.
+/// given, but unwrapped if it is <see cref="Tagged"/>.
+/// Filters by tag, serializers, event adapters, timeouts and retries play no part.
 /// </remarks>
 public sealed class ProjectionTester
 {
@@ -42,7 +44,9 @@ public sealed class ProjectionTester
         {
             long number = _sequenceNumbers.GetValueOrDefault(persistenceId) + 1;
             var offset = new Sequence(_position + 1);
-            await HandleAsync(new EventEnvelope(offset, persistenceId, number, next, DateTime.UtcNow.Ticks, []))
+            (object payload, string[] tags) =
+                next is Tagged tagged ? (tagged.Payload, tagged.Tags.ToArray()) : (next, []);
+            await HandleAsync(new EventEnvelope(offset, persistenceId, number, payload, DateTime.UtcNow.Ticks, tags))
                 .ConfigureAwait(false);
         }
     }

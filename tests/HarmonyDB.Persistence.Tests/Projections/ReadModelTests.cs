@@ -238,6 +238,27 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
     }
 
     [Fact]
+    public async Task StartsAtEnd_WithAnOutbox_LosesNoBacklogInADrop()
+    {
+        var mail = new QueueDefinition<string>($"mail-{Guid.NewGuid():N}");
+        await _plugins.WriteAsync("a", 1, "old");
+        _projections.Start(new Chain(Name)
+        {
+            JournalPluginId = _plugins.JournalId,
+            StartsAtEnd = true,
+            Then = (text, model, token) => model.Open(mail).EnqueueAsync((string)text, null, null, token).AsTask(),
+        });
+        await _plugins.WriteAsync("a", 2, "sent");
+        await _projections.WaitForAsync(Name);
+        await _projections.SetPausedAsync(Name, true);
+        await _plugins.WriteAsync("a", 3, "waiting");
+
+        await _projections.DropAsync(Name, 1);
+
+        Assert.Equal(Link.Of("waiting"), await _projections.LinkAsync(Name));
+    }
+
+    [Fact]
     public async Task Drop_OfARunningVersion_DeletesItInSteps_AndRebuildsIt()
     {
         int rows = 2500;

@@ -159,6 +159,12 @@ internal sealed class RoundTrip
 
     private string? CompareFields(Shape shape, object value, object copy)
     {
+        if (shape.State.Instances.FirstOrDefault(f => f.GetValue(null) == value) is { } shared && !value.Equals(copy))
+        {
+            return $" is {shape.Type.Name}.{TypeFields.NameOf(shared)}, and would read back as an unequal copy. Make "
+                + "it a record or an enum, or give it a JsonConverter that returns the instance.";
+        }
+
         if (shape.State.Uninitialized.FirstOrDefault(f => f.GetValue(copy) is null && f.GetValue(value) is not null)
             is { } missing)
         {

@@ -35,7 +35,14 @@ internal sealed class TypeState
             Uninitialized = [.. others.Except(Hidden).Where(field => field.IsInitOnly)];
         }
 
-        IsPlain = Hidden.Length + Uninitialized.Length == 0
+        if (shape.Kind == JsonTypeInfoKind.Object && shape.Type.IsClass && shape.Type.GetConstructors() is []
+            && shape.Contract.ConstructorAttributeProvider is null)
+        {
+            const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+            Instances = [.. shape.Type.GetFields(Static).Where(field => field.FieldType == shape.Type)];
+        }
+
+        IsPlain = Hidden.Length + Uninitialized.Length + Instances.Length == 0
             && shape.Contract is { OnDeserialized: null, Options.ReferenceHandler: null }
             && (shape.Kind == JsonTypeInfoKind.Object
                 ? Contracts.CanCreate(shape.Contract) && stored.All(member => IsCopied(shape.Contract, member))
@@ -53,6 +60,9 @@ internal sealed class TypeState
 
     /// <summary>The ignored read-only fields of a class that is created without a constructor.</summary>
     public FieldInfo[] Uninitialized { get; } = [];
+
+    /// <summary>The static instances of a class that nothing else can create, such as an enumeration class.</summary>
+    public FieldInfo[] Instances { get; } = [];
 
     // A view may show only a part of its field, so that field counts as hidden.
     private static IEnumerable<FieldInfo> FieldsOf(ShapeMember member) =>
