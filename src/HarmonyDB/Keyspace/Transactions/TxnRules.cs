@@ -36,7 +36,7 @@ internal static class TxnRules
         var inner = 0;
         foreach (var operation in new TxnOperations(txn))
         {
-            inner = Math.Max(inner, operation.Txn is null ? 0 : Operations(operation.Txn, operation.Txn.Compares.Count));
+            inner = Math.Max(inner, operation.Txn is { } nested ? Operations(nested, nested.Compares.Count) : 0);
         }
 
         return inner + Math.Max(comparisons, Math.Max(txn.Success.Count, txn.Failure.Count));
