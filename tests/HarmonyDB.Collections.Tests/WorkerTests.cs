@@ -96,6 +96,21 @@ public sealed class WorkerTests(SharedCluster shared)
         await Poll.UntilAsync("it is released", async () => await Jobs.PeekAsync("1") is { Attempts: 0 });
     }
 
+    [Fact]
+    public async Task Stop_ReleasesTheItemOfAHandlerThatReturnsWhenCancelled()
+    {
+        await using ServedNode node = await ServedNode.StartAsync();
+        Collections = With(node.Connect(Route.WithoutData));
+        await EnqueueAsync(1);
+        using IHost host = await StartAsync(TimeSpan.Zero);
+        (await NextAsync()).ReturnsWhenCancelled = true;
+
+        await host.StopAsync();
+
+        await Poll.UntilAsync("it is settled", async () => await Jobs.PeekAsync("1") is not { Attempts: 1 });
+        Assert.Equal(0, (await Jobs.PeekAsync("1"))?.Attempts);
+    }
+
     private HarmonyCollections With(IHarmonyDb db) => new(db, new CollectionOptions { TimeProvider = _time });
 
     private Task<Handler> NextAsync() => _begun.Reader.ReadAsync().AsTask().WaitAsync(Limit);
@@ -121,12 +136,21 @@ public sealed class WorkerTests(SharedCluster shared)
 
         public bool IsDisposed { get; private set; }
 
-        public Task HandleAsync(Delivery<int> delivery, CancellationToken cancellationToken)
+        public bool ReturnsWhenCancelled { get; set; }
+
+        public async Task HandleAsync(Delivery<int> delivery, CancellationToken cancellationToken)
         {
             _ = delivery.Item;
             Delivery = delivery;
             begun.Writer.TryWrite(this);
-            return Done.Task.WaitAsync(cancellationToken);
+            try
+            {
+                await Done.Task.WaitAsync(cancellationToken);
+            }
+            catch (OperationCanceledException) when (ReturnsWhenCancelled)
+            {
+                // Like a loop that ends on IsCancellationRequested.
+            }
         }
 
         public void Dispose() => IsDisposed = true;

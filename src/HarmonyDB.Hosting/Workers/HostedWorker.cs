@@ -81,6 +81,9 @@ internal sealed partial class HostedWorker<TItem, THandler>(
             {
                 await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(delivery, token)
                     .ConfigureAwait(false);
+
+                // A cancelled handler may have returned with its work half done.
+                token.ThrowIfCancellationRequested();
             }
         }
 

@@ -10,6 +10,7 @@ public interface IQueueHandler<T>
     /// <remarks>
     /// The worker leaves an item alone that the handler has acknowledged, retried or deferred. For writes that happen
     /// exactly once, acknowledge it at the end of their transaction.
+    /// Returning after the token was cancelled does not acknowledge the item.
     /// </remarks>
     /// <param name="delivery">The item. Its claim is renewed until the task ends.</param>
     /// <param name="cancellationToken">Cancelled when the claim is found lost, or the time to drain is over.</param>
