@@ -75,7 +75,8 @@ internal static class Rivals
                 + $"directories away{pin}."
             : $"The first goes on, because {contest.Reason}. The nodes of {other} stop, and their files are kept. To "
                 + $"keep {kept}, start those nodes with empty data directories. To keep {other}, stop all nodes of "
-                + $"{kept}, move their data directories away, and start all nodes.");
+                + $"{kept}, move their data directories away, delete the file 'refused' in the others, and start all "
+                + "nodes.");
     }
 
     private static IEnumerable<CensusEntry> Members(Census census) =>

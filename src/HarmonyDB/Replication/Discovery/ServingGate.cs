@@ -12,6 +12,7 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
 
     // Restarted members reach each other some seconds before all have joined Akka.Cluster.
     private static readonly TimeSpan JoinGrace = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan SoleVoterDelay = TimeSpan.FromSeconds(10);
 
     private bool _hasServed;
     private bool _hasEnded;
@@ -85,7 +86,12 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
 
         ulong clusterId = state.Identity.ClusterId;
         bool isInPlace = !state.HasMoved || !routes.MayBeAt(state.Self!.RaftAddress, state.Self, clusterId);
+
+        // A sole voter is a majority by itself. At a full start it must not get ahead of a database that needs several.
+        bool awaitsOthers = IsSoleVoter(state) && census.Nodes.Count < self.Report!.ExpectedVoters
+            && now - _upSince < SoleVoterDelay;
         bool isCleared = self.Node.Status != ClusterNodeStatus.Joining
+            && !awaitsOthers
             && isInPlace
             && isComplete
             && contests.All(contest => CannotServe(contest.Rival));

@@ -1,0 +1,58 @@
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Replication;
+using Xunit;
+
+namespace HarmonyDB.Tests.Replication;
+
+/// <summary>The start of member 1 in an Akka.Cluster that expects three voters.</summary>
+public sealed class DiscoveryStartTests
+{
+    private const ulong ClusterId = 7;
+
+    [Theory]
+    [InlineData("n1:1", (int)HealthLevel.Degraded)]
+    [InlineData("moved:1", (int)HealthLevel.Unhealthy)]
+    public void OthersRunRelease020_AMemberThatHasMovedIsNotReady(string address, int level)
+    {
+        Replica replica = Start(address, voters: 3, "n2:1", "n3:1");
+
+        foreach (NodeIdentity older in new[] { Member(2), Member(3) })
+        {
+            replica.Receive(new HelloResponse(older with { SupportedVersion = ClusterVersion.V2 }, null, ""));
+        }
+
+        Assert.Equal((HealthLevel)level, replica.View.Readiness.IfNotReadable.Level);
+    }
+
+    [Fact]
+    public void SoleVoter_WaitsAWhileForTheExpectedNodes()
+    {
+        Replica replica = Start("n1:1", voters: 1);
+
+        replica.Tick(TimeSpan.FromSeconds(9));
+        Assert.True(replica.View.IsHeld);
+        replica.Tick(TimeSpan.FromSeconds(10));
+        Assert.False(replica.View.IsHeld);
+    }
+
+    private static NodeIdentity Member(int id) =>
+        new($"n{id}:1", $"n{id}:1", [], new Guid(id, 0, 0, new byte[8]), ClusterId, (ulong)id);
+
+    private static Replica Start(string address, int voters, params string[] others)
+    {
+        NodeIdentity self = Member(1) with { RaftAddress = address };
+        var members = ClusterConfiguration.Initial(ClusterId, [.. Enumerable.Range(1, voters).Select(Member)]);
+        var options = new ReplicaOptions([self], TimeSpan.FromMilliseconds(100), TestSettings.Raft)
+        {
+            Discovery = new DiscoveryOptions(3, TimeSpan.FromMinutes(10)),
+        };
+        ReplicaRestore restore = InitialMembership.Restore(self, new HelloResponse(self, members, ""));
+        var replica = new Replica(options, restore, new SeededRandomSource(1), TimeSpan.Zero);
+        replica.SeeCluster(new ClusterView(
+            [.. others.Append(address).Select(at => new ClusterNode(at, at, 1, ClusterNodeStatus.Up, true))],
+            StoreBytes: 0,
+            IsLeaving: false));
+        return replica;
+    }
+}
