@@ -27,7 +27,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     private long _steps;
     private long _states;
     private long _damageFound;
-    private long _beganAnew;
+    private long _rejoins;
     private ulong _traces;
     private int _next;
     private int _clean;
@@ -94,7 +94,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
             & Floor("elections", _elections, seconds / 10)
             & Floor("crashes", _crashes, seconds / 10)
             & Floor("damage that was found", _damageFound, seconds / 150)
-            & Floor("folders that began anew", _beganAnew, seconds / 150)
+            & Floor("rejoins after damage", _rejoins, seconds / 150)
             & Floor("procedures of the operator", _procedures.Count, seconds / 50);
         foreach (FaultKind kind in Enum.GetValues<FaultKind>().Except(options.IsLifecycle ? SeedSettings.Listed : []))
         {
@@ -162,7 +162,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         _steps += result.Steps;
         _states += result.States;
         _damageFound += result.DamageFound;
-        _beganAnew += result.BeganAnew;
+        _rejoins += result.Rejoins;
         _faults.Add(result.Faults);
         _procedures.AddRange(result.Procedures);
 
@@ -207,7 +207,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         figures.Add("sim-steps", _steps, "steps");
         figures.Add("sim-states", _states, "states");
         figures.Add("sim-damage-found", _damageFound, "stops");
-        figures.Add("sim-damage-rejoins", _beganAnew, "folders");
+        figures.Add("sim-damage-rejoins", _rejoins, "folders");
         foreach (FaultKind kind in Enum.GetValues<FaultKind>())
         {
             figures.Add($"sim-fault-{Name(kind)}", _faults[kind], "faults");

@@ -209,7 +209,7 @@ internal sealed class ClusterSimulation : IDisposable
             Timelines.Sum(t => t.Checks.StepCount), Timelines.Sum(t => t.Checks.StateCount), Trace.Hash, Faults)
         {
             DamageFound = DamageFoundCount,
-            BeganAnew = RejoinCount,
+            Rejoins = RejoinCount,
             StreamResults = streamResults,
             Procedures = randomOperator.Completed,
         };

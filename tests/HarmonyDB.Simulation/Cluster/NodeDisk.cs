@@ -45,7 +45,7 @@ internal sealed class NodeDisk : IDisposable
     {
         Device.Dispose();
         Device = device ?? _create();
-        BeganAnew();
+        Quarantined();
     }
 
     /// <summary>The process ends, or the power with it.</summary>
@@ -146,7 +146,7 @@ internal sealed class NodeDisk : IDisposable
     public void StoreReplaced() => _storeIsDamaged = false;
 
     /// <summary>The damaged files are quarantined.</summary>
-    public void BeganAnew()
+    public void Quarantined()
     {
         _logIsDamaged = false;
         _storeIsDamaged = false;

@@ -27,7 +27,7 @@ internal sealed record SeedResult(
     public required int DamageFound { get; init; }
 
     /// <summary>How many data directories were quarantined as corrupt and recreated.</summary>
-    public required int BeganAnew { get; init; }
+    public required int Rejoins { get; init; }
 
     /// <summary>How many commands for the event streams had a result.</summary>
     public required int StreamResults { get; init; }

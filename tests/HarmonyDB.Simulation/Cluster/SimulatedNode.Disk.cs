@@ -238,7 +238,7 @@ internal sealed partial class SimulatedNode
             _simulation.DamageFoundCount += Disk.IsDamaged ? 1 : 0;
             _folder.Lost();
             Record.Wiped();
-            Disk.BeganAnew();
+            Disk.Quarantined();
         }
 
         Disk.LogIsSound();
