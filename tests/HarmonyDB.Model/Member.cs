@@ -98,6 +98,10 @@ internal sealed class Member
             Execute(Node.TakeReady(), effects);
         }
         _incoming = null;
+        if (message is ReadIndexRequest read && effects.Messages.Any(m => m is ReadIndexResponse { Rejected: false }))
+        {
+            CheckImmediateResponse(read);
+        }
         new MemberView(this).CheckAfter(before, isRestarted: action.Kind == MemberActionKind.Crash);
         return effects;
     }
@@ -143,6 +147,22 @@ internal sealed class Member
                 Crash(action.Argument / 2, keepsUnflushed: action.Argument % 2 == 1);
                 break;
         }
+    }
+
+    // Some of these conditions need a fourth member to end in a stale read, so each is checked directly.
+    private void CheckImmediateResponse(ReadIndexRequest read)
+    {
+        bool AreMajority(IReadOnlyList<MemberId> voters) =>
+            voters.Count == 0 || 2 * voters.Count(voter => voter == read.From || voter == read.To) > voters.Count;
+
+        var configuration = NewestConfiguration;
+        var missing = !AreMajority(configuration.Voters) ? "a majority (R62)"
+            : !AreMajority(configuration.VotersOutgoing) ? "a majority of the outgoing voters (R63)"
+            : !Log.Any(entry => entry.Term == Node.Term && entry.Index <= Node.Commit) ? "a commit in the term (R64)"
+            : read.Term != Node.Term ? "equal terms (R65)"
+            : null;
+        ModelViolationException.ThrowIf(
+            missing is not null, $"{MessageText.Of(read)} gets its index at once, without {missing}");
     }
 
     private RaftNode Start()

@@ -53,6 +53,14 @@ internal sealed record Scenario(string Name, string Meaning, Bounds Bounds)
             "read indexes of a leader that stays, some asked again",
             Quiet with { Reads = 2, Entries = 1, Terms = 0 }),
         new(
+            "reads-membership",
+            "read indexes while voters are removed and added",
+            Quiet with { Reads = 1, ConfigurationChanges = 2, Terms = 0 }),
+        new(
+            "reads-reelection",
+            "a read index that was requested before the leader restarted and was elected again",
+            Quiet with { Reads = 1, Faults = 1, Terms = 1, InFlight = 4 }),
+        new(
             "membership",
             "voters are removed, one by one and through joint configurations",
             Quiet with { ConfigurationChanges = 2 }),

@@ -199,7 +199,7 @@ public sealed class ReadIndexTests
     [InlineData(2UL, Role.Follower)]
     [InlineData(2UL, Role.PreCandidate)]
     [InlineData(3UL, Role.Candidate)]
-    public void R19_QuestionAtAMemberThatCannotAnswer_IsRejected(ulong term, Role role)
+    public void R19_R65_QuestionAtAMemberThatCannotAnswer_IsRejected(ulong term, Role role)
     {
         var cluster = Cluster(options => options with { PreVote = role == Role.PreCandidate });
         cluster.Elect(1);
@@ -219,15 +219,66 @@ public sealed class ReadIndexTests
             Assert.IsType<ReadIndexResponse>(Assert.Single(cluster.Take())));
     }
 
+    [Theory]
+    [InlineData("1 2 3", true)]
+    [InlineData("1 2", true)]
+    [InlineData("1 2 3 4", false)]
+    [InlineData("1 2 3 4 5", false)]
+    [InlineData("1 3 4|2", false)]
+    public void R62_FollowerRead_TakesOneRoundTrip_OnlyIfTheTwoAreAQuorum(string members, bool isImmediate)
+    {
+        var cluster = Cluster(members: members);
+        var leader = cluster.Elect(1);
+
+        cluster[2].ReadIndex(7);
+        cluster.Settle(message => message is Heartbeat);
+
+        Assert.Equal(isImmediate ? [new ReadState(7, leader.Node.LastIndex)] : [], _answers);
+    }
+
+    [Theory]
+    [InlineData("1 2 3 4 5", "1 2 3", false)]
+    [InlineData("1 2 3|4 5", "1 2 3 4 5", false)]
+    [InlineData("1 2 3|4", "1 2 4", true)]
+    public void R63_FollowerRead_InAJointConfiguration_NeedsBothHalves(string from, string to, bool isImmediate)
+    {
+        var cluster = Cluster(members: from);
+        var leader = cluster.Elect(1);
+        leader.Node.ProposeConfiguration(TextConfigurationCodec.Parse(to).Payload);
+        Assert.True(leader.Node.Configuration.IsJoint);
+
+        cluster[2].ReadIndex(7);
+        cluster.Settle(message => message is Heartbeat or AppendEntries);
+
+        Assert.Equal(isImmediate ? 1 : 0, _answers.Count);
+    }
+
+    [Fact]
+    public void R64_FollowerRead_BeforeTheLeadersFirstCommit_WaitsForIt()
+    {
+        var cluster = Cluster();
+        cluster.Elect(1);
+        cluster[2].AdvanceToDeadline();
+        cluster.Settle(message => message is AppendEntriesResponse && Keep(message));
+
+        Assert.Equal(ReadIndexStatus.Accepted, cluster[3].ReadIndex(7));
+        cluster.Settle();
+        Assert.Empty(_answers);
+
+        _kept.ForEach(late => cluster.Deliver(late));
+        cluster.Settle();
+        Assert.Equal([new ReadState(7, cluster[2].Node.LastIndex)], _answers);
+    }
+
     private bool Keep(RaftMessage message)
     {
         _kept.Add(message);
         return true;
     }
 
-    private TestCluster Cluster(Func<RaftOptions, RaftOptions>? configure = null)
+    private TestCluster Cluster(Func<RaftOptions, RaftOptions>? configure = null, string members = "1 2 3")
     {
-        var cluster = new TestCluster(3, configure);
+        var cluster = new TestCluster(TextConfigurationCodec.Parse(members), configure);
         foreach (var node in cluster.Nodes.Values)
         {
             node.ReadAnswered += (_, state) => _answers.Add(state);

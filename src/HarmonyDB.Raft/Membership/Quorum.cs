@@ -19,6 +19,10 @@ internal static class Quorum
             : incoming;
     }
 
+    /// <summary>Whether two members are a quorum.</summary>
+    public static bool IsPair(Configuration configuration, MemberId one, MemberId other) =>
+        Reached(configuration, (one, other), static (two, id) => id == two.one || id == two.other ? 1u : 0u) == 1;
+
     /// <summary>Counts the votes of an election.</summary>
     public static VoteOutcome Tally(Configuration configuration, IReadOnlyDictionary<MemberId, bool> votes)
     {

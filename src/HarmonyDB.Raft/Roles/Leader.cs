@@ -347,6 +347,13 @@ internal sealed class Leader : RoleBehavior
             RefuseRead(message);
             return;
         }
+        // The follower was in this term after its reads began, and so is this member. If the two are a quorum, no later
+        // leader was elected before those reads, and a round of heartbeats would prove no more (R62 to R65).
+        if (HasCommittedInOwnTerm && Quorum.IsPair(Node.Configuration, Node.Id, message.From))
+        {
+            AnswerRead(new ReadRequest(message.RequestId, message.From), Log.Commit);
+            return;
+        }
         // When too many wait already the request is dropped: the follower asks again.
         if (_reads.TryAdd(new ReadRequest(message.RequestId, message.From)))
         {
