@@ -27,12 +27,16 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private readonly Func<string, ICanTell> _peerLocator;
     private readonly Func<bool> _wasFoundCorrupt;
     private readonly Func<int> _clusterVersion;
-    private readonly Func<ReadOnlyMemory<byte>, bool> _fits;
+    private readonly Func<ReadOnlyMemory<byte>, Task<bool>> _fits;
     private readonly PendingWrites _writes;
     private readonly PendingReads _reads;
     private readonly SlowOperations _slow;
     private readonly NodeLog _log = NodeLog.Of(Context);
+    private readonly Queue<ProposeBatch> _admitting = new();
     private LeaderKnown? _leader;
+
+    // The leader's ClientActor, which is cheaper to reach than a name. It serves one batch, so a retry goes by name.
+    private IActorRef? _lastResponder;
     private IActorRef _raft = ActorRefs.Nobody;
     private TimeSpan _sendFrom;
     private ulong _cluster;
@@ -56,7 +60,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Func<string, ICanTell> peerLocator,
         Func<bool> wasFoundCorrupt,
         Func<int> clusterVersion,
-        Func<ReadOnlyMemory<byte>, bool> fits)
+        Func<ReadOnlyMemory<byte>, Task<bool>> fits)
     {
         _fits = fits;
         _clusterVersion = clusterVersion;
@@ -105,8 +109,12 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Receive<CompleteReadEffect>(CompleteReads);
         Receive<ForwardedBatch>(TakeForwarded);
         Receive<ProposeInTerm>(TakeOwn);
-        Receive<ForwardedBatchResponse>(
-            response => Complete(response.BatchId, response.Outcome, response.Results, null));
+        Receive<ForwardedBatchResponse>(response =>
+        {
+            _lastResponder = _writes.Find(response.BatchId)?.SentTo == _leader ? Sender : null;
+            Complete(response.BatchId, response.Outcome, response.Results, null);
+        });
+        Receive<AdmissionChecked>(admission => Admit(admission.Fits));
         Receive<ClockTick>(_ => Tick());
     }
 
@@ -121,9 +129,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Func<string, ICanTell> peerLocator,
         Func<bool>? wasFoundCorrupt = null,
         Func<int>? clusterVersion = null,
-        Func<ReadOnlyMemory<byte>, bool>? fits = null)
+        Func<ReadOnlyMemory<byte>, Task<bool>>? fits = null)
     {
-        fits ??= _ => true;
+        fits ??= _ => Task.FromResult(true);
         wasFoundCorrupt ??= () => false;
         clusterVersion ??= () => ClusterVersion.Newest;
         return Akka.Actor.Props
@@ -179,8 +187,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
                 }
                 else
                 {
-                    _peerLocator(leader.Address!)
+                    (_lastResponder ?? _peerLocator(leader.Address!))
                         .Tell(new ForwardedBatch(_cluster, batchId, payload) { After = after }, Self);
+                    _lastResponder = null;
                 }
             }
 
@@ -206,7 +215,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private void ChangeLeader(LeaderKnown leader)
     {
         _raft = Sender;
-        _leader = leader;
+        (_leader, _lastResponder) = (leader, null);
         _sendFrom = TimeSpan.Zero;
         if (leader.IsSelf || leader.Address is not null)
         {
@@ -303,14 +312,37 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     // Every batch of a leader passes here, whichever node it comes from.
     private void Propose(ProposeBatch batch)
     {
-        if (_fits(batch.Payload))
+        _admitting.Enqueue(batch);
+        if (_admitting.Count == 1)
         {
-            _raft.Tell(batch);
+            Admit(_fits(batch.Payload));
         }
-        else
+    }
+
+    // A check that reads the disk completes on another thread. Later batches wait for it, to keep their order.
+    private void Admit(Task<bool> fits)
+    {
+        while (fits.IsCompleted)
         {
-            Self.Tell(new CompleteBatchEffect(batch.BatchId, BatchOutcome.DiskFull, []));
+            ProposeBatch batch = _admitting.Dequeue();
+            if (fits.GetAwaiter().GetResult())
+            {
+                _raft.Tell(batch);
+            }
+            else
+            {
+                Self.Tell(new CompleteBatchEffect(batch.BatchId, BatchOutcome.DiskFull, []));
+            }
+
+            if (!_admitting.TryPeek(out ProposeBatch? next))
+            {
+                return;
+            }
+
+            fits = _fits(next.Payload);
         }
+
+        fits.ContinueWith(static done => new AdmissionChecked(done), TaskScheduler.Default).PipeTo(Self);
     }
 
     // What a peer sends goes into the log of every member, so it is validated here as strictly as what a client sends.
@@ -342,4 +374,6 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             KeepTime();
         }
     }
+
+    private sealed record AdmissionChecked(Task<bool> Fits) : INoSerializationVerificationNeeded;
 }

@@ -11,7 +11,7 @@ namespace HarmonyDB.Actors;
 /// the wait. They wait only if everything but its own clients' writes is committed: a client that wrote through another
 /// member may read there at once, and membership changes must not wait either.
 /// </summary>
-/// <remarks>For RaftActor's thread.</remarks>
+/// <remarks>For use within RaftActor.</remarks>
 /// <param name="peers">Holds the notices.</param>
 /// <param name="raft">
 /// Receives this object when the delay is over, and then calls <see cref="PeerRoutes.SendHeld"/>.

@@ -90,7 +90,11 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         {
             ulong number = 0;
             _meter.TimeFlush("flush of the log", () => number = _log.Flush());
-            _raft.Tell(new LogAppended(number));
+            using (InlineScope.OpenIfIdle(Context))
+            {
+                _raft.Tell(new LogAppended(number));
+            }
+
             PrepareNextSegment();
         }
     }

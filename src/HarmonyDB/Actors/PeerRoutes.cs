@@ -79,7 +79,8 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
         public void Tell(object message, IActorRef sender)
         {
             RaftMessage? raft = (message as PeerFrame)?.Message;
-            bool isDirect = raft is AppendEntries { Entries.Count: > 0 } or AppendEntriesResponse or HeartbeatResponse
+            bool isDirect = raft is AppendEntries { Entries.Count: > 0 } or AppendEntries { IsNotice: true }
+                    or AppendEntriesResponse or HeartbeatResponse or ReadIndexRequest or ReadIndexResponse
                 || (raft is Heartbeat && !IsSilent);
             IsSilent |= raft is Heartbeat;
             (isDirect && LastHeard is { } heard ? heard : byName).Tell(message, sender);

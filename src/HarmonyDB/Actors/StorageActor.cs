@@ -33,6 +33,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     private SwapStoreEffect? _swap;
     private IActorRef _raft = ActorRefs.Nobody;
     private IActorRef _observer = ActorRefs.Nobody;
+    private bool _observesEach;
     private bool _gathering;
     private bool _checkpointing;
     private bool _isFull;
@@ -59,9 +60,9 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         _settings = settings;
         Receive<ApplyEffect>(Enqueue);
         Receive<Gathered>(_ => ApplyGathered());
-        Receive<ObserveRevisions>(_ =>
+        Receive<ObserveRevisions>(observe =>
         {
-            _observer = Sender;
+            (_observer, _observesEach) = (Sender, observe.Each);
             _observer.Tell(RevisionApplied.Instance);
         });
         Receive<ClockTick>(_ =>
@@ -182,8 +183,17 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             return;
         }
 
-        _raft.Tell(new EntriesApplied(applied, _files.Keyspace.Auth.IsEnabled));
-        _observer.Tell(RevisionApplied.Instance);
+        if (_observesEach || !_files.UnreadHistory.IsEmpty)
+        {
+            _observer.Tell(RevisionApplied.Instance);
+        }
+
+        var report = new EntriesApplied(applied, _files.Keyspace.Auth.IsEnabled);
+        using (InlineScope.OpenIfIdle(Context))
+        {
+            _raft.Tell(report);
+        }
+
         ReportProgress(applied[^1].Index.Value);
         // Once the new format is durable, an older release rejects the data directory.
         bool hasMigrated = _files.Keyspace.ClusterVersion > versionBefore && applied[0].Index.Value > 1;

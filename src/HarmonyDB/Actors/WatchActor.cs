@@ -20,6 +20,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
     private readonly WatchHub _hub;
     private readonly Queue<object> _waiting = new();
     private bool _isRoundQueued;
+    private bool _observesEach;
 
     /// <summary>Creates the actor for an open data directory.</summary>
     public WatchActor(NodeFiles files, IActorRef storage, TimeSpan progressInterval, WatchLimits limits)
@@ -51,7 +52,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
     /// <inheritdoc/>
     protected override void PreStart()
     {
-        _storage.Tell(ObserveRevisions.Instance);
+        _storage.Tell(new ObserveRevisions(Each: false));
         Timers.StartPeriodicTimer("progress", ClockTick.Instance, _progressInterval);
     }
 
@@ -124,6 +125,13 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
             }
 
             _waiting.Dequeue();
+        }
+
+        // Without a watcher, no write needs to wake this thread.
+        if (_observesEach == _hub.IsEmpty)
+        {
+            _observesEach = !_hub.IsEmpty;
+            _storage.Tell(new ObserveRevisions(_observesEach));
         }
     }
 

@@ -7,7 +7,7 @@ namespace HarmonyDB.Dispatch;
 /// A single timer of an actor that has a <see cref="PinnedThread"/>. It fires on that thread, even while the
 /// application blocks the thread pool, on which Akka.NET's scheduler runs.
 /// </summary>
-/// <remarks>Create and use it on the actor's thread.</remarks>
+/// <remarks>Create and use it within the actor.</remarks>
 /// <param name="context">The actor's context.</param>
 /// <param name="message">What the actor receives when the timer fires.</param>
 internal sealed class ActorTimer(IActorContext context, object message) : IRunnable

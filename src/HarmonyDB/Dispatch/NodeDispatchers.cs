@@ -51,4 +51,7 @@ internal static class NodeDispatchers
     private const string Unbounded = "\"Akka.Dispatch.UnboundedMailbox, Akka\"";
 
     private const string Pinned = "\"HarmonyDB.Dispatch.PinnedThreadConfigurator, HarmonyDB\"";
+
+    /// <summary>Whether a dispatcher's actors never wait, and so may run in an <see cref="InlineScope"/>.</summary>
+    public static bool NeverBlocks(string id) => id is Raft or Client or "akka.remote.default-remote-dispatcher";
 }

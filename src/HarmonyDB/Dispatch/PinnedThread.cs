@@ -1,37 +1,52 @@
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using Akka.Dispatch;
 using Akka.Event;
 
 namespace HarmonyDB.Dispatch;
 
-/// <summary>One thread that runs its work items in order, and sleeps while it has none.</summary>
+/// <summary>
+/// Runs a dispatcher's work items in order, on a thread that sleeps while it has none. If the dispatcher's actors never
+/// block, a thread with an <see cref="InlineScope"/> may run them instead.
+/// </summary>
+/// <remarks>Whenever there is work, exactly one thread has the claim: the right and the duty to run it.</remarks>
 internal sealed class PinnedThread(string id, EventStream events) : ExecutorService(id)
 {
     [ThreadStatic]
     private static PinnedThread? _current;
 
-    private readonly Queue<IRunnable> _work = new();
+    private readonly bool _neverBlocks = NodeDispatchers.NeverBlocks(id);
     private readonly WakeUp _wakeUp = new();
-    private bool _isStarted;
-    private bool _isIdle;
-    private bool _isShutDown;
+    private readonly Lock _lock = new();
+    private readonly Queue<IRunnable> _work = new();
 
-    // Used by this thread alone. There are two at most.
+    // Sorted by time. There are two at most.
     private readonly List<(IRunnable Run, long At)> _alarms = [];
 
-    /// <summary>The pinned thread that the caller runs on; null on any other thread.</summary>
+    // The timestamp at which the thread wakes by itself; 0 while it is awake.
+    private long _sleepsUntil;
+    private bool _isStarted;
+    private bool _isClaimed;
+    private bool _isClaimForOwnThread;
+    private bool _isShutDown;
+
+    /// <summary>The dispatcher whose work the caller is running, if any.</summary>
     public static PinnedThread? Current => _current;
 
     /// <summary>
-    /// Runs something here after a delay, unless it has an alarm already. Only the thread itself may call this. Unlike
-    /// Akka.NET's scheduler, an alarm is finer than 10 ms, needs no pool thread, and wakes nothing if it is cancelled.
+    /// Runs something on the own thread after a delay, unless it has an alarm already. An alarm may run beside a work
+    /// item, so it should only send a message. Unlike Akka.NET's scheduler, it is finer than 10 ms, and needs no pool
+    /// thread.
     /// </summary>
     public void SetAlarm(TimeSpan delay, IRunnable run)
     {
-        if (IndexOf(run) < 0)
+        long at = Stopwatch.GetTimestamp() + (long)(delay.TotalSeconds * Stopwatch.Frequency);
+        lock (_lock)
         {
-            long at = Stopwatch.GetTimestamp() + (long)(delay.TotalSeconds * Stopwatch.Frequency);
+            if (IndexOf(run) >= 0)
+            {
+                return;
+            }
+
             int index = 0;
             while (index < _alarms.Count && _alarms[index].At <= at)
             {
@@ -40,25 +55,30 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
 
             _alarms.Insert(index, (run, at));
         }
+
+        WakeBy(at);
     }
 
     /// <summary>Cancels an alarm, if it is set.</summary>
     public void CancelAlarm(IRunnable run)
     {
-        if (IndexOf(run) is >= 0 and var index)
+        lock (_lock)
         {
-            _alarms.RemoveAt(index);
+            if (IndexOf(run) is >= 0 and var index)
+            {
+                _alarms.RemoveAt(index);
+            }
         }
     }
 
     public override void Execute(IRunnable run)
     {
-        lock (_work)
+        lock (_lock)
         {
             if (_isShutDown)
             {
                 // Late work after shutdown, such as a task's continuation, must still run somewhere.
-                ThreadPool.UnsafeQueueUserWorkItem(_ => run.Run(), null);
+                ThreadPool.UnsafeQueueUserWorkItem(run, preferLocal: false);
                 return;
             }
 
@@ -69,31 +89,83 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
                 new Thread(Work) { IsBackground = true, Name = Id }.Start();
             }
 
-            if (!_isIdle)
+            if (_isClaimed)
             {
                 return;
             }
 
-            _isIdle = false;
+            _isClaimed = true;
         }
 
-        // Outside the lock, or the woken thread would block on it at once.
-        _wakeUp.One();
+        if (_neverBlocks && InlineScope.IsOpen)
+        {
+            InlineScope.Add(this);
+        }
+        else
+        {
+            ResumeOnOwnThread();
+        }
+    }
+
+    /// <summary>Runs one work item. The caller must have the claim.</summary>
+    /// <returns>Whether there is more work, and so the caller keeps the claim.</returns>
+    public bool RunNext()
+    {
+        IRunnable run;
+        lock (_lock)
+        {
+            run = _work.Dequeue();
+        }
+
+        Run(run);
+        lock (_lock)
+        {
+            _isClaimed = _work.Count > 0;
+            if (_isClaimed || !_isShutDown)
+            {
+                return _isClaimed;
+            }
+        }
+
+        // The own thread waited for this claim to end.
+        WakeBy(0);
+        return false;
+    }
+
+    /// <summary>Passes the caller's claim to the dispatcher's own thread.</summary>
+    public void ResumeOnOwnThread()
+    {
+        lock (_lock)
+        {
+            _isClaimForOwnThread = true;
+        }
+
+        WakeBy(0);
     }
 
     public override void Shutdown()
     {
-        lock (_work)
+        lock (_lock)
         {
             _isShutDown = true;
-            if (!_isIdle)
+        }
+
+        WakeBy(0);
+    }
+
+    private void WakeBy(long timestamp)
+    {
+        lock (_lock)
+        {
+            if (_sleepsUntil <= timestamp)
             {
                 return;
             }
 
-            _isIdle = false;
+            _sleepsUntil = 0;
         }
 
+        // Outside the lock, or the woken thread would block on it at once.
         _wakeUp.One();
     }
 
@@ -110,55 +182,78 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
 
     private void Work()
     {
-        _current = this;
-        while (TryTake(out var run))
+        while (WaitForAlarmOrClaim(out IRunnable? alarm))
         {
-            try
+            using InlineScope scope = _neverBlocks ? InlineScope.Open() : default;
+            if (alarm is not null)
             {
-                run.Run();
+                Run(alarm);
             }
-            catch (Exception e)
+            else if (_neverBlocks)
             {
-                events.Publish(new Error(e, Id, GetType(), "A task of the dispatcher failed"));
+                InlineScope.Add(this);
+            }
+            else if (RunNext())
+            {
+                ResumeOnOwnThread();
             }
         }
     }
 
-    // False once the thread is shut down and its queue is empty.
-    private bool TryTake([NotNullWhen(true)] out IRunnable? run)
+    private void Run(IRunnable run)
     {
+        PinnedThread? outer = _current;
+        _current = this;
+        try
+        {
+            run.Run();
+        }
+        catch (Exception e)
+        {
+            events.Publish(new Error(e, Id, GetType(), "A task of the dispatcher failed"));
+        }
+
+        _current = outer;
+    }
+
+    // False once the dispatcher is shut down and its queue is empty.
+    private bool WaitForAlarmOrClaim(out IRunnable? alarm)
+    {
+        alarm = null;
         while (true)
         {
-            TimeSpan? untilAlarm = _alarms.Count == 0
-                ? null
-                : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _alarms[0].At);
-            if (untilAlarm <= TimeSpan.Zero)
+            TimeSpan? untilAlarm;
+            lock (_lock)
             {
-                run = _alarms[0].Run;
-                _alarms.RemoveAt(0);
-                return true;
-            }
-
-            lock (_work)
-            {
-                if (_work.TryDequeue(out run))
+                untilAlarm = _alarms.Count == 0
+                    ? null
+                    : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _alarms[0].At);
+                if (untilAlarm <= TimeSpan.Zero)
                 {
+                    alarm = _alarms[0].Run;
+                    _alarms.RemoveAt(0);
                     return true;
                 }
 
-                if (_isShutDown)
+                if (_isClaimForOwnThread)
+                {
+                    _isClaimForOwnThread = false;
+                    return true;
+                }
+
+                if (_isShutDown && !_isClaimed)
                 {
                     return false;
                 }
 
-                _isIdle = true;
+                _sleepsUntil = _alarms.Count == 0 ? long.MaxValue : _alarms[0].At;
             }
 
             Sleep(untilAlarm);
         }
     }
 
-    // The thread that wakes this one has already marked it as running.
+    // The thread that wakes this one has already marked it as awake.
     private void Sleep(TimeSpan? longest)
     {
         if (longest is { } timeout)
@@ -168,11 +263,11 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
                 return;
             }
 
-            lock (_work)
+            lock (_lock)
             {
-                if (_isIdle)
+                if (_sleepsUntil != 0)
                 {
-                    _isIdle = false;
+                    _sleepsUntil = 0;
                     return;
                 }
             }

@@ -56,7 +56,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         node.Paths.Part("client"),
         WasFoundCorrupt,
         () => node.View.Configuration?.Version ?? ClusterVersion.V1,
-        batch => DeleteAdmission.Fits(node, batch));
+        batch => DeleteAdmission.FitsAsync(node, batch));
 
     private Props LeaseProps(IActorRef client)
     {

@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.DataFolder;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -19,12 +20,13 @@ internal static class DeleteAdmission
     private const int SmallDeleteDivisor = 64;
 
     /// <summary>Whether the leader and a majority have room for the deletes of a <see cref="CommandBatch"/>.</summary>
-    public static bool Fits(LocalNode node, ReadOnlyMemory<byte> batch)
+    /// <remarks>Never blocks: the disk is read on the thread pool.</remarks>
+    public static Task<bool> FitsAsync(LocalNode node, ReadOnlyMemory<byte> batch)
     {
         ReplicaView view = node.View;
         if (view is { IsDiskFull: false, QuorumRoomBytes: null } || node.Incarnation.OpenFiles is not { } files)
         {
-            return true;
+            return Task.FromResult(true);
         }
 
         // The replica rejects a batch that adds data.
@@ -32,9 +34,14 @@ internal static class DeleteAdmission
         if (commands.Any(CommandSpace.AddsData)
             || !commands.Any(command => command.LeaseRevoke is not null || CommandSpace.Deletes(command).Any()))
         {
-            return true;
+            return Task.FromResult(true);
         }
 
+        return Task.Run(() => HasRoom(node, view, files, commands));
+    }
+
+    private static bool HasRoom(LocalNode node, ReplicaView view, NodeFiles files, IReadOnlyList<Command> commands)
+    {
         try
         {
             return node.Read(read =>

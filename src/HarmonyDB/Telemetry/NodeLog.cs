@@ -40,7 +40,7 @@ internal sealed partial class NodeLog
         string? database = DatabaseScope.Of(context);
         ILogger? given = context.System.GetExtension<NodeLogging>()?.Given?.CreateLogger(
             DatabaseScope.CategoryOf(database));
-        return new NodeLog(given ?? new AkkaLogger(context.GetLogger()), database);
+        return new NodeLog(given is null ? new AkkaLogger(context.GetLogger()) : new DeferredLogger(given), database);
     }
 
     /// <summary>Logs a replica's notice.</summary>

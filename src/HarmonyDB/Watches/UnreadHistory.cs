@@ -18,6 +18,9 @@ internal sealed class UnreadHistory : IDisposable
 
     private readonly ConcurrentQueue<ReadTransaction> _snapshots = new();
 
+    /// <summary>Whether no snapshot is kept.</summary>
+    public bool IsEmpty => _snapshots.IsEmpty;
+
     /// <summary>
     /// Keeps a snapshot, and disposes it later. To be called before the compaction can be seen by readers of the store.
     /// </summary>

@@ -459,6 +459,23 @@ public sealed class ClientActorTests : ClientScenario
     }
 
     [Fact]
+    public void Forwarded_WhileAnEarlierBatchWaitsForTheDisk_KeepsItsOrder_AndReadsContinue()
+    {
+        var disk = new TaskCompletionSource<bool>();
+        Fits = batch => Keys(batch).Contains("slow") ? disk.Task : Task.FromResult(true);
+        Lead();
+        Peer.Send(Client, new ForwardedBatch(ClusterId, 1, Batch("slow")));
+        Peer.Send(Client, new ForwardedBatch(ClusterId, 2, Batch("next")));
+        Read();
+        Raft.ExpectMsg<AskReadIndex>();
+
+        disk.SetResult(true);
+
+        Assert.Equal(["slow"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
+        Assert.Equal(["next"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
+    }
+
+    [Fact]
     public void Read_NeverConfirmed_TimesOut()
     {
         Lead();

@@ -41,6 +41,9 @@ public abstract class ClientScenario : TestKit
     /// <summary>Whether the node has detected that its state differs from that of the other members.</summary>
     internal bool WasFoundCorrupt { get; set; }
 
+    /// <summary>Whether the disks have room for a batch.</summary>
+    internal Func<ReadOnlyMemory<byte>, Task<bool>> Fits { get; set; } = _ => Task.FromResult(true);
+
     private TimeSpan Time { get; set; }
 
     internal static HarmonySettings Settings(string limits, string more = "") =>
@@ -72,7 +75,8 @@ public abstract class ClientScenario : TestKit
         CommandBatch.Parser.ParseFrom(payload.Span).Commands.Select(c => c.Put.Key.ToStringUtf8());
 
     internal IActorRef Create(HarmonySettings settings) =>
-        Sys.ActorOf(ClientActor.Props(settings, () => ClusterId, () => Time, _ => Peer.Ref, () => WasFoundCorrupt));
+        Sys.ActorOf(ClientActor.Props(
+            settings, () => ClusterId, () => Time, _ => Peer.Ref, () => WasFoundCorrupt, fits: batch => Fits(batch)));
 
     internal void Lead() => Client.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(2)), Raft.Ref);
 

@@ -50,6 +50,19 @@ public sealed class WatchActorTests : TestKit
         Assert.False(leaves.IsJoined);
     }
 
+    [Fact]
+    public void Revisions_AreObserved_OnlyWhileThereIsAWatcher()
+    {
+        IActorRef watch = Sys.ActorOf(WatchActor.Props(_files, TestActor, TimeSpan.FromHours(1), new WatchLimits()));
+        ExpectMsg(new ObserveRevisions(Each: false));
+        Watcher watcher = CreateWatcher();
+
+        watch.Tell(new JoinWatch(watcher));
+        ExpectMsg(new ObserveRevisions(Each: true));
+        watch.Tell(new LeaveWatch(watcher));
+        ExpectMsg(new ObserveRevisions(Each: false));
+    }
+
     protected override void Dispose(bool disposing)
     {
         base.Dispose(disposing);

@@ -15,18 +15,11 @@ internal sealed record DefragmentStore(int PagesMax, bool IsFirst) : INoSerializ
 internal sealed record StoreDefragmented(CompactionProgress? Progress) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// To StorageActor: subscribe the sender to changes. It gets a <see cref="RevisionApplied"/> whenever readers can see a
-/// new one.
+/// To StorageActor: subscribe the sender to changes. It gets a <see cref="RevisionApplied"/> at once, and whenever
+/// there is unread history to release.
 /// </summary>
-internal sealed class ObserveRevisions : INoSerializationVerificationNeeded
-{
-    /// <summary>The one instance.</summary>
-    public static readonly ObserveRevisions Instance = new();
-
-    private ObserveRevisions()
-    {
-    }
-}
+/// <param name="Each">Whether it also gets one for each change that readers can see.</param>
+internal sealed record ObserveRevisions(bool Each) : INoSerializationVerificationNeeded;
 
 /// <summary>From StorageActor: new changes are visible to readers.</summary>
 internal sealed class RevisionApplied : INoSerializationVerificationNeeded
