@@ -58,6 +58,9 @@ public readonly ref struct KeyEntry
 
     /// <summary>A store snapshot and the function that reads its revision, which most callers never need.</summary>
     internal (object Snapshot, Func<object, long>? Read) LazyRevision { get; init; }
+
+    /// <summary>The owner of that snapshot, for <see cref="IInPlaceDatabase"/>.</summary>
+    internal object? SnapshotOwner { get; init; }
 }
 
 /// <summary>Processes a key in place, on the thread that reads.</summary>

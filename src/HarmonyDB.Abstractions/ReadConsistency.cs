@@ -19,4 +19,12 @@ public enum ReadConsistency
     /// <c>check-quorum</c>, and over the network.
     /// </summary>
     Lease,
+
+    /// <summary>
+    /// A member reads its own store, without a round trip. The read sees every write that completed through this node,
+    /// and nothing older than an earlier read or watch on this node saw. It may miss other nodes' writes of the last
+    /// <c>harmony.raft.max-read-staleness</c> (default: 1 second). Falls back to <see cref="Linearizable"/> whenever
+    /// the member cannot guarantee that, on a node without data, and over the network.
+    /// </summary>
+    Local,
 }

@@ -5,7 +5,7 @@ namespace HarmonyDB.Collections;
 /// <summary>Typed collections in a database, and transactions over them.</summary>
 /// <remarks>
 /// Thread-safe; create one for each database and share it. It holds nothing to dispose.
-/// <para> Each call on a handle from <see cref="Open"/> is a transaction of its own. A write has the database's
+/// <para> Each call on a handle from <c>Open</c> is a transaction of its own. A write has the database's
 /// durability when its call returns. Calls fail as those of <see cref="IHarmonyDb"/> do, or with a
 /// <see cref="CollectionException"/>, <see cref="TransactionTooLargeException"/> or
 /// <see cref="TransactionConflictException"/>. After an exception nothing was written, unless
@@ -36,16 +36,20 @@ public sealed class HarmonyCollections : ICollectionScope
         ArgumentNullException.ThrowIfNull(indexes);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.TransactionTimeout, TimeSpan.Zero);
         _runner = new TransactionRunner(database, options);
-        _scope = new StandaloneScope(new Catalog(CollectionKeys.Root, indexes), _runner);
+        _scope = new StandaloneScope(new Catalog(CollectionKeys.Root, indexes), _runner, options.ReadConsistency);
     }
 
     /// <inheritdoc/>
     public THandle Open<THandle>(CollectionDefinition<THandle> definition) => _scope.Open(definition);
 
+    /// <inheritdoc/>
+    public THandle Open<THandle>(CollectionDefinition<THandle> definition, ReadConsistency consistency) =>
+        _scope.Open(definition, consistency);
+
     /// <summary>Runs a strictly serializable transaction over any collections, and returns its result.</summary>
     /// <remarks>
     /// The body reads one revision and its own writes. It runs again after a conflict, so it must have no other
-    /// effects. If it throws, nothing is written. Handles from <see cref="Open"/> and further transactions take part
+    /// effects. If it throws, nothing is written. Handles from <c>Open</c> and further transactions take part
     /// too while the body calls them. Each attempt starts on the caller's task scheduler or synchronization context.
     /// </remarks>
     /// <param name="body">The transaction.</param>

@@ -23,7 +23,7 @@ namespace HarmonyDB;
 /// <remarks>
 /// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
 /// </remarks>
-public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
+public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
@@ -427,6 +427,13 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// <inheritdoc/>
     public IEventStreams Streams(string journal = "") =>
         new EventStreams(((IMemberDatabase)this).StreamTransport, journal);
+
+    /// <inheritdoc/>
+    KeyEntry IInPlaceDatabase.ReadBeside(scoped in KeyEntry entry, ReadOnlySpan<byte> key)
+    {
+        _guard?.CheckRead(key.ToArray(), default);
+        return _reads.ReadBeside(entry, key);
+    }
 
     /// <inheritdoc/>
     Task<CommandResult> IMemberDatabase.ReadAsync(

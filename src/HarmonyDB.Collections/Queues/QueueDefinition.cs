@@ -35,6 +35,9 @@ public sealed class QueueDefinition<T>(string name, IValueCodec<T>? codec = null
 
     internal IValueCodec<T> Codec { get; } = codec ?? ValueCodec.Json<T>();
 
+    // Reminders decide by what they read, and a second handle would have its own claimer.
+    internal override bool IsAlwaysLinearizable => true;
+
     internal override HarmonyQueue<T> Open(Scope scope, StoredCollection stored) => scope.Runner is { } runner
         ? new HarmonyQueue<T>(scope, new QueueStore(stored, runner, new(MaxAttempts, RetryDelay, MaxRetryDelay)), Codec)
         : throw new NotSupportedException(

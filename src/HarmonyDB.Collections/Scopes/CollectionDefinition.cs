@@ -23,6 +23,9 @@ public abstract partial class CollectionDefinition
     /// <summary>The indexes that are part of the type.</summary>
     internal virtual IEnumerable<IndexDefinition> OwnIndexes => [];
 
+    /// <summary>Whether its handle ignores the choice of local reads.</summary>
+    internal virtual bool IsAlwaysLinearizable => false;
+
     /// <inheritdoc/>
     public override string ToString() => Name;
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
@@ -24,6 +25,9 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
         ArgumentNullException.ThrowIfNull(definition);
         return definition.Open(this, catalog.Of(definition));
     }
+
+    public THandle Open<THandle>(CollectionDefinition<THandle> definition, ReadConsistency consistency) =>
+        With(CollectionOptions.Valid(consistency)).Open(definition);
 
     /// <summary>Runs one operation. It must finish its checks before its first write to an entry.</summary>
     public abstract ValueTask<T> RunAsync<T>(
@@ -54,6 +58,9 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
             yield return item;
         }
     }
+
+    /// <summary>The same scope with another consistency for reads outside of transactions.</summary>
+    protected virtual Scope With(ReadConsistency wanted) => this;
 
     /// <summary>A scope whose operations all read the same revision.</summary>
     protected virtual Scope Snapshot() => this;

@@ -4,11 +4,13 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>Runs each operation in a transaction of its own, or in the one whose body calls it.</summary>
-internal sealed class StandaloneScope(Catalog catalog, TransactionRunner runner, bool isReadOnly = false)
-    : Scope(catalog)
+internal sealed class StandaloneScope(
+    Catalog catalog, TransactionRunner runner, ReadConsistency consistency, bool isReadOnly = false) : Scope(catalog)
 {
     // One handle for each definition, so that its callers share batches and one claimer.
     private readonly ConditionalWeakTable<CollectionDefinition, object> _handles = [];
+    private readonly IInPlaceDatabase? _member = runner.Database as IInPlaceDatabase;
+    private StandaloneScope? _withOtherConsistency;
 
     public override TransactionRunner? Standalone => isReadOnly ? null : runner;
 
@@ -16,13 +18,24 @@ internal sealed class StandaloneScope(Catalog catalog, TransactionRunner runner,
 
     public TimeProvider Time => runner.Time;
 
-    /// <summary>A scope whose reads are linearizable, and whose writes throw.</summary>
-    public static ICollectionScope ReadOnly(Catalog catalog, IHarmonyDb database) =>
-        new StandaloneScope(catalog, new TransactionRunner(database, new CollectionOptions()), isReadOnly: true);
+    public ReadConsistency Consistency => consistency;
+
+    /// <summary>The database, if the caller may read it in place: it is a member, and no transaction runs.</summary>
+    public IInPlaceDatabase? InPlace => UserTransaction.IsRunning ? null : _member;
+
+    /// <summary>A scope whose writes throw.</summary>
+    public static ICollectionScope ReadOnly(
+        Catalog catalog, IHarmonyDb database, ReadConsistency consistency = ReadConsistency.Linearizable) =>
+        new StandaloneScope(catalog, new TransactionRunner(database, new()), consistency, isReadOnly: true);
 
     public override THandle Open<THandle>(CollectionDefinition<THandle> definition)
     {
         ArgumentNullException.ThrowIfNull(definition);
+        if (definition.IsAlwaysLinearizable && consistency != ReadConsistency.Linearizable)
+        {
+            return Open(definition, ReadConsistency.Linearizable);
+        }
+
         return (THandle)_handles.GetOrAdd(
             definition,
             static (key, scope) => ((CollectionDefinition<THandle>)key).Open(scope, scope.Catalog.Of(key))!,
@@ -46,8 +59,23 @@ internal sealed class StandaloneScope(Catalog catalog, TransactionRunner runner,
 
     public override ValueTask<T> ReadAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
-        UserTransaction.ScopeOf(runner)?.RunAsync(operation, cancellationToken) ?? operation(runner.BeginRead());
+        UserTransaction.ScopeOf(runner)?.RunAsync(operation, cancellationToken) ?? operation(BeginRead());
 
     protected override Scope Snapshot() =>
-        UserTransaction.ScopeOf(runner) ?? new TransactionScope(Catalog, runner.BeginRead());
+        UserTransaction.ScopeOf(runner) ?? new TransactionScope(Catalog, BeginRead());
+
+    protected override Scope With(ReadConsistency wanted)
+    {
+        if (wanted != consistency && _withOtherConsistency is null)
+        {
+            var other = new StandaloneScope(Catalog, runner, wanted, isReadOnly) { _withOtherConsistency = this };
+            Interlocked.CompareExchange(ref _withOtherConsistency, other, null);
+        }
+
+        return wanted == consistency ? this : _withOtherConsistency!;
+    }
+
+    // A transaction that this scope cannot join may still write what it reads here.
+    private Transaction BeginRead() =>
+        runner.BeginRead(UserTransaction.IsRunning ? ReadConsistency.Linearizable : consistency);
 }

@@ -28,13 +28,11 @@ internal sealed class StoredCollection(
     /// <param name="key">The encoded key that the operation is about, for messages.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public async ValueTask<Descriptor?> OpenAsync(
-        Transaction transaction, byte[]? key, CancellationToken cancellationToken)
-    {
-        Descriptor? stored = await ReadAsync(transaction, key, cancellationToken).ConfigureAwait(false);
-        return stored is { Dropping: true }
-            ? throw Mismatch(key, "it is being dropped. If that was interrupted, call DropAsync again.")
-            : stored;
-    }
+        Transaction transaction, byte[]? key, CancellationToken cancellationToken) =>
+        UnlessDropping(await ReadAsync(transaction, key, cancellationToken).ConfigureAwait(false), key);
+
+    /// <summary>As <see cref="OpenAsync"/>, for a descriptor that was read in place.</summary>
+    public Descriptor? Open(in KeyEntry source, byte[] key) => UnlessDropping(Parse(source, key), key);
 
     /// <summary>As <see cref="OpenAsync"/>, but creates the collection if it does not exist.</summary>
     public async ValueTask<Descriptor> OpenOrCreateAsync(
@@ -69,31 +67,8 @@ internal sealed class StoredCollection(
     public async ValueTask<Descriptor?> ReadAsync(
         Transaction transaction, byte[]? key, CancellationToken cancellationToken)
     {
-        Parsed? last = _parsed;
-        if (await transaction.GetAsync(keys.Definition, cancellationToken).ConfigureAwait(false) is not { } source)
-        {
-            _parsed = null;
-            return null;
-        }
-
-        if (last is not null && last.Source.ModRevision == source.ModRevision
-            && last.Source.Value.Span.SequenceEqual(source.Value.Span))
-        {
-            return last.Descriptor;
-        }
-
-        var stored = Descriptor.Parse(Name, source.Value.Span);
-        Descriptor own = definition.Descriptor;
-        if (stored.Kind != own.Kind || stored.Key != own.Key || stored.Value != own.Value)
-        {
-            throw Mismatch(
-                key,
-                $"it is stored as ({stored}), but this program defines it as ({own}). Correct the definition, or "
-                + "use another name.");
-        }
-
-        _parsed = new Parsed(source, stored);
-        return stored;
+        KeyValue? source = await transaction.GetAsync(keys.Definition, cancellationToken).ConfigureAwait(false);
+        return Parse(new KeyEntry(source, 0), key);
     }
 
     /// <summary>The program's definition of a stored index, which a write must maintain.</summary>
@@ -149,6 +124,42 @@ internal sealed class StoredCollection(
         new(Name, key is null ? null : KeyEncoding.Describe(key), problem, cause);
 
     private static string Describe(IndexDescriptor index) => (index.Unique ? "unique, " : "") + index.Key;
+
+    private Descriptor? Parse(in KeyEntry source, byte[]? key)
+    {
+        Parsed? last = _parsed;
+        if (!source.Exists)
+        {
+            _parsed = null;
+            return null;
+        }
+
+        if (last is not null && last.Source.ModRevision == source.ModRevision
+            && last.Source.Value.Span.SequenceEqual(source.Value))
+        {
+            return last.Descriptor;
+        }
+
+        var stored = Descriptor.Parse(Name, source.Value);
+        Descriptor own = definition.Descriptor;
+        if (stored.Kind != own.Kind || stored.Key != own.Key || stored.Value != own.Value)
+        {
+            throw Mismatch(
+                key,
+                $"it is stored as ({stored}), but this program defines it as ({own}). Correct the definition, or "
+                + "use another name.");
+        }
+
+        var copy = new KeyValue(
+            keys.Definition, source.Value.ToArray(), source.CreateRevision, source.ModRevision, source.Version,
+            source.Lease);
+        _parsed = new Parsed(copy, stored);
+        return stored;
+    }
+
+    private Descriptor? UnlessDropping(Descriptor? stored, byte[]? key) => stored is { Dropping: true }
+        ? throw Mismatch(key, "it is being dropped. If that was interrupted, call DropAsync again.")
+        : stored;
 
     private void ThrowIfDifferent(IndexDefinition own, IndexDescriptor stored, byte[]? key)
     {

@@ -15,6 +15,9 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
 
     private Attempt? _wroteOutside;
 
+    /// <summary>Whether the caller runs in a body, with any runner.</summary>
+    public static bool IsRunning => Current.Value is { Scope.HasEnded: false };
+
     /// <summary>The scope of the body that the caller runs in; null if there is none with this runner.</summary>
     public static TransactionScope? ScopeOf(TransactionRunner runner) =>
         Current.Value is { Scope: { HasEnded: false } scope } && scope.Runner == runner ? scope : null;

@@ -2,8 +2,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>Reads one revision of the database: the first read is linearizable and fixes it.</summary>
-internal sealed class SnapshotReader(IHarmonyDb database) : ICollectionReader
+/// <summary>Reads one revision of the database: the first read has the given consistency, and fixes it.</summary>
+internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consistency = ReadConsistency.Linearizable)
+    : ICollectionReader
 {
     /// <summary>The revision; 0 before the first read.</summary>
     public long Revision { get; private set; }
@@ -27,8 +28,9 @@ internal sealed class SnapshotReader(IHarmonyDb database) : ICollectionReader
     private static KeyValue? Found(TxnOperationResult result) =>
         ((RangeResult)result).KeyValues is [var keyValue] ? keyValue : null;
 
-    private RangeRequest Pinned(RangeRequest request, bool local) =>
-        Revision == 0 ? request : request with { Revision = Revision, Serializable = local };
+    private RangeRequest Pinned(RangeRequest request, bool local) => Revision == 0
+        ? request with { Consistency = consistency }
+        : request with { Revision = Revision, Serializable = local };
 
     private async ValueTask<T> ReadAsync<T>(Func<bool, Task<T>> read)
         where T : TxnOperationResult

@@ -14,7 +14,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TimeProvider Time => options.TimeProvider;
 
-    public Transaction BeginRead() => new(new SnapshotReader(database), TransactionMode.ReadOnly) { Time = Time };
+    public Transaction BeginRead(ReadConsistency consistency = ReadConsistency.Linearizable) =>
+        new(new SnapshotReader(database, consistency), TransactionMode.ReadOnly) { Time = Time };
 
     public async ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, CancellationToken cancellationToken)
     {

@@ -38,8 +38,12 @@ internal static class EntryExpiry
         byte[] key = keys.Deadline(entry.Key.Span[keys.Entries.Length..]);
         await tx.ReadAheadAsync(key, keys.DeadlinesOf(following), token).ConfigureAwait(false);
         return await tx.PeekStoredAsync(key, token).ConfigureAwait(false) is { } deadline
-            && deadline.Lease == entry.Lease && HasPassed(deadline, tx);
+            && HasExpired(entry.Lease, new KeyEntry(deadline, 0), tx.Now);
     }
+
+    /// <summary>Whether an entry on a lease has expired, given the key of its deadline, which may be missing.</summary>
+    public static bool HasExpired(long lease, in KeyEntry deadline, DateTimeOffset now) =>
+        deadline.Lease == lease && HasPassed(deadline.Value, now);
 
     /// <summary>Counts the entries that have not expired.</summary>
     public static async ValueTask<long> CountLiveAsync(
@@ -49,7 +53,7 @@ internal static class EntryExpiry
         var deadlines = new RangeCursor(tx, KeyRange.Of(keys.Deadlines), guards: ScanGuards.None);
         while (await deadlines.NextAsync(token).ConfigureAwait(false) is { } deadline)
         {
-            if (HasPassed(deadline, tx))
+            if (HasPassed(deadline.Value.Span, tx.Now))
             {
                 byte[] key = EntryOf(deadline);
                 await tx.ReadAheadAsync(key, deadlines.Following.Select(EntryOf), token).ConfigureAwait(false);
@@ -65,6 +69,6 @@ internal static class EntryExpiry
     private static IEnumerable<byte[]> DeadlinesOf(this CollectionKeys keys, IEnumerable<ReadOnlyMemory<byte>> all) =>
         all.Select(key => keys.Deadline(key.Span));
 
-    private static bool HasPassed(KeyValue deadline, Transaction tx) =>
-        deadline.Value.Span.SequenceCompareTo(KeyEncoding.Encode(tx.Now)) <= 0;
+    private static bool HasPassed(ReadOnlySpan<byte> deadline, DateTimeOffset now) =>
+        deadline.SequenceCompareTo(KeyEncoding.Encode(now)) <= 0;
 }

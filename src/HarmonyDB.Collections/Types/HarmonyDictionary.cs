@@ -49,16 +49,14 @@ public sealed class HarmonyDictionary<TKey, TValue>
         _codec = codec;
     }
 
+    private PointReader<(bool, TValue)> Values =>
+        field ??= new(_scope, _stored, (key, value) => (true, _stored.Decode(_codec, key, value)));
+
+    private PointReader<bool> Presence => field ??= new(_scope, _stored, static (_, _) => true);
+
     /// <summary>Reads the value of a key. <c>Value</c> is the default if <c>Found</c> is false.</summary>
-    public ValueTask<(bool Found, TValue Value)> TryGetAsync(TKey key, CancellationToken cancellationToken = default)
-    {
-        byte[] encoded = Encode(key);
-        return _scope.ReadAsync<(bool, TValue)>(
-            async tx => await _stored.GetAsync(tx, encoded, cancellationToken).ConfigureAwait(false) is { } entry
-                ? (true, _stored.Decode(_codec, encoded, entry.Value.Span))
-                : default,
-            cancellationToken);
-    }
+    public ValueTask<(bool Found, TValue Value)> TryGetAsync(TKey key, CancellationToken cancellationToken = default) =>
+        Values.ReadAsync(Encode(key), cancellationToken);
 
     /// <summary>Reads the values of any number of keys at one revision. Missing keys are left out.</summary>
     public ValueTask<IReadOnlyDictionary<TKey, TValue>> GetManyAsync(
@@ -87,13 +85,8 @@ public sealed class HarmonyDictionary<TKey, TValue>
     }
 
     /// <summary>Whether a key exists. Its value is not decoded.</summary>
-    public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default)
-    {
-        byte[] encoded = Encode(key);
-        return _scope.ReadAsync(
-            async tx => await _stored.GetAsync(tx, encoded, cancellationToken).ConfigureAwait(false) is not null,
-            cancellationToken);
-    }
+    public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default) =>
+        Presence.ReadAsync(Encode(key), cancellationToken);
 
     /// <summary>Adds an entry or replaces it, and with it any earlier time to live.</summary>
     /// <param name="key">The key.</param>

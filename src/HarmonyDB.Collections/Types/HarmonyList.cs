@@ -151,31 +151,33 @@ public sealed class HarmonyList<T>
             token);
     }
 
-    private ValueTask<(bool Found, T Item)> TakeAsync(bool atEnd, bool removes, CancellationToken token) =>
-        _scope.RunAsync<(bool, T)>(
-            async tx =>
+    private ValueTask<(bool Found, T Item)> TakeAsync(bool atEnd, bool removes, CancellationToken token)
+    {
+        return removes ? _scope.RunAsync(TakeInAsync, token) : _scope.ReadAsync(TakeInAsync, token);
+
+        async ValueTask<(bool, T)> TakeInAsync(Transaction tx)
+        {
+            (long start, long end) = await EndsAsync(tx, token).ConfigureAwait(false);
+            if (start == end)
             {
-                (long start, long end) = await EndsAsync(tx, token).ConfigureAwait(false);
-                if (start == end)
-                {
-                    return default;
-                }
+                return default;
+            }
 
-                long number = atEnd ? --end : start++;
-                byte[] key = KeyOf(number);
-                KeyValue found = await tx.GetAsync(key, token).ConfigureAwait(false)
-                    ?? throw new CollectionDecodeException(
-                        _stored.Name, $"{number}", new FormatException("The item was deleted outside of the list."));
-                T item = Decode(found);
-                if (removes)
-                {
-                    tx.Delete(key);
-                    tx.Put(_stored.Keys.State, StateCodec.Encode(new Ends(start, end)));
-                }
+            long number = atEnd ? --end : start++;
+            byte[] key = KeyOf(number);
+            KeyValue found = await tx.GetAsync(key, token).ConfigureAwait(false)
+                ?? throw new CollectionDecodeException(
+                    _stored.Name, $"{number}", new FormatException("The item was deleted outside of the list."));
+            T item = Decode(found);
+            if (removes)
+            {
+                tx.Delete(key);
+                tx.Put(_stored.Keys.State, StateCodec.Encode(new Ends(start, end)));
+            }
 
-                return (true, item);
-            },
-            token);
+            return (true, item);
+        }
+    }
 
     private async ValueTask<Ends> EndsAsync(Transaction tx, CancellationToken token) =>
         _stored.EndsOf(await _stored.GetStateAsync(tx, token).ConfigureAwait(false));

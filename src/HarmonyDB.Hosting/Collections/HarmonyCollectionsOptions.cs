@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 
 namespace HarmonyDB.Hosting;
@@ -16,4 +17,15 @@ public sealed class HarmonyCollectionsOptions
 
     /// <summary>The timeout of transactions and the clock of queues; null leaves them as they are.</summary>
     public CollectionOptions? Options { get; set; }
+
+    /// <summary>
+    /// How the database's collections and read models read, as <see cref="CollectionOptions.ReadConsistency"/>, which
+    /// it overrides. Null, the default, leaves it as it is.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">It is set to a level other than linearizable or local.</exception>
+    public ReadConsistency? ReadConsistency
+    {
+        get;
+        set => field = value is { } level ? CollectionOptions.Valid(level) : null;
+    }
 }

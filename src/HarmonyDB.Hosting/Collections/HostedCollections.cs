@@ -76,8 +76,13 @@ internal sealed class HostedCollections : Setup
     private static HostedCollections? Of(ActorSystem system) =>
         system.Settings.Setup.Get<HostedCollections>() is { HasValue: true } setup ? setup.Value : null;
 
-    private static CollectionOptions Merged(List<HarmonyCollectionsOptions> calls) =>
-        calls.FindLast(call => call.Options is not null)?.Options ?? new CollectionOptions();
+    private static CollectionOptions Merged(List<HarmonyCollectionsOptions> calls)
+    {
+        CollectionOptions options = calls.FindLast(call => call.Options is not null)?.Options ?? new();
+        return calls.FindLast(call => call.ReadConsistency is not null)?.ReadConsistency is { } consistency
+            ? options with { ReadConsistency = consistency }
+            : options;
+    }
 
     private static InvalidOperationException Missing(string call, string? database) =>
         new($"The host did not call {call} for {HostedDatabases.Describe(database)}. Add it after WithHarmonyDb.");

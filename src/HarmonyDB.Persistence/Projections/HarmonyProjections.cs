@@ -34,8 +34,9 @@ public sealed class HarmonyProjections(ActorSystem system)
     }
 
     /// <summary>
-    /// The collections of a <see cref="ReadModelProjection"/>, read-only. Reads are linearizable, and each call or scan
-    /// sees one checkpoint. The model lags behind the journal: see <see cref="WaitAsync"/>.
+    /// The collections of a <see cref="ReadModelProjection"/>, read-only. Each call or scan sees one checkpoint. Reads
+    /// are linearizable, unless the handle or <c>WithHarmonyCollections</c> chooses local ones. The model lags behind
+    /// the journal; both kinds see what a <see cref="WaitAsync"/> on this node covered.
     /// </summary>
     /// <exception cref="ArgumentException">It is an external projection.</exception>
     public ICollectionScope ReadModel(string name) => _node.Find(name).ReadModel

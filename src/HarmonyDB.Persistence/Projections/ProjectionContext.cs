@@ -27,8 +27,11 @@ internal sealed class ProjectionContext
         Catalog = new ProjectionCatalog(database);
         Definition = projection.Define(journal.JournalName);
         Events = new ProjectionEvents(database, Definition);
-        QueueRunner = new TransactionRunner(database, HostedCollections.OptionsOf(system, journal.Database));
-        ReadModel = projection is ReadModelProjection model ? StandaloneScope.ReadOnly(model.Catalog, database) : null;
+        CollectionOptions options = HostedCollections.OptionsOf(system, journal.Database);
+        QueueRunner = new TransactionRunner(database, options);
+        ReadModel = projection is ReadModelProjection model
+            ? StandaloneScope.ReadOnly(model.Catalog, database, options.ReadConsistency)
+            : null;
         NodeName = system.Provider.DefaultAddress is { Host: { } host, Port: { } port }
             ? $"{host}:{port}"
             : Environment.MachineName;

@@ -55,6 +55,9 @@ public sealed record RaftSettings
     /// <summary>By how many percent of elapsed time a member's clock may be wrong.</summary>
     public required int ClockDriftPercent { get; init; }
 
+    /// <summary>How old a write of another node may be that a local read misses.</summary>
+    public TimeSpan MaxReadStaleness { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>Whether the members follow the rules of leases, so that a leader has one.</summary>
     internal bool KeepsLeases => LeaseReads != LeaseReadMode.Off && CheckQuorum;
 
@@ -82,6 +85,8 @@ public sealed record RaftSettings
             CheckQuorum = reader.Switch("harmony.raft.check-quorum"),
             LeaseReads = ReadLeaseReads(reader),
             ClockDriftPercent = reader.Number("harmony.raft.max-clock-drift-percent", 1, 90),
+            MaxReadStaleness = reader.Duration(
+                "harmony.raft.max-read-staleness", TimeSpan.FromMilliseconds(20), TimeSpan.FromHours(1)),
         };
     }
 

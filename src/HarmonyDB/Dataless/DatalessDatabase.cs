@@ -42,7 +42,9 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
         _writes.TxnAsync(
             request,
             (txn, consistency) => _caller.CallAsync(
-                RemoteMethods.Txn, new TxnRead { Txn = txn, Consistency = (int)consistency }, cancellationToken),
+                RemoteMethods.Txn,
+                new TxnRead { Txn = txn, Consistency = (int)OnMember(consistency) },
+                cancellationToken),
             cancellationToken);
 
     /// <inheritdoc/>
@@ -53,7 +55,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _caller.RangeAsync(request, cancellationToken);
+        return _caller.RangeAsync(request with { Consistency = OnMember(request.Consistency) }, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -81,7 +83,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     {
         ArgumentNullException.ThrowIfNull(request);
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-        return _caller.ScanAsync(request, cancellationToken);
+        return _caller.ScanAsync(request with { Consistency = OnMember(request.Consistency) }, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -207,4 +209,8 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     /// <inheritdoc/>
     public IEventStreams Streams(string journal = "") => new EventStreams(
         new StreamTransport(node.Settings.Limits.RequestBytesMaximum, _writes.WriteAsync, _caller.ReadAsync), journal);
+
+    // A member knows neither this node's writes nor what it has read from other members.
+    private static ReadConsistency OnMember(ReadConsistency consistency) =>
+        consistency == ReadConsistency.Local ? ReadConsistency.Linearizable : consistency;
 }

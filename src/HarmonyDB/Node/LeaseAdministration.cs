@@ -100,9 +100,18 @@ internal sealed class LeaseAdministration
             throw new RequestTimeoutException($"The node did not respond in time: {e.Message}");
         }
 
-        return reply.Failure is not null
-            ? throw (reply.Failure is NodeStoppedException ? incarnation.IsOver(reply.Failure) : reply.Failure)
-            : reply.Answer.Outcome == LeaseOutcome.Found ? reply.Answer
-            : throw CommandRefusals.LeaseNotFound(id);
+        if (reply.Failure is not null)
+        {
+            throw reply.Failure is NodeStoppedException ? incarnation.IsOver(reply.Failure) : reply.Failure;
+        }
+
+        if (reply.Answer.Outcome != LeaseOutcome.Found)
+        {
+            // The leader may have deleted the lease's keys, which this store still has.
+            _node.Freshness.Invalidate();
+            throw CommandRefusals.LeaseNotFound(id);
+        }
+
+        return reply.Answer;
     }
 }

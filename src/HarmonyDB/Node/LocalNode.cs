@@ -38,6 +38,7 @@ internal sealed class LocalNode
         Versions = new LocalVersionGate(this);
         Auth = new NodeAuth(this);
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions);
+        Freshness = new StoreFreshness(this, TimeProvider.System);
         _leave = new GracefulLeave(this);
         _lifecycle = new NodeLifecycle(this, files, restore, log);
     }
@@ -60,6 +61,9 @@ internal sealed class LocalNode
 
     /// <summary>Takes writes and ReadIndex requests, across all incarnations.</summary>
     public RequestGateway Gateway { get; }
+
+    /// <summary>Says whether the store may serve a local read.</summary>
+    public StoreFreshness Freshness { get; }
 
     /// <summary>Says whether the cluster version allows a request.</summary>
     public IVersionGate Versions { get; }

@@ -52,9 +52,13 @@ internal sealed class NodeReads
         KeyReader<TState, TResult> read,
         ReadConsistency consistency,
         CancellationToken cancellationToken) =>
-        _node.MayReadNow(consistency)
+        _node.MayReadNow(consistency, cancellationToken)
             ? new ValueTask<TResult>(Read(key.Span, state, read))
             : ConfirmAndReadAsync(key, state, read, consistency, cancellationToken);
+
+    /// <inheritdoc cref="IInPlaceDatabase.ReadBeside"/>
+    public KeyEntry ReadBeside(scoped in KeyEntry entry, ReadOnlySpan<byte> key) =>
+        Find((NodeIncarnation)entry.SnapshotOwner!, (ReadTransaction)entry.LazyRevision.Snapshot, key);
 
     /// <inheritdoc cref="IHarmonyDb.ReadRangeAsync"/>
     public ValueTask<long> ReadRangeAsync<TState>(
@@ -74,7 +78,9 @@ internal sealed class NodeReads
     }
 
     private ValueTask<long> ReadNowOrConfirmedAsync<TState>(RangeCall<TState> call) =>
-        _node.MayReadNow(call.Consistency) ? new ValueTask<long>(Read(call)) : ConfirmAndReadAsync(call);
+        _node.MayReadNow(call.Consistency, call.CancellationToken)
+            ? new ValueTask<long>(Read(call))
+            : ConfirmAndReadAsync(call);
 
     /// <inheritdoc cref="IHarmonyDb.ScanPagesAsync"/>
     public async IAsyncEnumerable<ScanPage> ScanAsync(
@@ -192,6 +198,7 @@ internal sealed class NodeReads
             return entry with
             {
                 LazyRevision = (snapshot, static read => KeyspaceReader.Revision((ReadTransaction)read)),
+                SnapshotOwner = incarnation,
             };
         }
         catch (StoreDamagedException e)

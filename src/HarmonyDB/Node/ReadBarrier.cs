@@ -14,18 +14,25 @@ internal static class ReadBarrier
         this LocalNode node, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
     {
         node.ThrowIfStopped();
-        return node.MayReadNow(consistency) ? Task.CompletedTask
-            : consistency == ReadConsistency.Serializable ? node.Incarnation.ReleasedAsync(timeout, cancellationToken)
-            : ReadIndexAsync(node, timeout, cancellationToken);
+        return node.MayReadNow(consistency, cancellationToken) ? Task.CompletedTask : consistency switch
+        {
+            ReadConsistency.Serializable => node.Incarnation.ReleasedAsync(timeout, cancellationToken),
+            ReadConsistency.Local when node.Freshness.IsCurrent => TimeSlice.YieldAsync(cancellationToken),
+            ReadConsistency.Local => node.Freshness.ConfirmAsync(timeout, cancellationToken),
+            _ => ReadIndexAsync(node, timeout, cancellationToken),
+        };
     }
 
-    /// <summary>Whether a read with this consistency may begin without a ReadIndex request.</summary>
-    public static bool MayReadNow(this LocalNode node, ReadConsistency consistency) => consistency switch
-    {
-        ReadConsistency.Serializable => !node.Incarnation.IsHeld,
-        ReadConsistency.Lease => HoldsLease(node),
-        _ => node.Settings.Raft.LeaseReads == LeaseReadMode.On && HoldsLease(node),
-    };
+    /// <summary>Whether a read with this consistency may begin without waiting.</summary>
+    public static bool MayReadNow(
+        this LocalNode node, ReadConsistency consistency, CancellationToken cancellationToken) => consistency switch
+        {
+            ReadConsistency.Serializable => !node.Incarnation.IsHeld,
+            ReadConsistency.Lease => HoldsLease(node),
+            ReadConsistency.Local =>
+                node.Freshness.IsCurrent && !cancellationToken.IsCancellationRequested && !TimeSlice.IsOver(),
+            _ => node.Settings.Raft.LeaseReads == LeaseReadMode.On && HoldsLease(node),
+        };
 
     /// <summary>Repeats ReadIndex requests in the background until the incarnation no longer lacks data.</summary>
     /// <remarks>It runs on the thread pool, because the caller may be the actor that has to respond.</remarks>

@@ -152,6 +152,7 @@ internal sealed class DatabaseWrites
         ];
         return all.Length == 0 || all.Contains(ReadConsistency.Linearizable) ? ReadConsistency.Linearizable
             : all.Contains(ReadConsistency.Lease) ? ReadConsistency.Lease
+            : all.Contains(ReadConsistency.Local) ? ReadConsistency.Local
             : ReadConsistency.Serializable;
     }
 

@@ -39,6 +39,7 @@ internal sealed class RequestGateway
 
     private int _isTimerSet;
     private long _failedWrites;
+    private long _writtenRevision;
 
     /// <summary>Creates a gateway that is not connected yet.</summary>
     public RequestGateway(LimitSettings limits, TimeProvider time, IVersionGate? versions = null)
@@ -52,7 +53,13 @@ internal sealed class RequestGateway
     }
 
     /// <summary>How many admitted writes ended without a result: rejected, timed out, canceled or unknown.</summary>
-    public long FailedWrites => Interlocked.Read(ref _failedWrites);
+    public long FailedWrites => Volatile.Read(ref _failedWrites);
+
+    /// <summary>
+    /// The highest revision in a result from the current <c>ClientActor</c>, also of a command that changed nothing.
+    /// Like <see cref="FailedWrites"/>, it rises before the caller resumes. A follower's store may be behind it.
+    /// </summary>
+    public long WrittenRevision => Volatile.Read(ref _writtenRevision);
 
     /// <summary>Commits and applies a command.</summary>
     /// <inheritdoc cref="WriteAsync{TResult}" path="/exception"/>
@@ -102,6 +109,8 @@ internal sealed class RequestGateway
     /// </summary>
     public void Requeue() => WithAllCalls(calls =>
     {
+        // The node may rejoin a restored cluster, whose revisions are lower.
+        Volatile.Write(ref _writtenRevision, 0);
         calls.ForEach(call => (call.IsSent, call.IsCounted) = (false, true));
         foreach (AdmissionLimit limit in (AdmissionLimit[])[_writes, _reads])
         {
@@ -226,6 +235,11 @@ internal sealed class RequestGateway
         if (outcome is Exception && call.Request is SubmitCommand)
         {
             Interlocked.Increment(ref _failedWrites);
+        }
+        else if (outcome is CommandResult result && result.Revision > WrittenRevision)
+        {
+            // Only ClientActor delivers results, so there is one writer.
+            Volatile.Write(ref _writtenRevision, result.Revision);
         }
 
         _completions.Add(call, outcome);

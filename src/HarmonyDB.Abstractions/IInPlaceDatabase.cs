@@ -1,0 +1,10 @@
+namespace HarmonyDB.Client;
+
+/// <summary>A database whose store is in this process, so that one zero-copy read can cover several keys.</summary>
+internal interface IInPlaceDatabase : IHarmonyDb
+{
+    /// <summary>Reads another key at the revision of an entry. The result is valid as long as that entry.</summary>
+    /// <param name="entry">What this database's <see cref="IHarmonyDb.ReadAsync"/> gave to the calling reader.</param>
+    /// <param name="key">The other key; not empty.</param>
+    KeyEntry ReadBeside(scoped in KeyEntry entry, ReadOnlySpan<byte> key);
+}

@@ -1,0 +1,49 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// Reads single entries. On a member, and outside of transactions, it finds the descriptor, the entry and its deadline
+/// in one snapshot of the store, and decodes the value in place.
+/// </summary>
+/// <typeparam name="TResult">The result; its default stands for a missing entry.</typeparam>
+/// <param name="scope">The scope of the handle.</param>
+/// <param name="stored">The collection.</param>
+/// <param name="convert">Makes the result from the encoded key and value.</param>
+internal sealed class PointReader<TResult>(
+    Scope scope, StoredCollection stored, Func<byte[], ReadOnlySpan<byte>, TResult> convert)
+    where TResult : struct
+{
+    private const int MaxStackBytes = 512;
+
+    public ValueTask<TResult> ReadAsync(byte[] key, CancellationToken token) =>
+        scope is StandaloneScope { InPlace: { } database } standalone
+            ? database.ReadAsync(
+                stored.Keys.Definition,
+                (Reader: this, database, standalone.Time, key),
+                static (descriptor, call) => call.Reader.Read(descriptor, call.database, call.Time, call.key),
+                standalone.Consistency,
+                token)
+            : ReadInTransactionAsync(key, token);
+
+    private TResult Read(in KeyEntry descriptor, IInPlaceDatabase database, TimeProvider time, byte[] key)
+    {
+        stored.Open(descriptor, key);
+        byte[] prefix = stored.Keys.Entries;
+        int length = prefix.Length + key.Length;
+        Span<byte> entryKey = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
+        prefix.CopyTo(entryKey);
+        key.CopyTo(entryKey[prefix.Length..]);
+
+        KeyEntry entry = database.ReadBeside(descriptor, entryKey);
+        bool hasExpired = entry.Lease != 0 && EntryExpiry.HasExpired(
+            entry.Lease, database.ReadBeside(descriptor, stored.Keys.Deadline(key)), time.GetUtcNow());
+        return entry.Exists && !hasExpired ? convert(key, entry.Value) : default;
+    }
+
+    private ValueTask<TResult> ReadInTransactionAsync(byte[] key, CancellationToken token) => scope.ReadAsync(
+        async tx => await stored.GetAsync(tx, key, token).ConfigureAwait(false) is { } entry
+            ? convert(key, entry.Value.Span)
+            : default,
+        token);
+}

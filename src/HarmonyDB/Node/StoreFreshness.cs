@@ -1,0 +1,70 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Node;
+
+/// <summary>Knows whether a node's store is current enough for <see cref="ReadConsistency.Local"/>.</summary>
+/// <remarks>
+/// Thread-safe. A linearizable read proves that the store has all that was committed when the read began. Heartbeats
+/// prove nothing: they may be late, come from a deposed leader, or arrive while the store is stalled.
+/// </remarks>
+internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
+{
+    private const int RenewalsPerBound = 4;
+
+    private readonly TimeSpan _bound = node.Settings.Raft.MaxReadStaleness;
+    private volatile Proof? _proof;
+    private long _invalidations;
+    private int _isRenewing;
+
+    /// <summary>Whether a snapshot that begins next has this node's writes, and all older than the bound.</summary>
+    public bool IsCurrent => _proof is { } proof
+        && proof.Incarnation == node.Incarnation && proof.Incarnation.IsServing
+        && proof.Epoch == Epoch
+        && node.Gateway.WrittenRevision <= proof.Incarnation.Files.Keyspace.Revision
+        && time.GetElapsedTime(proof.Timestamp) < _bound
+
+        // The monotonic clock stops while the machine is suspended.
+        && time.GetUtcNow() - proof.TimeOfDay < _bound;
+
+    // A write that failed may have been applied all the same, at an unknown revision.
+    private long Epoch => node.Gateway.FailedWrites + Volatile.Read(ref _invalidations);
+
+    /// <summary>Makes the next read linearizable: a caller has learned of a change, but not of its revision.</summary>
+    public void Invalidate() => Interlocked.Increment(ref _invalidations);
+
+    /// <summary>Waits as a linearizable read does, and renews that proof in the background from then on.</summary>
+    public async Task ConfirmAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var proof = new Proof(node.Incarnation, Epoch, time.GetTimestamp(), time.GetUtcNow());
+        await node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken).ConfigureAwait(false);
+        _proof = proof;
+        if (Interlocked.Exchange(ref _isRenewing, 1) == 0)
+        {
+            // Without the caller's execution context, which the loop would keep alive.
+            ThreadPool.UnsafeQueueUserWorkItem(static self => _ = self.RenewAsync(), this, preferLocal: false);
+        }
+    }
+
+    private async Task RenewAsync()
+    {
+        BackgroundWork.Begin();
+        CancellationToken ended = node.Incarnation.Ended;
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(_bound / RenewalsPerBound, time, ended).ConfigureAwait(false);
+                await ConfirmAsync(node.Settings.Limits.RequestTimeout, ended).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is HarmonyException or OperationCanceledException)
+        {
+            // The proof expires, and the next read that succeeds starts the renewals again.
+            Volatile.Write(ref _isRenewing, 0);
+        }
+    }
+
+    /// <summary>The state at the start of a linearizable read that has succeeded.</summary>
+    private sealed record Proof(NodeIncarnation Incarnation, long Epoch, long Timestamp, DateTimeOffset TimeOfDay);
+}
