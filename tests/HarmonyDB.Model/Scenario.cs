@@ -55,7 +55,7 @@ internal sealed record Scenario(string Name, string Meaning, Bounds Bounds)
         new(
             "reads-membership",
             "read indexes while voters are removed and added",
-            Quiet with { Reads = 1, ConfigurationChanges = 2, Terms = 0 }),
+            Quiet with { Starts = ["elected", "learner"], Reads = 1, ConfigurationChanges = 1, Terms = 1 }),
         new(
             "reads-reelection",
             "a read index that was requested before the leader restarted and was elected again",

@@ -8,14 +8,17 @@ internal static class Starts
     private static readonly Configuration Everyone = Configuration.ForVoters(
         Enumerable.Range(1, ClusterState.Members).Select(id => new MemberId((ulong)id)));
 
+    private static readonly Configuration WithLearner = new(Everyone.Voters[..^1], [], [Everyone.Voters[^1]]);
+
     /// <summary>The names of all.</summary>
-    public static IReadOnlyList<string> Names { get; } = ["blank", "elected", "diverged"];
+    public static IReadOnlyList<string> Names { get; } = ["blank", "elected", "learner", "diverged"];
 
     /// <summary>What a start means, for people.</summary>
     public static string Describe(string name) => name switch
     {
         "blank" => "nobody holds anything, and the time of 1 has run out",
         "elected" => "1 leads in term 1, and everyone has applied its first entry",
+        "learner" => "as elected, but 3 is a learner",
         "diverged" => "1 led in term 1 and 3 in term 2; both crashed before anyone else had their first entry",
         _ => throw new FormatException($"'{name}' is no start; there are {string.Join(", ", Names)}."),
     };
@@ -39,7 +42,7 @@ internal static class Starts
                 cluster,
                 new ClusterAction(ClusterActionKind.Member, 0, new MemberAction(MemberActionKind.Tick, 0).Code));
         }
-        if (name == "elected")
+        if (name is "elected" or "learner")
         {
             Settle(state, cluster);
         }
@@ -69,7 +72,7 @@ internal static class Starts
     {
         if (name != "diverged")
         {
-            return new MemberDisk(default, [], Everyone);
+            return new MemberDisk(default, [], name == "learner" ? WithLearner : Everyone);
         }
         var vote = new MemberId(3);
         return id.Value switch
