@@ -59,6 +59,12 @@ public sealed class HarmonyDbOptions
     public string? ClusterId { get; set; }
 
     /// <summary>
+    /// <c>transport</c>: Akka.Remote's transport for the whole ActorSystem, the application's messages included. The
+    /// start fails if databases disagree, or if it cannot honour a setting of remoting. Default: DotNetty.
+    /// </summary>
+    public HarmonyTransport? Transport { get; set; }
+
+    /// <summary>
     /// Further settings, as HOCON relative to the database's section, such as <c>limits.request-timeout = 10s</c>.
     /// </summary>
     public string? Hocon { get; set; }
@@ -84,6 +90,7 @@ public sealed class HarmonyDbOptions
             {(ExpectedMembers is null ? "" : $"cluster.expected-members = {ExpectedMembers}")}
             {(Zone is null ? "" : $"cluster.zone = {Quote(Zone)}")}
             {(ClusterId is null ? "" : $"cluster.id = {Quote(ClusterId)}")}
+            {(Transport is { } transport ? $"transport = {transport.ToString().ToLowerInvariant()}" : "")}
             {(AllowBootstrap ? "" : "cluster.join = on")}
             {(Members.Count == 0 ? "" : $"cluster.members = [{string.Join(", ", members)}]")}
             """;

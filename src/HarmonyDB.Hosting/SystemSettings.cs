@@ -25,11 +25,18 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
         Append($"{RemotingDefaults.ForAnySystem(given)}\n{ShutdownOrder.Phases}");
         builder.AddHocon(HarmonyConfig.Akka, HoconAddMode.Append);
 
+        // An earlier database with peer TLS has set the transport already.
+        var reader = new SettingsReader(given);
+        if (reader.TransportClass == RemotingDefaults.TlsTransport && TransportSettings.AsksForSockets(reader))
+        {
+            builder.AddHocon(HarmonyConfig.Parse(RemotingDefaults.SocketTransportClass), HoconAddMode.Prepend);
+        }
+
         // Listed members need no role, and a resolver whose role no node has downs them all.
         string cluster = $"{HarmonyDbOptions.SectionOf(database)}.cluster";
         if (_resolverRole is null && given.GetValue($"{cluster}.members")?.GetArray() is null or [])
         {
-            _resolverRole = new SettingsReader(given).Text($"{cluster}.role") is [_, ..] role ? role : "harmony";
+            _resolverRole = reader.Text($"{cluster}.role") is [_, ..] role ? role : "harmony";
             string quoted = HarmonyDbOptions.Quote(_resolverRole);
             Append($"{Resolver} {{ keep-majority.role = {quoted}, lease-majority.role = {quoted} }}");
 

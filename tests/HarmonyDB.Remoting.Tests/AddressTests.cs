@@ -9,7 +9,7 @@ using Xunit;
 namespace HarmonyDB.Remoting.Tests;
 
 /// <summary>Where a node listens, and under which address its peers reach it. No name is looked up in DNS.</summary>
-public sealed class AddressTests : NodeSystems
+public abstract class AddressTests(string transport) : NodeSystems(transport)
 {
     private const string Insecure = "harmony.server.insecure = on";
 
@@ -112,4 +112,8 @@ public sealed class AddressTests : NodeSystems
             _warnings.Add,
             (_, _) => Task.FromResult(lookUp()),
             CancellationToken.None));
+
+    public sealed class OnSockets() : AddressTests("sockets");
+
+    public sealed class OnDotNetty() : AddressTests("dotnetty");
 }

@@ -8,7 +8,7 @@ using HarmonyDB.Tests;
 namespace HarmonyDB.Remoting.Tests;
 
 /// <summary>A base for tests of ActorSystems that are configured as a node's.</summary>
-public abstract class NodeSystems()
+public abstract class NodeSystems(string transport)
     : Akka.TestKit.Xunit2.TestKit($"akka.test.single-expect-default = {RemoteSystem.WaitLimit.TotalSeconds}s")
 {
     private readonly List<ActorSystem> _systems = [];
@@ -21,6 +21,7 @@ public abstract class NodeSystems()
     protected Config NodeConfig(string more = "", string? raftAddress = null) => HarmonyConfig.Parse($$"""
         harmony {
           name = n1
+          transport = {{transport}}
           data-dir = "{{Folder.File(Path.GetRandomFileName())}}"
           log.segment-bytes = 2MiB
           cluster.members = [{ name = n1, raft-address = "{{raftAddress ?? $"127.0.0.1:{FreePort()}"}}" }]

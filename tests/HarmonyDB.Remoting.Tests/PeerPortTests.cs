@@ -9,12 +9,14 @@ using Xunit;
 namespace HarmonyDB.Remoting.Tests;
 
 /// <summary>What the peer port of a node takes from an ordinary ActorSystem.</summary>
-public sealed class PeerPortTests : NodeSystems
+[Collection(nameof(PeerPortTests))]
+public abstract class PeerPortTests : NodeSystems
 {
     private static int _jsonObjects;
     private static int _deployedActors;
 
-    public PeerPortTests() => (_jsonObjects, _deployedActors) = (0, 0);
+    protected PeerPortTests(string transport)
+        : base(transport) => (_jsonObjects, _deployedActors) = (0, 0);
 
     [Fact]
     public async Task OwnSystem_TakesTheProtocolAndNothingElse()
@@ -79,4 +81,8 @@ public sealed class PeerPortTests : NodeSystems
     {
         public Deployed() => Interlocked.Increment(ref _deployedActors);
     }
+
+    public sealed class OnSockets() : PeerPortTests("sockets");
+
+    public sealed class OnDotNetty() : PeerPortTests("dotnetty");
 }

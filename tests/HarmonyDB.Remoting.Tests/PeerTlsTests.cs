@@ -13,7 +13,7 @@ namespace HarmonyDB.Remoting.Tests;
 /// <summary>
 /// <c>harmony.peer.tls</c>: which nodes are accepted as peers, and that no failed handshake stops a node.
 /// </summary>
-public sealed class PeerTlsTests : NodeSystems
+public abstract class PeerTlsTests(string transport) : NodeSystems(transport)
 {
     private const string AllowedNames = "allowed-names = [n1, \"*.db.test\"]";
 
@@ -131,4 +131,8 @@ public sealed class PeerTlsTests : NodeSystems
             }
             """);
     }
+
+    public sealed class OnSockets() : PeerTlsTests("sockets");
+
+    public sealed class OnDotNetty() : PeerTlsTests("dotnetty");
 }

@@ -8,7 +8,7 @@ namespace HarmonyDB.Remoting.Tests;
 /// <summary>Counts what this process holds, so nothing else may run meanwhile.</summary>
 [CollectionDefinition(nameof(ReconnectTests), DisableParallelization = true)]
 [Collection(nameof(ReconnectTests))]
-public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
+public abstract class ReconnectTests : Akka.TestKit.Xunit2.TestKit
 {
     private const int Strangers = 2_000;
     private const int Restarts = 20;
@@ -18,9 +18,12 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
     private const int DescriptorsAllowed = 20;
     private const long BytesAllowed = 4 << 20;
 
-    public ReconnectTests()
-        : base(RemoteSystem.Config(), "local")
+    private readonly string _transport;
+
+    protected ReconnectTests(string transport)
+        : base(RemoteSystem.Config(more: RemoteSystem.On(transport)), "local")
     {
+        _transport = RemoteSystem.On(transport);
     }
 
     [Fact]
@@ -62,7 +65,7 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
         var peerPort = 0;
         for (var i = 0; i < restarts; i++)
         {
-            var peer = RemoteSystem.Create("peer", peerPort);
+            var peer = RemoteSystem.Create("peer", peerPort, _transport);
             peerPort = RemoteSystem.AddressOf(peer).Port!.Value;
             var probe = CreateTestProbe(peer, "probe").Ref;
             var selection = Sys.ActorSelection(RemoteSystem.PathOf(peer, "/system/probe"));
@@ -82,4 +85,8 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
     }
 
     private static int Descriptors() => OperatingSystem.IsLinux() ? Directory.GetFiles("/proc/self/fd").Length : 0;
+
+    public sealed class OnSockets() : ReconnectTests("sockets");
+
+    public sealed class OnDotNetty() : ReconnectTests("dotnetty");
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Remoting.Tests;
 
@@ -11,6 +12,10 @@ internal static class RemoteSystem
 {
     /// <summary>For what takes its time on a busy machine, wherever that time is not what is tested.</summary>
     public static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(1);
+
+    /// <summary>The settings that select a transport, and none of HarmonyDB's other defaults.</summary>
+    public static string On(string transport) =>
+        $"harmony.transport = {transport}\n{(transport == "sockets" ? RemotingDefaults.SocketTransportClass : "")}\n";
 
     public static Config Config(int port = 0, string more = "") => ConfigurationFactory.ParseString($$"""
         akka {

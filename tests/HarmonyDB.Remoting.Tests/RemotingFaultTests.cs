@@ -7,13 +7,15 @@ using Xunit;
 
 namespace HarmonyDB.Remoting.Tests;
 
-public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
+public abstract class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly List<ActorSystem> _peers = [];
+    private readonly string _transport;
 
-    public RemotingFaultTests()
-        : base(RemoteSystem.Config(), "local")
+    protected RemotingFaultTests(string transport)
+        : base(RemoteSystem.Config(more: RemoteSystem.On(transport)), "local")
     {
+        _transport = RemoteSystem.On(transport);
     }
 
     [Fact]
@@ -167,7 +169,7 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
 
     private ActorSystem Peer(int port = 0, string more = "")
     {
-        var peer = RemoteSystem.Create("peer", port, more);
+        var peer = RemoteSystem.Create("peer", port, _transport + more);
         _peers.Add(peer);
         return peer;
     }
@@ -202,4 +204,8 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
             });
         }
     }
+
+    public sealed class OnSockets() : RemotingFaultTests("sockets");
+
+    public sealed class OnDotNetty() : RemotingFaultTests("dotnetty");
 }

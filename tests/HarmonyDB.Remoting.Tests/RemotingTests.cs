@@ -4,13 +4,17 @@ using Xunit;
 
 namespace HarmonyDB.Remoting.Tests;
 
-public sealed class RemotingTests : Akka.TestKit.Xunit2.TestKit
+public abstract class RemotingTests : Akka.TestKit.Xunit2.TestKit
 {
-    private readonly ActorSystem _peer = RemoteSystem.Create("peer");
+    private readonly ActorSystem _peer;
     private readonly TestProbe _remote;
 
-    public RemotingTests()
-        : base(RemoteSystem.Config(), "local") => _remote = CreateTestProbe(_peer, "probe");
+    protected RemotingTests(string transport)
+        : base(RemoteSystem.Config(more: RemoteSystem.On(transport)), "local")
+    {
+        _peer = RemoteSystem.Create("peer", more: RemoteSystem.On(transport));
+        _remote = CreateTestProbe(_peer, "probe");
+    }
 
     [Fact]
     public void Order_Of10000Messages_IsKept()
@@ -76,4 +80,8 @@ public sealed class RemotingTests : Akka.TestKit.Xunit2.TestKit
     private IActorRef Resolve() =>
         Sys.ActorSelection(RemoteSystem.PathOf(_peer, "/system/probe")).ResolveOne(RemoteSystem.WaitLimit).GetAwaiter()
             .GetResult();
+
+    public sealed class OnSockets() : RemotingTests("sockets");
+
+    public sealed class OnDotNetty() : RemotingTests("dotnetty");
 }

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace HarmonyDB.Remoting.Tests;
 
-public sealed class RetryGateGuardTests : NodeSystems
+public sealed class RetryGateGuardTests() : NodeSystems("sockets")
 {
     // To Akka.Remote, a gate of an hour looks like a gate of a second after the clock stepped back by an hour.
     [Fact]

@@ -10,13 +10,15 @@ namespace HarmonyDB.Remoting.Tests;
 /// <summary>
 /// Systems that talk over TLS, each with a certificate of its own, and those that they must not talk to.
 /// </summary>
-public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
+public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly List<ActorSystem> _peers = [];
+    private readonly string _transport;
 
-    public TlsTests()
-        : base(RemoteSystem.Config(more: TestCertificates.For("127.0.0.1")), "local")
+    protected TlsTests(string transport)
+        : base(RemoteSystem.Config(more: RemoteSystem.On(transport) + TestCertificates.For("127.0.0.1")), "local")
     {
+        _transport = RemoteSystem.On(transport);
     }
 
     [Fact]
@@ -141,7 +143,7 @@ public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
 
     private ActorSystem Peer(string tls, string more = "")
     {
-        var peer = RemoteSystem.Create("peer", more: tls + "\n" + more);
+        var peer = RemoteSystem.Create("peer", more: _transport + tls + "\n" + more);
         _peers.Add(peer);
         return peer;
     }
@@ -179,4 +181,8 @@ public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
             // Closed with something unread.
         }
     }
+
+    public sealed class OnSockets() : TlsTests("sockets");
+
+    public sealed class OnDotNetty() : TlsTests("dotnetty");
 }

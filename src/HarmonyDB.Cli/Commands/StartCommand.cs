@@ -136,7 +136,7 @@ internal sealed class StartCommand : ICommand
         // This command stops the node; Akka.NET must not wait for it once more when the process ends.
         return HarmonyConfig.Parse("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
             .WithFallback(config)
-            .WithFallback(NodeArguments.ProcessDefaults);
+            .WithFallback(NodeArguments.ProcessDefaults(config));
     }
 
     private static async Task<HarmonyNode> StartAsync(Config config, CancellationToken cancellationToken)

@@ -101,7 +101,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
     {
         HoconValue? section = config.GetValue($"{Databases}.{database}");
         Config own = (section?.AtKey("harmony") ?? Config.Empty).WithFallback(config.GetValue("akka").AtKey("akka"));
-        foreach (string shared in (string[])["peer", "min-pool-threads"])
+        foreach (string shared in (string[])["peer", "transport", "min-pool-threads"])
         {
             own = own.WithFallback(
                 config.GetValue($"harmony.{shared}")?.AtKey(shared).Root.AtKey("harmony") ?? Config.Empty);
@@ -113,6 +113,6 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
     [GeneratedRegex(@"^[A-Za-z0-9_-]{1,32}\z")]
     private static partial Regex NamePattern();
 
-    [GeneratedRegex(@"\bharmony\.(?=[a-z])(?!peer\b|databases\b)")]
+    [GeneratedRegex(@"\bharmony\.(?=[a-z])(?!peer\b|transport\b|databases\b)")]
     private static partial Regex SettingPattern();
 }

@@ -47,8 +47,8 @@ public static class HarmonyConfig
 
     /// <summary>
     /// Adds what any ActorSystem with a node needs of remoting: frames that hold the largest request, quick
-    /// reconnection, TLS if a peer certificate is configured, and <see cref="Akka"/>. It chooses neither the provider
-    /// nor the address, and closes nothing. The configuration's own values take precedence.
+    /// reconnection, TLS if a peer certificate is configured, the <c>harmony.transport</c>, and <see cref="Akka"/>. It
+    /// chooses neither provider nor address, and closes nothing. The configuration's own values take precedence.
     /// </summary>
     /// <param name="config">Any configuration; its <c>harmony</c> section need not be complete.</param>
     public static Config ForRemoting(Config config)
@@ -85,6 +85,17 @@ public static class HarmonyConfig
     {
         Config logged = config.WithFallback(Parse($"akka.loggers = [\"{typeof(NodeLogger).AssemblyQualifiedName}\"]"));
         return ActorSystem.Create(HarmonySettings.From(config).ActorSystemName, ForActorSystem(logged));
+    }
+
+    /// <summary>
+    /// Whether <c>harmony.transport = sockets</c> can honour all of a configuration's Akka.Remote settings. If so,
+    /// <c>harmony start</c> uses sockets by default.
+    /// </summary>
+    /// <param name="config">A configuration without Akka.NET's defaults.</param>
+    public static bool SupportsSockets(Config config)
+    {
+        ArgumentNullException.ThrowIfNull(config);
+        return TransportSettings.FindUnsupported(new SettingsReader(config)) is null;
     }
 
     /// <summary>

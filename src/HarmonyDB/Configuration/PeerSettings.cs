@@ -15,6 +15,8 @@ public sealed record PeerSettings
     /// <summary>The scheme of the peer URLs that etcd's clients are shown: tcp, http or https.</summary>
     public string UrlScheme { get; init; } = "tcp";
 
+    internal TransportSettings Transport { get; private init; }
+
     internal static PeerSettings From(SettingsReader reader, MemberSettings self, bool isInsecure)
     {
         const string ListenPath = "harmony.peer.listen";
@@ -24,6 +26,7 @@ public sealed record PeerSettings
         {
             Listen = listen.Length > 0 ? reader.Endpoint(ListenPath, listen) : null,
             Tls = PeerTlsSettings.From(reader),
+            Transport = TransportSettings.From(reader),
             UrlScheme = reader.Text("harmony.peer.url-scheme"),
         };
         if (settings.UrlScheme is not ("tcp" or "http" or "https"))
@@ -112,10 +115,9 @@ public sealed record PeerTlsSettings
         return settings;
     }
 
-    /// <summary>Whether TLS goes through HarmonyDB's wrapper of the transport, or will by default.</summary>
+    /// <summary>Whether TLS goes through one of HarmonyDB's transports, or will by default.</summary>
     internal static bool UsesOwnTransport(SettingsReader reader) =>
-        reader.Text($"{HarmonyConfig.Tcp}.transport-class") is var name
-        && (name.Length == 0 || name.Split(',')[0].Trim() == RemotingDefaults.TlsTransport);
+        reader.TransportClass is "" or RemotingDefaults.TlsTransport or RemotingDefaults.SocketTransport;
 
     private static bool IsNamePattern(string name) =>
         name.Length > 0 && !name.Contains(',') && name.LastIndexOf('*') is var star

@@ -8,6 +8,10 @@ namespace HarmonyDB.Configuration;
 internal static class RemotingDefaults
 {
     public const string TlsTransport = "HarmonyDB.Remoting.TlsTransport";
+    public const string SocketTransport = "HarmonyDB.Remoting.Sockets.SocketTransport";
+
+    public const string SocketTransportClass =
+        $"{HarmonyConfig.Tcp}.transport-class = \"{SocketTransport}, HarmonyDB\"";
 
     // The largest request that any member may allow, and room for its envelope.
     private const int FrameBytes = LimitSettings.RequestBytesLargest + (1 << 20);
@@ -16,6 +20,8 @@ internal static class RemotingDefaults
 
         {{HarmonyConfig.Tcp}} { enable-ssl = on, transport-class = "{{TlsTransport}}, HarmonyDB" }
         """;
+
+    private static string Sockets => $"\nharmony.transport = sockets\n{SocketTransportClass}";
 
     private static string Common => $$"""
         # Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.
@@ -60,8 +66,11 @@ internal static class RemotingDefaults
         """;
 
     /// <summary>What a node needs in any ActorSystem, an application's too.</summary>
-    public static string ForAnySystem(Config config) =>
-        new SettingsReader(config).UsesPeerTls ? Common + Tls : Common;
+    public static string ForAnySystem(Config config)
+    {
+        var reader = new SettingsReader(config);
+        return Common + (reader.UsesPeerTls ? Tls : "") + (TransportSettings.AsksForSockets(reader) ? Sockets : "");
+    }
 
     /// <summary>What a system gets that is made for the node: its provider, log, scheduler and address.</summary>
     public static string ForOwnSystem(HarmonySettings settings)

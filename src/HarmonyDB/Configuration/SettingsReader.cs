@@ -42,11 +42,26 @@ internal sealed class SettingsReader
     /// <summary>Whether peer TLS is configured in <c>harmony.peer.tls</c> rather than in Akka.NET's section.</summary>
     public bool HasPeerPemFiles => Text("harmony.peer.tls.cert-file").Length > 0;
 
+    /// <summary>The type name of remoting's transport, without its assembly; empty if it is not set yet.</summary>
+    public string TransportClass => Text($"{HarmonyConfig.Tcp}.transport-class").Split(',')[0].Trim();
+
     /// <summary>Whether a name fits a data directory's identity file.</summary>
     public static bool FitsAsName(string name) => Encoding.UTF8.GetByteCount(name) <= NameBytesMaximum;
 
     /// <summary>The text of a single value; empty if it is missing or <c>null</c>.</summary>
     public string Text(string path) => TextOf(path) ?? "";
+
+    /// <summary>The keys of a section, in all fallbacks; none if it is missing or a value.</summary>
+    public IEnumerable<string> Keys(string path)
+    {
+        var keys = new HashSet<string>();
+        for (Config? layer = _config; layer is not null; layer = layer.Fallback)
+        {
+            keys.UnionWith(layer.GetValue(path)?.GetObject()?.Items.Keys.AsEnumerable() ?? []);
+        }
+
+        return keys;
+    }
 
     /// <summary>A file or directory name as written; empty if it is missing or rejected.</summary>
     public string FilePath(string path)

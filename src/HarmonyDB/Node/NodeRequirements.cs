@@ -56,6 +56,11 @@ internal static class NodeRequirements
             log.DoubtfulSetting(doubt);
         }
 
+        if (settings.Peer.Transport.UsesSockets && system.Provider.DefaultAddress.Host is null)
+        {
+            log.DoubtfulSetting("harmony.transport has no effect without remoting. Add remoting, or remove it.");
+        }
+
         RetryGateGuard.Start(system, TimeProvider.System, log);
         return log;
     }

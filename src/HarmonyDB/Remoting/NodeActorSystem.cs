@@ -62,7 +62,7 @@ public static class NodeActorSystem
         if (settings.Peer.Tls is { } tls)
         {
             // Remoting would report the same, but buried in its log.
-            _ = TlsTransport.Open(tls);
+            _ = PeerTrust.Open(tls);
         }
 
         Config tcp = HarmonyConfig.ForActorSystem(config).GetConfig(HarmonyConfig.Tcp);

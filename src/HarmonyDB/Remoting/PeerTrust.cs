@@ -1,5 +1,7 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using Akka.Event;
+using HarmonyDB.Configuration;
 using HarmonyDB.Tls;
 
 namespace HarmonyDB.Remoting;
@@ -8,6 +10,44 @@ namespace HarmonyDB.Remoting;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> allowedNames)
 {
+    public CertificateFiles.Contents Current => files.Current;
+
+    /// <exception cref="ConfigurationProblemException">The files cannot be used.</exception>
+    public static PeerTrust Open(PeerTlsSettings tls)
+    {
+        try
+        {
+            return new PeerTrust(
+                new CertificateFiles(PeerTlsSettings.Section, tls.CertificateFile, tls.KeyFile, tls.TrustedCaFile),
+                tls.AllowedNames);
+        }
+        catch (PemFileException e)
+        {
+            throw new ConfigurationProblemException(e.Message);
+        }
+    }
+
+    /// <summary>Reads the files again at intervals, on the thread pool, and logs their problems.</summary>
+    public void ReloadUntil(Task stopped, ILoggingAdapter log)
+    {
+        if (files.TrustWarning is { } warning)
+        {
+            log.Warning("{0}.", warning);
+        }
+
+        _ = Task.Run(async () =>
+        {
+            while (await Task.WhenAny(stopped, Task.Delay(CertificateFiles.ReloadInterval)).ConfigureAwait(false)
+                != stopped)
+            {
+                if (files.Reload() is { } problem)
+                {
+                    log.Error("The new files for peer TLS cannot be used, so the old ones stay in use: {0}", problem);
+                }
+            }
+        });
+    }
+
     /// <summary>Why a certificate is rejected; null if it is accepted.</summary>
     /// <param name="certificate">The peer's certificate.</param>
     /// <param name="presented">Other certificates that the peer sent.</param>
@@ -20,7 +60,7 @@ internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> al
         using var chain = new X509Chain { ChainPolicy = anchors.CreatePolicy(usage) };
         chain.ChainPolicy.ExtraStore.AddRange(presented);
 
-        // Akka.Remote cannot send intermediates. Peers usually have the same ones as this node.
+        // DotNetty cannot send intermediates. Peers usually have the same ones as this node.
         chain.ChainPolicy.ExtraStore.AddRange(contents.Certificate.IntermediateCertificates.ToArray());
         _ = chain.Build(certificate);
         string? problem = anchors.FindProblem(chain);

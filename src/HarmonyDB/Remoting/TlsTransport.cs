@@ -8,7 +8,6 @@ using Akka.IO;
 using Akka.Remote.Transport;
 using Akka.Remote.Transport.DotNetty;
 using HarmonyDB.Configuration;
-using HarmonyDB.Tls;
 
 namespace HarmonyDB.Remoting;
 
@@ -49,11 +48,11 @@ internal sealed class TlsTransport : Transport
         ILoggingAdapter log = Logging.GetLogger(system, "HarmonyDB.Remoting");
         ActorSystemSetup setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(
             HarmonyConfig.Parse($"{HostDefaults}\nakka.loglevel = {system.Settings.LogLevel}")));
-        CertificateFiles? files = null;
+        PeerTrust? trust = null;
         if (PeerTlsSettings.From(new SettingsReader(system.Settings.Config)) is { } tls)
         {
-            files = Open(tls);
-            setup = setup.WithSetup(CreateSslSetup(files, new PeerTrust(files, tls.AllowedNames)));
+            trust = PeerTrust.Open(tls);
+            setup = setup.WithSetup(CreateSslSetup(trust));
         }
         else if (system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } own)
         {
@@ -74,28 +73,12 @@ internal sealed class TlsTransport : Transport
             throw;
         }
 
-        if (files is not null)
-        {
-            Watch(files, log);
-        }
+        trust?.ReloadUntil(system.WhenTerminated, log);
     }
 
     public override string SchemeIdentifier => _tcp.SchemeIdentifier;
 
     public override long MaximumPayloadBytes => _tcp.MaximumPayloadBytes;
-
-    /// <exception cref="ConfigurationProblemException">The files cannot be used.</exception>
-    public static CertificateFiles Open(PeerTlsSettings tls)
-    {
-        try
-        {
-            return new CertificateFiles(PeerTlsSettings.Section, tls.CertificateFile, tls.KeyFile, tls.TrustedCaFile);
-        }
-        catch (PemFileException e)
-        {
-            throw new ConfigurationProblemException(e.Message);
-        }
-    }
 
     public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen() => _tcp.Listen();
 
@@ -105,10 +88,10 @@ internal sealed class TlsTransport : Transport
 
     public override Task<bool> Shutdown() => _tcp.Shutdown();
 
-    private static DotNettySslSetup CreateSslSetup(CertificateFiles files, PeerTrust trust)
+    private static DotNettySslSetup CreateSslSetup(PeerTrust trust)
     {
         return DotNettySslSetup.FromSource(
-            TlsCertificateSource.FromCallback(() => files.Current.Certificate.TargetCertificate),
+            TlsCertificateSource.FromCallback(() => trust.Current.Certificate.TargetCertificate),
             suppressValidation: false,
             requireMutualAuthentication: true,
             validateCertificateHostname: true,
@@ -130,23 +113,6 @@ internal sealed class TlsTransport : Transport
 
             return problem is null;
         }
-    }
-
-    private void Watch(CertificateFiles files, ILoggingAdapter log)
-    {
-        if (files.TrustWarning is { } warning)
-        {
-            log.Warning("{0}.", warning);
-        }
-
-        TimeSpan interval = CertificateFiles.ReloadInterval;
-        _host.Scheduler.Advanced.ScheduleRepeatedly(interval, interval, () =>
-        {
-            if (files.Reload() is { } problem)
-            {
-                log.Error("The new files for peer TLS cannot be used, so the old ones stay in use: {0}", problem);
-            }
-        });
     }
 
     private sealed class LogForwarder : ReceiveActor

@@ -64,7 +64,7 @@ internal sealed class ConfigShowCommand(CommandHost host, GlobalOptions globals)
 
     private static IEnumerable<string> Lines(Config given, bool onlyChanged)
     {
-        Config defaults = NodeArguments.ProcessDefaults.WithFallback(HarmonyConfig.Reference);
+        Config defaults = NodeArguments.ProcessDefaults(given).WithFallback(HarmonyConfig.Reference);
 
         // Other top-level keys are the file's own variables, which may hold secrets under any name.
         return from setting in HoconText.Settings(given.WithFallback(defaults).Root)

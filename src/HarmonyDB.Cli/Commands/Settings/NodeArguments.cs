@@ -51,7 +51,10 @@ internal sealed class NodeArguments(CommandHost host)
     private readonly Option<bool> _asEtcd = new(EtcdCommandLine.AsEtcdOption) { Hidden = true };
 
     /// <summary>What differs from the reference in a node that has the process to itself.</summary>
-    public static Config ProcessDefaults => HarmonyConfig.Parse("harmony.min-pool-threads = off");
+    public static Config ProcessDefaults(Config given) => HarmonyConfig.Parse($"""
+        harmony.min-pool-threads = off
+        harmony.transport = {(HarmonyConfig.SupportsSockets(given) ? "sockets" : "dotnetty")}
+        """);
 
     public static CommandException Misconfigured(ConfigurationProblemException exception) => new(
         ExitCode.Usage,
