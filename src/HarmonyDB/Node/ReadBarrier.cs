@@ -30,7 +30,7 @@ internal static class ReadBarrier
             ReadConsistency.Serializable => !node.Incarnation.IsHeld,
             ReadConsistency.Lease => HoldsLease(node),
             ReadConsistency.Local =>
-                node.Freshness.IsCurrent && !cancellationToken.IsCancellationRequested && !TimeSlice.IsOver(),
+                node.Freshness.IsCurrent && !cancellationToken.IsCancellationRequested && TimeSlice.TryContinue(),
             _ => node.Settings.Raft.LeaseReads == LeaseReadMode.On && HoldsLease(node),
         };
 
