@@ -92,8 +92,8 @@ public interface IHarmonyDb
 
     /// <summary>
     /// Reads a key in place, on the caller's thread, without copying. It allocates nothing unless it has to wait, which
-    /// a serializable read and a lease read on the leader (<c>harmony.raft.lease-reads</c>) do not. A database in
-    /// another process reads with a copy.
+    /// a serializable read and a lease read on the leader (<c>harmony.raft.lease-reads</c>) do not, and a local read
+    /// seldom does. A database in another process reads with a copy.
     /// </summary>
     /// <typeparam name="TState">The state that is passed to the reader.</typeparam>
     /// <typeparam name="TResult">The reader's result.</typeparam>

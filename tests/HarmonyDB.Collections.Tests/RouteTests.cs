@@ -69,6 +69,11 @@ public sealed class RouteTests : IDisposable
         HarmonyQueue<string> other = worker.Open(new QueueDefinition<string>("emails"));
         await Assert.ThrowsAsync<AuthException>(() => other.ReceiveAsync(Hour).FirstAsync(_limit.Token).AsTask());
         Assert.Equal(0, await new HarmonyCollections(app).Open(Done).GetAsync());
+
+        await new HarmonyCollections(app).Open(People).SetAsync(1, new User("ada"));
+        Assert.True(await HasLocallyAsync(new(app), 1));
+        Assert.True(await HasLocallyAsync(new(node.Connect(Route.Member)), 1));
+        await Assert.ThrowsAsync<AuthException>(() => HasLocallyAsync(worker, 1));
     }
 
     [Theory]
@@ -92,9 +97,15 @@ public sealed class RouteTests : IDisposable
         await AcknowledgeAndCountAsync(collections, before);
         Task<bool> waiting = jobs.MoveNextAsync().AsTask();
 
+        var replaced = new HarmonyCollections(node.Connect(Route.Member));
+        Assert.True(await HasLocallyAsync(replaced, 2));
+
         await node.RestoreAsync();
 
         Assert.True(await waiting);
+        await Assert.ThrowsAsync<NodeStoppedException>(() => HasLocallyAsync(replaced, 2));
+        Assert.False(await HasLocallyAsync(collections, 2));
+        Assert.True(await HasLocallyAsync(new(node.Connect(Route.Member)), 1));
         Assert.Equal(("job", 1), (jobs.Current.Item, jobs.Current.Attempts));
         await Assert.ThrowsAsync<DeliveryLostException>(() => AcknowledgeAndCountAsync(collections, before));
         await AcknowledgeAndCountAsync(collections, jobs.Current);
@@ -105,6 +116,9 @@ public sealed class RouteTests : IDisposable
         await collections.Open(People).SetAsync(3, new User("lost"), 2 * Hour);
         Assert.Equal([1, 3], await collections.Open(People).FindAsync(ByEmail).Select(p => p.Key).ToListAsync());
     }
+
+    private static Task<bool> HasLocallyAsync(HarmonyCollections collections, int person) =>
+        collections.Open(People, ReadConsistency.Local).ContainsKeyAsync(person).AsTask();
 
     private static Task AcknowledgeAndCountAsync(HarmonyCollections collections, Delivery<string> delivery) =>
         collections.TransactAsync(async scope =>

@@ -39,8 +39,11 @@ public sealed class SharedCluster : IAsyncLifetime
         return (await Database.RangeAsync(new RangeRequest(prefix, RangeEnd.OfPrefix(prefix)))).KeyValues;
     }
 
-    public async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(
-        new TestClusterOptions { NodesWithoutData = 1, Hocon = "harmony.limits.request-timeout = 30s" });
+    public async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(new TestClusterOptions
+    {
+        NodesWithoutData = 1,
+        Hocon = "harmony { limits.request-timeout = 30s, raft.max-read-staleness = 1h }",
+    });
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 }

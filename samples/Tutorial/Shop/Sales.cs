@@ -1,4 +1,5 @@
 using Akka.Persistence.Query;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Persistence;
 
@@ -21,7 +22,8 @@ public sealed class Sales() : ReadModelProjection("sales")
     public static async Task<int> CountAsync(string item, HarmonyProjections projections, CancellationToken token)
     {
         await projections.WaitAsync("sales", token);
-        (_, int count) = await projections.ReadModel("sales").Open(ByItem).TryGetAsync(item, token);
+        HarmonyDictionary<string, int> counts = projections.ReadModel("sales").Open(ByItem, ReadConsistency.Local);
+        (_, int count) = await counts.TryGetAsync(item, token);
         return count;
     }
 }

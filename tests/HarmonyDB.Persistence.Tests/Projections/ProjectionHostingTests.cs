@@ -68,6 +68,32 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task LocalReadsOfTheApplication_SeeWhatAWaitCovered_WithoutAReadIndex()
+    {
+        ActorSystem system = await _nodes.StartAsync(akka => akka
+            .AddHocon("harmony.raft.max-read-staleness = 1h", HoconAddMode.Prepend)
+            .WithHarmonyDb(_nodes.In("local")).WithHarmonyPersistence().WithHarmonyProjection<Latest>()
+            .WithHarmonyCollections(options => options.ReadConsistency = ReadConsistency.Local)
+            .WithHarmonyCollections(options => options.Options = new()));
+        var projections = new HarmonyProjections(system);
+        var collections = _nodes.HostOf(system).Services.GetRequiredService<HarmonyCollections>();
+        ICollectionScope model = projections.ReadModel(nameof(Latest));
+        Assert.Equal(0, await model.Open(Latest.Offsets).CountAsync());
+        await new Plugins(system).WriteAsync("a", 1, Texts(0, 3));
+        await projections.WaitForAsync(nameof(Latest));
+
+        var client = (IInternalActorRef)await system.ActorSelection("/user/harmony/client")
+            .ResolveOne(TimeSpan.FromSeconds(30));
+        client.Suspend();
+        Task<long> linearizable = model.Open(Latest.Offsets, ReadConsistency.Linearizable).CountAsync().AsTask();
+        Assert.Equal(3, await model.Open(Latest.Offsets).CountAsync());
+        Assert.Equal(0, await collections.Open(Latest.Offsets).CountAsync());
+        Assert.False(linearizable.IsCompleted);
+        client.Resume();
+        Assert.Equal(3, await linearizable);
+    }
+
+    [Fact]
     public async Task HealthLogAndMetrics_NameWhatIsWrong()
     {
         var gate = new Gate();

@@ -10,6 +10,7 @@ using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
 using HarmonyDB.Tests.Actors;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
@@ -93,6 +94,46 @@ public sealed class LocalNodeTests : IAsyncLifetime
         }
 
         await Assert.ThrowsAsync<NodeStoppedException>(async () => await snapshot.MoveNextAsync());
+    }
+
+    [Theory(Timeout = TestTimeoutMilliseconds)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Freshness_EitherClockPassesTheBoundDuringTheProof_IsNotCurrent(bool isMonotonic)
+    {
+        var clocks = new SteppingClocks(isMonotonic, _node.Settings.Raft.MaxReadStaleness);
+        var freshness = new StoreFreshness(_node, clocks);
+        NodeActors actors = await _node.Incarnation.Actors;
+        await _node.Gateway.ReadIndexAsync(WaitLimit, default);
+        _node.Gateway.Suspend();
+
+        Task proving = freshness.ConfirmAsync(WaitLimit, default);
+        clocks.HasStepped = true;
+        _node.Gateway.Connect(actors.Parts.Client);
+        await proving;
+
+        Assert.False(freshness.IsCurrent);
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Freshness_IsRenewedWithoutReads_AndEndsWithADivergence()
+    {
+        var time = new FakeTimeProvider();
+        var freshness = new StoreFreshness(_node, time);
+        Assert.False(freshness.IsCurrent);
+        await freshness.ConfirmAsync(WaitLimit, default);
+        Assert.True(freshness.IsCurrent);
+
+        time.Advance(_node.Settings.Raft.MaxReadStaleness);
+        await Poll.UntilAsync("it is renewed", () =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(50));
+            return freshness.IsCurrent;
+        });
+
+        _node.Fail(new PartFailed("The state is wrong", new StateDivergedException("It is a test.")));
+        await _reopening.HasBegun;
+        Assert.False(freshness.IsCurrent);
     }
 
     [Fact]
@@ -192,5 +233,15 @@ public sealed class LocalNodeTests : IAsyncLifetime
         await new NodeReads(_node, WaitLimit).ReadRangeAsync(
             "a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable,
             default);
+    }
+
+    /// <summary>Two clocks that stand still, except for one step of one of them. No timer fires.</summary>
+    private sealed class SteppingClocks(bool isMonotonic, TimeSpan step) : FakeTimeProvider
+    {
+        public bool HasStepped { get; set; }
+
+        public override long GetTimestamp() => HasStepped && isMonotonic ? step.Ticks : 0;
+
+        public override DateTimeOffset GetUtcNow() => HasStepped && !isMonotonic ? Start + step : Start;
     }
 }

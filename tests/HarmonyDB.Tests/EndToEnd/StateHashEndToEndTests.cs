@@ -90,6 +90,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         Assert.True(await watch.MoveNextAsync());
         long revision = watch.Current.Header.Revision;
 
+        Assert.NotNull(await diverged.Database.GetAsync(Bytes($"k{written}"), ReadConsistency.Local));
         NodeStatus before = await ReportAsDivergedAsync(diverged);
         await Assert.ThrowsAsync<RequestTimeoutException>(async () => await watch.MoveNextAsync());
         await Assert.ThrowsAsync<RequestTimeoutException>(async () =>
@@ -98,6 +99,10 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
             {
             }
         });
+
+        // A local read waits for the rejoin and the snapshot.
+        Task<KeyValue?> local = diverged.Database.WithTimeout(TimeSpan.FromMinutes(1))
+            .GetAsync(Bytes($"k{written}"), ReadConsistency.Local);
 
         // From now on means after all that could be seen before, not from where the new store begins.
         await Poll.UntilAsync("n3 takes watches again", async () =>
@@ -120,7 +125,9 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         await Poll.UntilAsync(
             "n3 has another id",
             async () => (await other.StatusAsync()).Members.Where(m => !m.IsLearner).Select(m => m.Id).Max() == 4);
+        Assert.NotNull(await local);
         await diverged.PutAsync("b", "after");
+        Assert.NotNull(await diverged.Database.GetAsync(Bytes("b"), ReadConsistency.Local));
         Assert.Equal(value.Length, (await diverged.Database.GetAsync(Bytes($"k{written}")))!.Value.Length);
         await _cluster.LeaderAsync();
         await _cluster.EqualContentAsync();
