@@ -5,13 +5,14 @@ using TreeStore = HarmonyDB.Storage.Tree.Store;
 namespace HarmonyDB.Benchmarks.Store;
 
 /// <summary>HarmonyDB's store, with its default options.</summary>
-internal sealed class HarmonyStore(string path, Durability durability, int keyBytes = Workload.KeyBytes) : StoreSubject
+internal sealed class HarmonyStore(string path, Durability durability, KeyShape shape = KeyShape.Binary) : StoreSubject
 {
     // Loops that matter are cut into calls, so that they run as the compiler's last tier and not as code replaced in
     // mid-loop.
     private const int ChunkSize = 1000;
     private const int KeysPerCall = 64;
 
+    private readonly int _keyBytes = Workload.BytesOf(shape);
     private TreeStore? _store;
 
     public static ReadOnlySpan<byte> TreeName => "kv"u8;
@@ -36,17 +37,17 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
     public override void Sync() => Store.Checkpoint();
 
     public override Timing Load(int count, int batch) =>
-        Put(Workload.Keys(null, count, keyBytes), null, count, batch, 0);
+        Put(Workload.Keys(null, count, shape), null, count, batch, 0);
 
     public override Timing Overwrite(int keys, int count, int batch, int seed)
     {
         var order = Workload.Order(keys, (ulong)seed);
-        return Put(Workload.Keys(order, count, keyBytes), order, count, batch, (ulong)seed);
+        return Put(Workload.Keys(order, count, shape), order, count, batch, (ulong)seed);
     }
 
     public override Timing Get(int keys, int count, int threads, int seed)
     {
-        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count, keyBytes);
+        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count, shape);
         var sums = new ulong[threads];
         if (threads == 1)
         {
@@ -60,8 +61,8 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
         for (var i = 0; i < threads; i++)
         {
             var number = i;
-            var first = (int)((long)count * i / threads) * keyBytes;
-            var end = (int)((long)count * (i + 1) / threads) * keyBytes;
+            var first = (int)((long)count * i / threads) * _keyBytes;
+            var end = (int)((long)count * (i + 1) / threads) * _keyBytes;
             readers[i] = new Thread(() =>
             {
                 start.SignalAndWait();
@@ -106,7 +107,7 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
     /// <summary>The same as <see cref="Get(int, int, int, int)"/> with one thread, 64 keys a call.</summary>
     public Timing GetMany(int keys, int count, int seed)
     {
-        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count, keyBytes);
+        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count, shape);
         var started = Stopwatch.GetTimestamp();
         var sum = GetMany(sequence);
         return new Timing(Stopwatch.GetElapsedTime(started).TotalNanoseconds, count, sum);
@@ -117,14 +118,14 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
     /// </summary>
     public (double PerGet, double PerTransaction) AllocatedPerGet(int keys, int count)
     {
-        var sequence = Workload.Keys(Workload.Order(keys, 1), count, keyBytes);
-        _ = Get(sequence.AsSpan(0, keyBytes));
+        var sequence = Workload.Keys(Workload.Order(keys, 1), count, shape);
+        _ = Get(sequence.AsSpan(0, _keyBytes));
         var before = GC.GetAllocatedBytesForCurrentThread();
         _ = Get(sequence);
         var middle = GC.GetAllocatedBytesForCurrentThread();
         for (var i = 0; i < count; i++)
         {
-            _ = Get(sequence.AsSpan(i * keyBytes, keyBytes));
+            _ = Get(sequence.AsSpan(i * _keyBytes, _keyBytes));
         }
 
         var after = GC.GetAllocatedBytesForCurrentThread();
@@ -142,7 +143,7 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
         var sum = 0UL;
         while (!sequence.IsEmpty)
         {
-            var chunk = sequence[..Math.Min(sequence.Length, ChunkSize * keyBytes)];
+            var chunk = sequence[..Math.Min(sequence.Length, ChunkSize * _keyBytes)];
             sum += GetChunk(tree, chunk);
             sequence = sequence[chunk.Length..];
         }
@@ -153,9 +154,9 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
     private ulong GetChunk(TreeReader tree, ReadOnlySpan<byte> chunk)
     {
         var sum = 0UL;
-        for (; !chunk.IsEmpty; chunk = chunk[keyBytes..])
+        for (; !chunk.IsEmpty; chunk = chunk[_keyBytes..])
         {
-            if (!tree.TryGet(chunk[..keyBytes], out var value))
+            if (!tree.TryGet(chunk[.._keyBytes], out var value))
             {
                 throw new InvalidOperationException("A key is missing.");
             }
@@ -178,9 +179,9 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
         var sum = 0UL;
         while (!sequence.IsEmpty)
         {
-            var count = Math.Min(KeysPerCall, sequence.Length / keyBytes);
-            sum += GetCall(tree, sequence[..(count * keyBytes)], values[..count]);
-            sequence = sequence[(count * keyBytes)..];
+            var count = Math.Min(KeysPerCall, sequence.Length / _keyBytes);
+            sum += GetCall(tree, sequence[..(count * _keyBytes)], values[..count]);
+            sequence = sequence[(count * _keyBytes)..];
         }
 
         return sum;
@@ -188,7 +189,7 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
 
     private ulong GetCall(TreeReader tree, ReadOnlySpan<byte> keys, Span<ValueReference> values)
     {
-        if (tree.GetMany(keys, keyBytes, values) != values.Length)
+        if (tree.GetMany(keys, _keyBytes, values) != values.Length)
         {
             throw new InvalidOperationException("A key is missing.");
         }
@@ -259,7 +260,7 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
         for (var i = first; i < end; i++)
         {
             Workload.WriteValue(order is null ? (ulong)i : order[i], version, value);
-            tree.Put(sequence.AsSpan(i * keyBytes, keyBytes), value);
+            tree.Put(sequence.AsSpan(i * _keyBytes, _keyBytes), value);
         }
 
         transaction.Commit(durability);

@@ -17,7 +17,7 @@ internal sealed class StoreBenchmark
     private const int WarmupKeys = 100_000;
     private const int GetsForAllocation = 100_000;
 
-    private static readonly string[] OnFilesOfTheirOwn = ["get-5m", "get-paths", "open-ms"];
+    private static readonly string[] OnFilesOfTheirOwn = ["get-5m", "get-paths", "get-text", "open-ms"];
 
     private readonly StoreBenchmarkOptions _options;
     private readonly StoreReport _report = new();
@@ -72,8 +72,9 @@ internal sealed class StoreBenchmark
         }
 
         OpenAfterKill();
-        ReadOwnFile("get-5m", _options.Keys * LargeFactor, Workload.KeyBytes, "lmdb-nosync");
-        ReadOwnFile("get-paths", _options.Keys, Workload.PathKeyBytes, "lmdb-paths");
+        ReadOwnFile("get-5m", _options.Keys * LargeFactor, KeyShape.Binary, "lmdb-nosync");
+        ReadOwnFile("get-paths", _options.Keys, KeyShape.Paths, "lmdb-paths");
+        ReadOwnFile("get-text", _options.Keys, KeyShape.Text, "lmdb-text");
         if (!_report.IsEmpty)
         {
             _report.PrintFigures();
@@ -249,12 +250,12 @@ internal sealed class StoreBenchmark
         }
     }
 
-    private void ReadOwnFile(string figure, int keys, int keyBytes, string peerMode)
+    private void ReadOwnFile(string figure, int keys, KeyShape shape, string peerMode)
     {
         if (_options.Wants(figure))
         {
             // Loaded in larger batches, for the sake of time: it is the reading that is measured.
-            var ours = new HarmonyStore(FileOf("large.hdb"), Durability.Deferred, keyBytes);
+            var ours = new HarmonyStore(FileOf("large.hdb"), Durability.Deferred, shape);
             var lmdb = Peer("LMDB", peerMode, "large.mdb");
             foreach (var store in (StoreSubject?[])[ours, lmdb])
             {

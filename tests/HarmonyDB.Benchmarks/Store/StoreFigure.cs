@@ -16,6 +16,7 @@ internal sealed record StoreFigure(string Name, string Meaning, double? Limit, b
         new("get-2t", "random get, two threads / LMDB two threads", 2.0),
         new("get-5m", "random get, five times the keys / LMDB", 1.5),
         new("get-paths", "random get of keys like paths / LMDB", 2.0),
+        new("get-text", "random get of paths that end in a counter / LMDB", 1.8),
         new("getmany", "64 keys a call, per key / LMDB get", 3.0),
         new("scan", "full forward scan of keys and values / LMDB", 1.5),
         new("scan-cursor", "first scan by cursor after opening, 8 bytes of each value / LMDB", 1.5),

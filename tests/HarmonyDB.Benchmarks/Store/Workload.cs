@@ -20,28 +20,29 @@ internal static class Workload
     private const ulong Gamma = 0x9E3779B97F4A7C15;
     private const int ValueWords = (ValueBytes + sizeof(ulong) - 1) / sizeof(ulong);
 
-    /// <summary>
-    /// Writes key number <paramref name="index"/>: 16 random bytes, or for <see cref="PathKeyBytes"/> one of about ten
-    /// pods of a deployment, as in <c>/registry/pods/namespace-123/deployment-450-abcdefgh</c>.
-    /// </summary>
-    public static void WriteKey(ulong index, Span<byte> key)
+    public static int BytesOf(KeyShape shape) => shape == KeyShape.Binary ? KeyBytes : PathKeyBytes;
+
+    /// <summary>Writes key number <paramref name="index"/>.</summary>
+    public static void WriteKey(ulong index, Span<byte> key, KeyShape shape = KeyShape.Binary)
     {
         ReadOnlySpan<ulong> words = [Mix(((2 * index) + 1) * Gamma), Mix(((2 * index) + 2) * Gamma)];
-        if (key.Length == KeyBytes)
+        if (shape == KeyShape.Binary)
         {
             MemoryMarshal.AsBytes(words).CopyTo(key);
             return;
         }
 
-        var (space, deployment, name) = (100 + (words[0] % 200), 100 + (words[0] / 200 % 500), words[1]);
+        var (space, deployment, name) = shape == KeyShape.Paths
+            ? (100 + (words[0] % 200), 100 + (words[0] / 200 % 500), words[1])
+            : (words[0] % 1000, words[0] / 1000 % 100, index);
         Utf8.TryWrite(
             key,
             CultureInfo.InvariantCulture,
-            $"/registry/pods/namespace-{space}/deployment-{deployment}-",
+            $"/registry/pods/namespace-{space:D3}/deployment-{deployment:D3}-",
             out var length);
-        for (; length < key.Length; length++, name /= 26)
+        for (var i = key.Length - 1; i >= length; i--, name /= 26)
         {
-            key[length] = (byte)('a' + (name % 26));
+            key[i] = (byte)('a' + (name % 26));
         }
     }
 
@@ -99,12 +100,13 @@ internal static class Workload
     /// The first <paramref name="count"/> keys of an order, one behind the other; in the order of their numbers if
     /// there is none.
     /// </summary>
-    public static byte[] Keys(uint[]? order, int count, int keyBytes = KeyBytes)
+    public static byte[] Keys(uint[]? order, int count, KeyShape shape = KeyShape.Binary)
     {
+        var keyBytes = BytesOf(shape);
         var keys = new byte[count * keyBytes];
         for (var i = 0; i < count; i++)
         {
-            WriteKey(order is null ? (ulong)i : order[i], keys.AsSpan(i * keyBytes, keyBytes));
+            WriteKey(order is null ? (ulong)i : order[i], keys.AsSpan(i * keyBytes, keyBytes), shape);
         }
 
         return keys;

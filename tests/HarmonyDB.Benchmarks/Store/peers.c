@@ -5,7 +5,7 @@
  * One command a line on standard input, one answer a line on standard output: "ok NANOSECONDS OPERATIONS CHECKSUM" or "error TEXT".
  * Only the work itself is timed: keys in the order in which they are used are made before the clock starts.
  *
- *   open MODE PATH          MODE: lmdb-sync, lmdb-nosync, lmdb-writemap, lmdb-paths (nosync, keys like paths), sqlite
+ *   open MODE PATH          MODE: lmdb-sync, lmdb-nosync, lmdb-writemap, lmdb-paths, lmdb-text (nosync; KeyShape.cs), sqlite
  *   load COUNT BATCH        puts keys 0 .. COUNT-1, BATCH to a transaction
  *   overwrite KEYS COUNT BATCH SEED     puts COUNT of the keys 0 .. KEYS-1 in an order drawn from SEED
  *   get KEYS COUNT THREADS SEED         gets COUNT of the keys 0 .. KEYS-1 in an order drawn from SEED; one read transaction per thread
@@ -30,6 +30,7 @@
 enum { BINARY_KEY_BYTES = 16, PATH_KEY_BYTES = 52, VALUE_BYTES = 100, MAX_THREADS = 64 };
 static const size_t MAP_BYTES = (size_t)64 << 30;
 static const uint64_t GAMMA = 0x9E3779B97F4A7C15;
+static enum { BINARY, PATHS, TEXT } shape;
 static size_t key_bytes = BINARY_KEY_BYTES;
 
 static uint64_t mix(uint64_t z) /* splitmix64, Steele, Lea & Flood 2014 */
@@ -42,14 +43,16 @@ static uint64_t mix(uint64_t z) /* splitmix64, Steele, Lea & Flood 2014 */
 static void write_key(uint64_t index, uint8_t *key)
 {
     uint64_t words[2] = { mix((2 * index + 1) * GAMMA), mix((2 * index + 2) * GAMMA) };
-    if (key_bytes == BINARY_KEY_BYTES) {
+    if (shape == BINARY) {
         memcpy(key, words, BINARY_KEY_BYTES);
         return;
     }
-    int space = 100 + (int)(words[0] % 200), deployment = 100 + (int)(words[0] / 200 % 500);
-    size_t length = (size_t)sprintf((char *)key, "/registry/pods/namespace-%d/deployment-%d-", space, deployment);
-    for (; length < key_bytes; length++, words[1] /= 26) {
-        key[length] = (uint8_t)('a' + words[1] % 26);
+    int space = (int)(shape == PATHS ? 100 + words[0] % 200 : words[0] % 1000);
+    int deployment = (int)(shape == PATHS ? 100 + words[0] / 200 % 500 : words[0] / 1000 % 100);
+    uint64_t name = shape == PATHS ? words[1] : index;
+    size_t length = (size_t)sprintf((char *)key, "/registry/pods/namespace-%03d/deployment-%03d-", space, deployment);
+    for (size_t i = key_bytes - 1; i >= length; i--, name /= 26) {
+        key[i] = (uint8_t)('a' + name % 26);
     }
 }
 
@@ -358,7 +361,8 @@ static const peer *open_peer;
 
 static const char *run_open(const char *mode, const char *path)
 {
-    key_bytes = strcmp(mode, "lmdb-paths") == 0 ? PATH_KEY_BYTES : BINARY_KEY_BYTES;
+    shape = strcmp(mode, "lmdb-paths") == 0 ? PATHS : strcmp(mode, "lmdb-text") == 0 ? TEXT : BINARY;
+    key_bytes = shape == BINARY ? BINARY_KEY_BYTES : PATH_KEY_BYTES;
 #ifdef WITH_SQLITE
     if (strcmp(mode, "sqlite") == 0) {
         open_peer = &sqlite;
