@@ -12,6 +12,8 @@ namespace HarmonyDB.Storage.Tree;
 /// <remarks>A corrupt order gives a meaningless result, but one within the bounds.</remarks>
 internal static unsafe class HeadSearch
 {
+    // More than a branch with text keys usually has. Their heads are too uneven for interpolation.
+    private const int FewMaximum = 160;
     private const int CountedMaximum = 32;
     private const int WindowHeads = 16;
     private const int GuessesMaximum = 3;
@@ -25,7 +27,7 @@ internal static unsafe class HeadSearch
     {
         int low = from;
         int high = count;
-        if (high - low > CountedMaximum)
+        if (high - low > FewMaximum)
         {
             Narrow(heads, ref low, ref high, head);
         }
@@ -33,26 +35,21 @@ internal static unsafe class HeadSearch
         return low + CountBelow(heads + low, high - low, head);
     }
 
-    /// <summary>How many of the first heads, one after another, equal the given one.</summary>
-    internal static int CountEqual(uint* heads, int count, uint head)
+    /// <summary>How many heads in a row equal the first. Reads as far as <see cref="CountBelow"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal static int CountEqual(uint* heads, int count)
     {
-        // Equal heads are adjacent, so bisection finds their end.
-        int low = 0;
-        int high = count;
-        while (low < high)
+        Vector256<uint> first = Vector256.Create(heads[0]);
+        for (int i = 0; i < count; i += Vector256<uint>.Count)
         {
-            int middle = (low + high) >>> 1;
-            if (heads[middle] == head)
+            uint equal = Vector256.Equals(Vector256.Load(heads + i), first).ExtractMostSignificantBits();
+            if (equal != byte.MaxValue)
             {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
+                return Math.Min(count, i + BitOperations.TrailingZeroCount(~equal));
             }
         }
 
-        return low;
+        return count;
     }
 
     /// <summary>Reads up to 28 bytes beyond the last head; every page has that much after its heads.</summary>

@@ -42,6 +42,8 @@ internal readonly unsafe struct NodePage
 
     internal byte* Pointer => _page;
 
+    internal int SizeBytes => _sizeBytes;
+
     internal ulong Id => PageHeader.Id(_page);
 
     internal ulong Transaction => PageHeader.Transaction(_page);
@@ -308,41 +310,14 @@ internal readonly unsafe struct NodePage
 
         if (index + 1 < count && heads[index + 1] == head)
         {
-            return SettleRun(suffix, head, index, out found);
+            int slot = TieSearch.Find(this, suffix, index);
+            found = slot >= 0;
+            return found ? slot : ~slot;
         }
 
         int order = CompareRest(index, suffix);
         found = order == 0;
         return order >= 0 ? index : index + 1;
-    }
-
-    // Keys like paths tie over many slots. Fetching all their cells at once spares the bisection a wait at each step.
-    private int SettleRun(ReadOnlySpan<byte> suffix, uint head, int low, out bool found)
-    {
-        found = false;
-        int high = low + HeadSearch.CountEqual(Heads + low, Count - low, head);
-        ushort* offsets = Offsets;
-        for (int i = low, step = 1 + ((high - low) / 16); i < high && Sse.IsSupported; i += step)
-        {
-            Sse.Prefetch0(_page + offsets[i]);
-        }
-
-        while (low < high)
-        {
-            int middle = (low + high) >>> 1;
-            int order = CompareRest(middle, suffix);
-            if (order < 0)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-                found |= order == 0;
-            }
-        }
-
-        return low;
     }
 
     /// <summary>
@@ -455,7 +430,7 @@ internal readonly unsafe struct NodePage
     }
 
     /// <summary>Compares the key of a slot with one that has the same prefix and head.</summary>
-    private int CompareRest(int index, ReadOnlySpan<byte> suffix)
+    internal int CompareRest(int index, ReadOnlySpan<byte> suffix)
     {
         int suffixBytes = SuffixBytes(index);
         if (suffixBytes > KeyHead.SizeBytes && suffix.Length > KeyHead.SizeBytes)

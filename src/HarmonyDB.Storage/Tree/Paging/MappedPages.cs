@@ -60,7 +60,7 @@ internal sealed unsafe class MappedPages : PageSource
         var node = new NodePage(page, PageSizeBytes);
         if (PageHeader.Kind(page) != PageHeader.NodeKind(level == AnyLevel ? node.Level : level))
         {
-            ThrowDamaged(pageId, $"it is not a node of level {level}");
+            ThrowWrongLevel(pageId, level);
         }
 
         return node;
@@ -188,6 +188,9 @@ internal sealed unsafe class MappedPages : PageSource
 
         return new ReadOnlySpan<byte>(run + OverflowRun.ValueOffset(valueBytes), valueBytes);
     }
+
+    [DoesNotReturn]
+    private void ThrowWrongLevel(ulong pageId, int level) => ThrowDamaged(pageId, $"it is not a node of level {level}");
 
     [DoesNotReturn]
     private void ThrowDamaged(ulong pageId, string reason) =>
