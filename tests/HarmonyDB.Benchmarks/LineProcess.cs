@@ -23,6 +23,10 @@ internal sealed class LineProcess : IDisposable
 
     public int Id => _process.Id;
 
+    /// <summary>In the program itself: reads the next command, without blocking a thread of the pool.</summary>
+    public static Task<string?> ReadCommandAsync() =>
+        Task.Factory.StartNew(Console.ReadLine, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
     /// <summary>Sends a command, and returns its response.</summary>
     public async Task<string> AskAsync(string command)
     {

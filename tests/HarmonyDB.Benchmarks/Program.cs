@@ -1,3 +1,4 @@
+using HarmonyDB.Benchmarks;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Cluster.Bare;
@@ -7,6 +8,7 @@ using HarmonyDB.Benchmarks.Keyspace;
 using HarmonyDB.Benchmarks.Log;
 using HarmonyDB.Benchmarks.Projections;
 using HarmonyDB.Benchmarks.Raft;
+using HarmonyDB.Benchmarks.Reads;
 using HarmonyDB.Benchmarks.Store;
 using HarmonyDB.Testing;
 
@@ -14,17 +16,20 @@ const string Usage = """
     usage: HarmonyDB.Benchmarks VERB [OPTION VALUE] ...
 
     With --check, the exit code is 1 if a figure misses its target.
+    clients, collections, journal, projections and reads take --transport sockets|dotnetty (sockets) and
+    --tls on|off (off).
 
       cluster   runs clients, requests, embedded, watch-fanout, memory, overload and bulk-elections with these options,
                 and prints one table (20 minutes, tens of GiB of disk)
                 --only FIGURE,...  --check
       clients   three nodes against three of etcd under etcd's Go client (needs golang-go and golang-etcd-server-dev)
-                --seconds N (3)  --rounds N (3)  --only FIGURE,...  --of BUILD,BUILD,... (etcd,this)  --check
+                --seconds N (3)  --rounds N (9)  --only FIGURE,...  --of BUILD,BUILD,... (etcd,this)  --check
       requests  three nodes against three of etcd (if installed), interleaved, under the same load
                 --seconds N (5) per measurement  --rounds N (3)  --value-bytes N (256)
                 --only LOAD,...  --peer etcd|none (etcd)  --check
       builds    compares builds with the first one, under the loads of requests. A build is a directory with a
-                harmony.dll, or this, auth (this with a login), etcd, or bare (Kestrel, Akka.Remote and flushes only)
+                harmony.dll, or this, dotnetty (this on DotNetty), auth (this with a login), etcd, or bare (Kestrel,
+                Akka.Remote and flushes only)
                 --of BUILD,BUILD,...  --seconds N (2)  --rounds N (15)  --value-bytes N (256)  --only LOAD,...
       watch-fanout
                 puts at the leader, with watchers of every key on all three nodes
@@ -42,21 +47,24 @@ const string Usage = """
                 --mib N (5120)  --check
       collections
                 typed collections against PostgreSQL and Redis (Debian's postgresql and redis-server)
-                --seconds N (2) per measurement  --rounds N (3)  --keys N (1000000) items of the long queue
+                --seconds N (2) per measurement  --rounds N (9)  --keys N (1000000) items of the long queue
                 --only update,queue,counter,contention,depth  --dir DIR (temporary)  --check
+      reads     a dictionary's reads on three members against PostgreSQL and Redis (as for collections)
+                --seconds N (1) per measurement  --rounds N (9)  --warm-up N (75) seconds at most
+                --only local-1,follower-1,leader-1,follower-100,leader-changes  --dir DIR (temporary)  --check
       journal   persistent actors on HarmonyDB against Akka.Persistence.Sql on PostgreSQL (Debian's postgresql)
-                --seconds N (3) per measurement  --rounds N (3)  --events N (100000) for recovery and bytes
+                --seconds N (3) per measurement  --rounds N (9)  --events N (100000) for recovery and bytes
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
-                --peer postgres|none (postgres)  --dir DIR (temporary)  --check
+                --peer postgres|none (postgres)  --warm-up N (75) seconds at most  --dir DIR (temporary)  --check
       journal-large
                 one node with a million streams and a store of ten times its memory: bytes written and read, restart,
                 backup and a new member. Needs twice --mib of disk space, and root for the memory limit
                 --mib N (8192)  --streams N (1000000)  --events N (400000) per measurement  --dir DIR  --check
       projections
                 a read model on HarmonyDB against Marten's async daemon on PostgreSQL (Debian's postgresql, and NuGet)
-                --events N (1000000)  --seconds N (20) for latency  --rounds N (3) of takeovers
+                --events N (1000000)  --seconds N (3) per round of latency  --rounds N (9) of latency and takeovers
                 --only FIGURE,... such as catchup,p99,takeover,idle,scale
-                --peer marten|none (marten)  --dir DIR (temporary)  --check
+                --peer marten|none (marten)  --warm-up N (40) seconds for latency  --dir DIR (temporary)  --check
       store     the embedded store against LMDB and SQLite called from C (needs gcc, liblmdb-dev and libsqlite3-dev)
                 --keys N (1000000)  --rounds N (5)  --only FIGURE,...  --dir DIR (temporary)
                 --open-mib N (1024) file size for open-ms  --check
@@ -86,7 +94,8 @@ try
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib",
         "--entries", "--peer",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
-        "--scale-events", "--streams", "--cgroup", "--join");
+        "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon");
+    using var network = new Network(arguments);
     string[] only = arguments.Text("--only", "")
         .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     switch (arguments.Verb)
@@ -110,7 +119,8 @@ try
             return await new ClientsBenchmark(
                 only,
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 3, 1, 3600)),
-                arguments.Number("--rounds", 3, 1, 1_000))
+                arguments.Number("--rounds", 9, 1, 1_000),
+                network)
                 .RunAsync(arguments.Text("--of", "etcd,this").Split(','), args.Contains(Check), stopping.Token);
         case "builds":
             StopGracefully();
@@ -157,13 +167,18 @@ try
                 arguments.Number("--mib", 5 << 10, 64, 1 << 20), args.Contains(Check), stopping.Token);
         case CollectionsBenchmark.Verb:
             StopGracefully();
-            return await new CollectionsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
+            return await new CollectionsBenchmark(arguments, only, network, stopping.Token)
+                .RunAsync(args.Contains(Check));
+        case ReadsBenchmark.Verb:
+            StopGracefully();
+            return await new ReadsBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));
         case "journal":
             StopGracefully();
-            return await new JournalBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
+            return await new JournalBenchmark(arguments, only, network, stopping.Token)
+                .RunAsync(args.Contains(Check));
         case LargeJournalBenchmark.Verb:
             StopGracefully();
-            using (var large = new LargeJournalBenchmark(arguments, stopping.Token))
+            using (var large = new LargeJournalBenchmark(arguments, network, stopping.Token))
             {
                 return await large.RunAsync(args.Contains(Check));
             }
@@ -172,12 +187,14 @@ try
             return await JournalNode.RunAsync(arguments);
         case ProjectionsBenchmark.Verb:
             StopGracefully();
-            return await new ProjectionsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
+            return await new ProjectionsBenchmark(arguments, only, network, stopping.Token)
+                .RunAsync(args.Contains(Check));
         case ProjectionNode.Verb:
             return await ProjectionNode.RunAsync(
                 arguments.Number("--member", 0, 0, 2),
                 [.. arguments.Text("--ports", "").Split(',').Select(int.Parse)],
-                arguments.Text("--dir", Path.GetTempPath()));
+                arguments.Text("--dir", Path.GetTempPath()),
+                arguments.Text("--hocon", ""));
         case "store":
             return StoreBenchmark.Run(new StoreBenchmarkOptions(
                 arguments.Number("--keys", 1_000_000, 1_000, 20_000_000),

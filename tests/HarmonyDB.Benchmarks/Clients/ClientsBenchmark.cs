@@ -11,14 +11,15 @@ namespace HarmonyDB.Benchmarks.Clients;
 /// <param name="only">The figures to measure; none for all.</param>
 /// <param name="duration">Of each measurement.</param>
 /// <param name="rounds">Of all clusters.</param>
-internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan duration, int rounds)
+/// <param name="network">How the members of <c>this</c>, <c>dotnetty</c> and <c>etcd</c> connect.</param>
+internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan duration, int rounds, Network network)
 {
     public const string Verb = "clients";
 
     private const string Idle = "idle";
 
-    // .NET compiles hot code again while it runs.
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(4);
+    // .NET compiles hot code again while it runs. The loads share this time, so that one alone is warm too.
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(24);
 
     private static readonly Load[] Loads =
     [
@@ -54,12 +55,13 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
             foreach (string build in builds)
             {
                 Console.WriteLine($"warming up {(build == "etcd" ? EtcdServers.TryVersion() : build)}");
-                clusters.Add(BuildsBenchmark.ClusterOf(build));
+                clusters.Add(BuildsBenchmark.ClusterOf(build, network));
                 await clusters[^1].StartAsync(cancellationToken);
                 await generator.FillAsync(clusters[^1], cancellationToken);
                 foreach (Load load in _loads.Where(load => load.Kind != Idle))
                 {
-                    await generator.RunAsync(clusters[^1], load.Kind, load.Callers, WarmUp, 0, cancellationToken);
+                    TimeSpan share = WarmUp / _loads.Count(other => other.Kind != Idle);
+                    await generator.RunAsync(clusters[^1], load.Kind, load.Callers, share, 0, cancellationToken);
                 }
 
                 clusters[^1].Pause();
@@ -85,7 +87,7 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
         }
 
         Figures figures = Report(builds);
-        return builds is ["etcd", _] ? ClusterFigure.Report(figures, check) : 0;
+        return builds is ["etcd", ..] ? ClusterFigure.Report(figures, check) : 0;
     }
 
     private async Task MeasureAsync(

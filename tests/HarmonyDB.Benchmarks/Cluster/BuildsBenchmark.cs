@@ -46,7 +46,7 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
         var clusters = new List<IServerCluster>();
         try
         {
-            clusters.AddRange(builds.Select(ClusterOf));
+            clusters.AddRange(builds.Select(build => ClusterOf(build)));
             foreach (var (build, cluster) in builds.Zip(clusters))
             {
                 Console.WriteLine($"{build} is filled and warmed up");
@@ -76,18 +76,20 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
     }
 
     /// <summary>
-    /// The cluster of a build: a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or
-    /// <c>bare</c>.
+    /// The cluster of a build: a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>dotnetty</c>, <c>auth</c>,
+    /// <c>etcd</c> or <c>bare</c>.
     /// </summary>
     /// <exception cref="FormatException">There is no such build.</exception>
-    public static IServerCluster ClusterOf(string build) => build switch
+    public static IServerCluster ClusterOf(string build, Network? network = null) => build switch
     {
-        "this" => new HarmonyServers(),
+        "this" => new HarmonyServers(new() { ExtraConfiguration = network?.Hocon ?? "" }),
+        "dotnetty" =>
+            new HarmonyServers(new() { ExtraConfiguration = $"{network?.Hocon}harmony.transport = dotnetty" }),
         "auth" => new AuthServers(),
         "etcd" =>
             EtcdServers.TryVersion() is null
                 ? throw new FormatException("etcd is not installed (Debian: etcd-server).")
-                : new EtcdServers(),
+                : new EtcdServers(network),
         "bare" => new BareServers(),
         _ => File.Exists(Path.Combine(build, NodeProcess.ProgramName))
             ? new HarmonyServers(new ClusterProcessesOptions

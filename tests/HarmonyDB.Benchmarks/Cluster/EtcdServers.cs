@@ -16,9 +16,17 @@ internal sealed class EtcdServers : IServerCluster
     private readonly ServerProcesses _processes = new(Program);
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(2 * Members);
     private readonly EtcdClient _observer;
+    private readonly string[] _peerTls;
 
-    public EtcdServers()
+    public EtcdServers(Network? network = null)
     {
+        _peerTls = network?.Tls is { } tls
+            ?
+            [
+                "--peer-cert-file", tls.Certificate, "--peer-key-file", tls.Key,
+                "--peer-trusted-ca-file", tls.TrustedCa, "--peer-client-cert-auth",
+            ]
+            : [];
         _observer = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [.. Enumerable.Range(0, Members).Select(i => ClientUrl(i).ToString())],
@@ -51,7 +59,7 @@ internal sealed class EtcdServers : IServerCluster
                 "--log-level", "error",
                 "--listen-client-urls", Text(ClientUrl(i)), "--advertise-client-urls", Text(ClientUrl(i)),
                 "--listen-peer-urls", PeerUrl(i), "--initial-advertise-peer-urls", PeerUrl(i),
-                "--initial-cluster", cluster, "--initial-cluster-state", "new",
+                "--initial-cluster", cluster, "--initial-cluster-state", "new", .. _peerTls,
             ];
             _processes.Start(command);
         }
@@ -81,7 +89,8 @@ internal sealed class EtcdServers : IServerCluster
 
     private Uri ClientUrl(int member) => new($"http://127.0.0.1:{_ports[2 * member]}");
 
-    private string PeerUrl(int member) => $"http://127.0.0.1:{_ports[(2 * member) + 1]}";
+    private string PeerUrl(int member) =>
+        $"{(_peerTls is [] ? "http" : "https")}://127.0.0.1:{_ports[(2 * member) + 1]}";
 
     private async Task FindLeaderAsync(CancellationToken cancellationToken)
     {

@@ -7,7 +7,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Collections;
 
 /// <summary>Typed collections against PostgreSQL and Redis, under contention, and with long queues.</summary>
-internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, CancellationToken cancellationToken)
+internal sealed class CollectionsBenchmark(
+    Arguments arguments, string[] only, Network network, CancellationToken cancellationToken)
 {
     public const string Verb = "collections";
 
@@ -28,7 +29,7 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
     ];
 
     private readonly TimeSpan _duration = TimeSpan.FromSeconds(arguments.Number("--seconds", 2, 1, 3600));
-    private readonly int _rounds = arguments.Number("--rounds", 3, 1, 1_000);
+    private readonly int _rounds = arguments.Number("--rounds", 9, 1, 1_000);
     private readonly int _items = arguments.Number("--keys", 1_000_000, QueueDepth.Few, 100_000_000);
     private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
     private readonly Figures _figures = new();
@@ -97,7 +98,8 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
 
         if (Wants("collections-counter"))
         {
-            using var redis = new RedisAdds(_directory);
+            using var server = new RedisServer(_directory);
+            var redis = new RedisAdds(server.Database);
             await WarmUpAsync(redis, Callers);
             await CompareAsync("collections-counter", new HarmonyAdds(embedded), new HarmonyAdds(remote), redis);
         }
@@ -125,7 +127,8 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
     // Each server is a process, and has one program that calls it over gRPC.
     private async Task WithServersAsync(int nodes, Func<HarmonyCollections[], Task> use)
     {
-        await using var cluster = new ClusterProcesses(new() { Nodes = nodes, ParentFolder = _directory });
+        await using var cluster = new ClusterProcesses(
+            new() { Nodes = nodes, ParentFolder = _directory, ExtraConfiguration = network.Hocon });
         await cluster.StartAsync(cancellationToken);
         TimeSpan timeout = TimeSpan.FromMinutes(1);
         HarmonyDbClient[] clients =

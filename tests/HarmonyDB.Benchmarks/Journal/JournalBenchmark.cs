@@ -1,23 +1,18 @@
-using System.Diagnostics;
-using System.Globalization;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Journal;
 
 /// <summary>Persistent actors on HarmonyDB, against Akka.Persistence.Sql on PostgreSQL.</summary>
-internal sealed class JournalBenchmark(Arguments arguments, string[] only, CancellationToken cancellationToken)
+internal sealed class JournalBenchmark(
+    Arguments arguments, string[] only, Network network, CancellationToken cancellationToken)
 {
     private const string Verb = "journal";
     private const string Tag = "bench";
 
-    // A warm-up ends when the JIT compilers, which share the CPUs, are busy for less than this share of a round.
-    private const double MaxCompilingShare = 0.05;
-    private const int MaxWarmUpRounds = 25;
-
     private static readonly ClusterFigure[] All =
     [
-        new("journal-replicated-1", Verb, "events/s of one actor, over replicated PostgreSQL's", 1.1),
+        new("journal-replicated-1", Verb, "events/s of one actor, over replicated PostgreSQL's", 1.25),
         new("journal-replicated-100", Verb, "the same for 100 actors", 2.3),
         new("journal-replicated-1000", Verb, "the same for 1,000 actors", 3),
         new("journal-replicated-tagged", Verb, "the same for 100 actors whose events have a tag", 5),
@@ -34,14 +29,11 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
     ];
 
     private readonly int _milliseconds = 1000 * arguments.Number("--seconds", 3, 1, 3600);
-    private readonly int _rounds = arguments.Number("--rounds", 3, 1, 1_000);
+    private readonly RateComparison _comparison = new(arguments, "events/s");
     private readonly int _events = arguments.Number("--events", 100_000, 100, 100_000_000);
     private readonly int _scaleEvents = arguments.Number("--scale-events", 10_000_000, 10_000, 1_000_000_000);
     private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
     private readonly Figures _figures = new();
-
-    // Measures events a second on a journal's hosts, in a round.
-    private delegate Task<double> Load(LoadHost[] hosts, int round);
 
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(bool check)
@@ -53,9 +45,9 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
             "none" => false,
             var other => throw new FormatException($"'--peer {other}': postgres or none."),
         };
-        await using (SqlJournal? lone = hasPeer ? new SqlJournal(_directory, standbys: 0) : null)
+        await using (SqlJournal? lone = hasPeer && Wants("journal-1n") ? new(_directory, network, standbys: 0) : null)
         {
-            await MeasureThreeNodesAsync(lone);
+            await MeasureThreeNodesAsync(hasPeer, lone);
             await MeasureOneNodeAsync(lone);
         }
 
@@ -76,49 +68,36 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         return rates.Sum(rate => rate[0]);
     }
 
-    private static async Task WarmUpAsync(Load load, LoadHost[] hosts)
-    {
-        for (int round = 0; round < MaxWarmUpRounds; round++)
-        {
-            (double before, long started) = (await CompilingSecondsAsync(), Stopwatch.GetTimestamp());
-            await load(hosts, round);
-            double seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
-            if (await CompilingSecondsAsync() - before < seconds * MaxCompilingShare)
-            {
-                return;
-            }
-        }
-
-        async Task<double> CompilingSecondsAsync() =>
-            (await Task.WhenAll(hosts.Select(host => host("compiling")))).Sum(seconds => seconds[0]);
-    }
-
     private bool Wants(params string[] groups) => All.Any(figure =>
         groups.Any(group => ClusterFigure.Selects(group, figure.Name))
         && (only.Length == 0 || only.Any(part => ClusterFigure.Selects(part, figure.Name))));
 
-    private Load Rate(int actors, string? tag = null) => (hosts, round) =>
+    private RateLoad Rate(int actors, string? tag = null) => (hosts, round) =>
         SpreadAsync(hosts, round, share => $"rate {share(actors)} {_milliseconds} {tag}".TrimEnd());
 
-    private async Task MeasureThreeNodesAsync(SqlJournal? lone)
+    private async Task MeasureThreeNodesAsync(bool hasPeer, SqlJournal? lone)
     {
         if (!Wants("journal-replicated", "journal-recovery", "journal-tag"))
         {
             return;
         }
 
-        await using SqlJournal? replicated = lone is null ? null : new SqlJournal(_directory, standbys: 2);
-        using var cluster = new JournalCluster(_directory, cancellationToken);
+        await using SqlJournal? replicated = hasPeer ? new(_directory, network, standbys: 2) : null;
+        using var cluster = new JournalCluster(_directory, network, cancellationToken);
         await cluster.StartAsync(3);
         (string, LoadHost[]?)[] peers = [("", replicated?.Hosts), ("-lone", lone?.Hosts)];
         await CompareAsync("journal-replicated-1000", Rate(1000), cluster, peers);
         await CompareAsync("journal-replicated-100", Rate(100), cluster, peers);
         await CompareAsync("journal-replicated-1", Rate(1), cluster, peers);
-        await CompareAsync(
-            "journal-replicated-tagged",
-            Rate(100, Tag),
-            cluster,
-            [.. peers, ("-csv", replicated?.CsvHosts), ("-lone-csv", lone?.CsvHosts)]);
+        if (Wants("journal-replicated-tagged"))
+        {
+            await CompareAsync(
+                "journal-replicated-tagged",
+                Rate(100, Tag),
+                cluster,
+                [.. peers, ("-csv", replicated?.CsvHosts), ("-lone-csv", lone?.CsvHosts)]);
+        }
+
         await CompareAsync(
             "journal-recovery", async (hosts, _) => (await hosts[0]($"recover {_events}"))[0], cluster, peers);
         await MeasureLatencyAsync(cluster.Hosts);
@@ -138,7 +117,7 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
             return;
         }
 
-        using var cluster = new JournalCluster(_directory, cancellationToken);
+        using var cluster = new JournalCluster(_directory, network, cancellationToken);
         await cluster.StartAsync(1);
         if (Wants("journal-bytes"))
         {
@@ -152,50 +131,14 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         }
     }
 
-    // Each peer gives a ratio whose name ends in the peer's suffix. The order is reversed in every other round.
-    private async Task CompareAsync(
-        string figure, Load load, JournalCluster cluster, (string Suffix, LoadHost[]? Hosts)[] peers)
-    {
-        if (!Wants(figure))
-        {
-            return;
-        }
-
-        peers = [.. peers.Where(peer => peer.Hosts is not null)];
-        LoadHost[][] journals = [cluster.Hosts, .. peers.Select(peer => peer.Hosts!)];
-        foreach (LoadHost[] hosts in journals)
-        {
-            await WarmUpAsync(load, hosts);
-        }
-
-        double[][] rounds = new double[_rounds][];
-        for (int round = 0; round < _rounds; round++)
-        {
-            double[] rates = rounds[round] = new double[journals.Length];
-            for (int turn = 0; turn < journals.Length; turn++)
-            {
-                int i = round % 2 == 0 ? turn : journals.Length - 1 - turn;
-                rates[i] = await load(journals[i], round);
-            }
-
-            Console.WriteLine($"{figure}, round {round + 1}, events/s of HarmonyDB and the peers: "
-                + string.Join("  ", rates.Select(rate => rate.ToString("N0", CultureInfo.InvariantCulture))));
-        }
-
-        _figures.Add($"{figure}-rate", Quantile.Median(rounds.Select(rates => rates[0])), "events/s");
-        for (int i = 1; i < journals.Length; i++)
-        {
-            string name = figure + peers[i - 1].Suffix;
-            _figures.Add($"{name}-peer-rate", Quantile.Median(rounds.Select(rates => rates[i])), "events/s");
-            _figures.Add(name, Quantile.Median(rounds.Select(rates => rates[0] / rates[i])), "x");
-        }
-    }
+    private Task CompareAsync(string figure, RateLoad load, JournalCluster cluster, (string, LoadHost[]?)[] peers) =>
+        Wants(figure) ? _comparison.RunAsync(_figures, figure, load, cluster.Hosts, peers) : Task.CompletedTask;
 
     // In each round another node subscribes, and the writer is on the node before it. Each node has a round of warm-up.
     private async Task MeasureLatencyAsync(LoadHost[] hosts)
     {
         List<double[]> rounds = [];
-        for (int round = 0; round < hosts.Length + _rounds && Wants("journal-tag-p99-ms"); round++)
+        for (int round = 0; round < hosts.Length + _comparison.Rounds && Wants("journal-tag-p99-ms"); round++)
         {
             string events = $"{_milliseconds / 5} latency-{round}";
             Task<double[]> received = hosts[(round + 1) % 3]($"subscribe {events}");
@@ -218,7 +161,7 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
             return;
         }
 
-        using var cluster = new JournalCluster(_directory, cancellationToken);
+        using var cluster = new JournalCluster(_directory, network, cancellationToken);
         await cluster.StartAsync(1);
         List<(double FirstEvent, double Memory)> sizes = [];
         long events = 0;

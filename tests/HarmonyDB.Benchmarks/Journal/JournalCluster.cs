@@ -3,7 +3,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Journal;
 
 /// <summary>The processes of one new database, each a <see cref="JournalNode"/>, and their directories.</summary>
-internal sealed class JournalCluster(string parent, CancellationToken cancellationToken) : IDisposable
+internal sealed class JournalCluster(string parent, Network network, CancellationToken cancellationToken) : IDisposable
 {
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(3);
 
@@ -48,7 +48,7 @@ internal sealed class JournalCluster(string parent, CancellationToken cancellati
     private LineProcess Start(int node, int members, string option, string value) => new(
         cancellationToken,
         typeof(JournalNode).Assembly.Location, JournalNode.Verb, "--member", $"{node}", "--dir", DirectoryOf(node),
-        "--ports", string.Join(',', _ports.Take(members)), option, value);
+        "--ports", string.Join(',', _ports.Take(members)), "--hocon", network.Hocon, option, value);
 }
 
 /// <summary>Runs the load that a line names in one ActorSystem, and returns its figures.</summary>

@@ -1,5 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
+using HarmonyDB.Benchmarks.Reads;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Persistence;
 using HarmonyDB.Testing;
@@ -7,8 +9,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Journal;
 
 /// <summary>
-/// A process of the journal benchmarks: a member with default settings, and actors beside it. It runs the load that
-/// each line of its input names.
+/// A process of the journal and read benchmarks: a member with default settings, and actors beside it. It runs the load
+/// that each line of its input names.
 /// </summary>
 internal static class JournalNode
 {
@@ -28,13 +30,21 @@ internal static class JournalNode
               data-dir = "{{arguments.Text("--dir", "")}}"
               cluster { members = [{{string.Join(", ", members)}}], join = {{arguments.Text("--join", "off")}} }
             }
+            {{arguments.Text("--hocon", "")}}
             """));
         HarmonyPersistence.Get(system);
         var actors = new ActorLoads(system);
         var streams = new StreamLoads(HarmonyDb.Connect(system).WithTimeout(TimeSpan.FromMinutes(1)));
-        while (Console.ReadLine() is { } line)
+        var linearizable = new HarmonyReads(HarmonyDb.Connect(system), ReadConsistency.Linearizable);
+        var local = new HarmonyReads(HarmonyDb.Connect(system), ReadConsistency.Local);
+        while (await LineProcess.ReadCommandAsync() is { } line)
         {
-            double[] figures = await streams.TryRunAsync(line) ?? await actors.RunAsync(line);
+            double[] figures = line.Split(' ', 2) switch
+            {
+                ["linearizable", var command] => await linearizable.RunAsync(command),
+                ["local", var command] => await local.RunAsync(command),
+                _ => await streams.TryRunAsync(line) ?? await actors.RunAsync(line),
+            };
             Console.WriteLine($"@{string.Join(' ', figures.Select(f => f.ToString(CultureInfo.CurrentCulture)))}");
         }
 

@@ -6,7 +6,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Journal;
 
 /// <summary>One node with a million streams, and then with a store that is ten times its memory.</summary>
-internal sealed class LargeJournalBenchmark(Arguments arguments, CancellationToken cancellationToken) : IDisposable
+internal sealed class LargeJournalBenchmark(Arguments arguments, Network network, CancellationToken cancellationToken)
+    : IDisposable
 {
     public const string Verb = "journal-large";
 
@@ -30,7 +31,7 @@ internal sealed class LargeJournalBenchmark(Arguments arguments, CancellationTok
     // Several merges of the deferred index, which cause most of the reads and writes.
     private readonly int _appends = arguments.Number("--events", 400_000, 1_000, 100_000_000);
     private readonly JournalCluster _cluster =
-        new(Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath())), cancellationToken);
+        new(Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath())), network, cancellationToken);
     private readonly Figures _figures = new();
 
     private LineProcess Node => _cluster.Nodes[0];

@@ -15,9 +15,10 @@ internal sealed class PostgresServer : IDisposable
 
     /// <summary>Creates a database, and starts the server.</summary>
     /// <param name="parent">Where to create its directory.</param>
+    /// <param name="network">Whether clients and standbys use TLS.</param>
     /// <param name="standbys">How many standbys to start. A commit waits until one of them has flushed it.</param>
     /// <exception cref="InvalidOperationException">It is not installed, or does not start.</exception>
-    public PostgresServer(string parent, int standbys = 0)
+    public PostgresServer(string parent, Network? network = null, int standbys = 0)
     {
         _bin = Programs
             ?? throw new InvalidOperationException(
@@ -33,6 +34,12 @@ internal sealed class PostgresServer : IDisposable
             }
 
             Run("initdb", "primary", "--auth=trust", "--username=bench", "--encoding=UTF8", "--no-sync");
+            if (network?.Tls is { } tls)
+            {
+                RequireTls(tls.Certificate, tls.Key);
+                ConnectionString += $";SSL Mode=VerifyFull;Root Certificate={tls.TrustedCa}";
+            }
+
             Start("primary", ports[0], standbys > 0 ? "-c synchronous_standby_names='ANY 1 (*)'" : "");
             foreach (int port in ports.Skip(1))
             {
@@ -59,6 +66,17 @@ internal sealed class PostgresServer : IDisposable
     {
         _started.ForEach(server => Run("pg_ctl", server, "stop", "--wait", "--mode=immediate"));
         Directory.Delete(_directory, recursive: true);
+    }
+
+    // The server accepts only a key that no other user can read.
+    private void RequireTls(string certificate, string key)
+    {
+        string data = Path.Combine(_directory, "primary");
+        string owner = Environment.IsPrivilegedProcess ? "postgres" : Environment.UserName;
+        SystemCommand.Run("install", "-m600", "-o", owner, certificate, Path.Combine(data, "server.crt"));
+        SystemCommand.Run("install", "-m600", "-o", owner, key, Path.Combine(data, "server.key"));
+        File.AppendAllText(Path.Combine(data, "postgresql.conf"), "ssl = on\n");
+        File.WriteAllText(Path.Combine(data, "pg_hba.conf"), "hostssl all,replication all 127.0.0.1/32 trust\n");
     }
 
     private void Start(string server, int port, string settings)

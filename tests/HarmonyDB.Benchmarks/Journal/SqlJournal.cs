@@ -13,9 +13,9 @@ internal sealed class SqlJournal : IAsyncDisposable
     private readonly List<ActorSystem> _systems = [];
 
     /// <summary>Starts the server with a number of synchronous standbys.</summary>
-    public SqlJournal(string parent, int standbys)
+    public SqlJournal(string parent, Network network, int standbys)
     {
-        _server = new PostgresServer(parent, standbys);
+        _server = new PostgresServer(parent, network, standbys);
         Hosts = [Start("TagTable")];
     }
 

@@ -24,6 +24,7 @@ internal sealed class StreamLoads(IHarmonyDb database)
     {
         ["ready"] => [_sequence = (await _streams.StatisticsAsync()).Position],
         ["status"] => Describe(await database.StatusAsync()),
+        ["leader-term"] => [LeaderTerm(await database.StatusAsync())],
         ["extend", var streams, var each] => [await ExtendAsync(Number(streams), Number(each))],
         ["append", var streams, var hotPercent, var inFlight, var count] =>
             [await AppendRateAsync(Number(streams), Number(hotPercent), Number(inFlight), Number(count))],
@@ -36,6 +37,9 @@ internal sealed class StreamLoads(IHarmonyDb database)
     private static int Number(string text) => int.Parse(text, provider: null);
 
     private static double[] Describe(NodeStatus status) => [status.StoreBytesInUse, status.AppliedIndex];
+
+    private static ulong LeaderTerm(NodeStatus status) =>
+        status.Leader == status.Header.MemberId ? status.Header.RaftTerm : 0;
 
     // Like real ids, the names do not sort in the order of their creation.
     private static string NameOf(int stream) => $"account-{(uint)stream * 2654435761:x8}";

@@ -7,12 +7,14 @@ internal sealed class ProjectionCluster : IDisposable
 {
     private readonly IReadOnlyList<int> _ports;
     private readonly string _root;
+    private readonly string _hocon;
     private readonly CancellationToken _cancellationToken;
 
-    public ProjectionCluster(int nodes, string parent, CancellationToken cancellationToken)
+    public ProjectionCluster(int nodes, string parent, Network network, CancellationToken cancellationToken)
     {
         _ports = FreePorts.Take(nodes);
         _root = Directory.CreateDirectory(Path.Combine(parent, $"harmony-projections-{Guid.NewGuid():N}")).FullName;
+        _hocon = network.Section;
         _cancellationToken = cancellationToken;
         Nodes = [.. Enumerable.Range(0, nodes).Select(Start)];
     }
@@ -39,6 +41,6 @@ internal sealed class ProjectionCluster : IDisposable
 
     private LineProcess Start(int node) => new(
         _cancellationToken,
-        typeof(ProjectionNode).Assembly.Location, ProjectionNode.Verb,
+        typeof(ProjectionNode).Assembly.Location, ProjectionNode.Verb, "--hocon", _hocon,
         "--member", $"{node}", "--ports", string.Join(',', _ports), "--dir", Path.Combine(_root, $"{node}"));
 }

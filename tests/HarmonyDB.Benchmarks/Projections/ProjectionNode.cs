@@ -37,7 +37,7 @@ internal sealed class ProjectionNode(ActorSystem system)
     private readonly HarmonyProjections _projections = new(system);
 
     /// <summary>Obeys its input until that ends.</summary>
-    public static async Task<int> RunAsync(int member, int[] ports, string directory)
+    public static async Task<int> RunAsync(int member, int[] ports, string directory, string hocon)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddAkka("bench", akka => akka
@@ -47,13 +47,14 @@ internal sealed class ProjectionNode(ActorSystem system)
             .WithHarmonyDb(db =>
             {
                 db.DataDirectory = directory;
+                db.Hocon = hocon;
                 db.Members = [.. ports.Select(port => $"127.0.0.1:{port}")];
             })
             .WithHarmonyPersistence());
         using IHost host = builder.Build();
         await host.StartAsync();
         var node = new ProjectionNode(host.Services.GetRequiredService<ActorSystem>());
-        while (await ReadLineAsync() is { } line)
+        while (await LineProcess.ReadCommandAsync() is { } line)
         {
             Console.WriteLine($"@{await node.ObeyAsync(line.Split(' '))}");
         }
@@ -61,10 +62,6 @@ internal sealed class ProjectionNode(ActorSystem system)
         await host.StopAsync();
         return 0;
     }
-
-    // The read blocks, which must not take a thread from the pool.
-    private static Task<string?> ReadLineAsync() =>
-        Task.Factory.StartNew(Console.ReadLine, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private static int Number(string text) => int.Parse(text, provider: null);
 
@@ -164,7 +161,7 @@ internal sealed class ProjectionNode(ActorSystem system)
     private async Task<string?> WaitForStatusAsync(string name) =>
         (await new ProjectionCatalog(_database).StatusAsync(name, 1)).Owner;
 
-    // From the message to a persistent actor until this node has applied the document's change. Returns p50 and p99.
+    // From the message to a persistent actor until this node has applied the document's change. Returns each time.
     private async Task<string> LatencyAsync(string name, int events)
     {
         string run = Guid.NewGuid().ToString("N")[..8];
@@ -186,7 +183,7 @@ internal sealed class ProjectionNode(ActorSystem system)
         await Task.Factory.StartNew(Send, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         double[] latencies = await seen.WaitAsync(Timeout);
         Array.ForEach(actors, system.Stop);
-        return $"{Quantile.Median(latencies)} {Quantile.Of(latencies, 0.99)}";
+        return string.Join(' ', latencies);
 
         void Send()
         {

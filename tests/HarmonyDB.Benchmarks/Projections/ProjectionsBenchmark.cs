@@ -6,12 +6,12 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Projections;
 
 /// <summary>A read model on HarmonyDB, against Marten's async daemon on PostgreSQL.</summary>
-internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, CancellationToken cancellationToken)
+internal sealed class ProjectionsBenchmark(
+    Arguments arguments, string[] only, Network network, CancellationToken cancellationToken)
 {
     public const string Verb = "projections";
     private const string Prefix = "projection-";
     private const int WarmUpEvents = 200_000;
-    private const int WarmUpSeconds = 40;
     private const int IdleProjections = 100;
 
     private static readonly ClusterFigure[] All =
@@ -28,8 +28,9 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
     ];
 
     private readonly int _events = arguments.Number("--events", 1_000_000, WarmUpEvents, 100_000_000);
-    private readonly int _seconds = arguments.Number("--seconds", 20, 1, 3600);
-    private readonly int _rounds = arguments.Number("--rounds", 3, 1, 1_000);
+    private readonly int _seconds = arguments.Number("--seconds", 3, 1, 3600);
+    private readonly int _warmUpSeconds = arguments.Number("--warm-up", 40, 1, 3600);
+    private readonly int _rounds = arguments.Number("--rounds", 9, 1, 1_000);
     private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
     private readonly Figures _figures = new();
 
@@ -43,11 +44,11 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
             "none" => false,
             var other => throw new FormatException($"'--peer {other}': marten or none."),
         };
-        await (hasPeer && Wants("catchup-1n", "catchup-3n", "p99-ms") ? MeasureMartenAsync() : Task.CompletedTask);
+        await (hasPeer && Wants("catchup-1n", "catchup-3n") ? MeasureMartenAsync() : Task.CompletedTask);
         await WithClusterAsync(1, Wants("catchup-1n", "scale-rate", "scale-memory"), MeasureOneNodeAsync);
         await WithClusterAsync(1, Wants("outbox-rate"), MeasureOutboxAsync);
         await WithClusterAsync(3, Wants("catchup-3n"), MeasureThreeNodesAsync);
-        await WithClusterAsync(3, Wants("p99-ms"), MeasureLatencyAsync);
+        await WithClusterAsync(3, Wants("p99-ms"), cluster => MeasureLatencyAsync(cluster, hasPeer));
         await WithClusterAsync(3, Wants("takeover-s", "takeover-graceful-s"), MeasureTakeoversAsync);
         await WithClusterAsync(3, Wants("idle-entries"), MeasureIdleAsync);
         return ClusterFigure.Report(_figures, check, All);
@@ -109,7 +110,7 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
     {
         if (isWanted)
         {
-            using var cluster = new ProjectionCluster(nodes, _directory, cancellationToken);
+            using var cluster = new ProjectionCluster(nodes, _directory, network, cancellationToken);
             await cluster.AskAllAsync("index");
             await measure(cluster);
         }
@@ -118,21 +119,10 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
     private async Task MeasureMartenAsync()
     {
         string program = BuildMarten();
-        using var postgres = new PostgresServer(_directory);
+        using var postgres = new PostgresServer(_directory, network);
         using var marten = new LineProcess(cancellationToken, program, postgres.ConnectionString);
-        if (Wants("catchup-1n", "catchup-3n"))
-        {
-            await marten.AskAsync($"catchup {WarmUpEvents}");
-            Add("catchup-peer-rate", (await marten.MeasureAsync($"catchup {_events}"))[0], "events/s");
-        }
-
-        if (Wants("p99-ms"))
-        {
-            await marten.AskAsync($"latency {WarmUpSeconds}");
-            double[] latency = await marten.MeasureAsync($"latency {_seconds}");
-            Add("peer-p50-ms", latency[0], "ms");
-            Add("peer-p99-ms", latency[1], "ms");
-        }
+        await marten.AskAsync($"catchup {WarmUpEvents}");
+        Add("catchup-peer-rate", (await marten.MeasureAsync($"catchup {_events}"))[0], "events/s");
     }
 
     private async Task<(double Rate, double Memory)> CompareCatchUpAsync(ProjectionCluster cluster, string figure)
@@ -176,14 +166,36 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
     private Task MeasureThreeNodesAsync(ProjectionCluster cluster) => CompareCatchUpAsync(cluster, "catchup-3n");
 
     // The node that persists and reads is not the owner.
-    private async Task MeasureLatencyAsync(ProjectionCluster cluster)
+    private async Task MeasureLatencyAsync(ProjectionCluster cluster, bool hasPeer)
     {
+        using PostgresServer? postgres = hasPeer ? new(_directory, network) : null;
+        using LineProcess? marten =
+            postgres is null ? null : new(cancellationToken, BuildMarten(), postgres.ConnectionString);
         await cluster.AskAllAsync("start live end");
         LineProcess writer = cluster.Nodes[(cluster.IndexOf(await cluster.Nodes[0].AskAsync("wait live")) + 1) % 3];
-        await writer.AskAsync($"latency live {WarmUpSeconds}");
-        double[] latency = await writer.MeasureAsync($"latency live {_seconds}");
-        Add("p50-ms", latency[0], "ms");
-        Add("p99-ms", latency[1], "ms");
+        List<(string Name, LineProcess Process, string Command, List<double> Times)> sides =
+            [("", writer, "latency live", [])];
+        if (marten is not null)
+        {
+            sides.Add(("peer-", marten, "latency", []));
+        }
+
+        // Round 0 is the warm-up.
+        for (int round = 0; round <= _rounds; round++, sides.Reverse())
+        {
+            foreach ((string name, LineProcess process, string command, List<double> all) in sides)
+            {
+                double[] times = await process.MeasureAsync($"{command} {(round == 0 ? _warmUpSeconds : _seconds)}");
+                Console.WriteLine($"{Prefix}{name}p99-ms, round {round}: {Quantile.Of(times, 0.99):N2} ms");
+                all.AddRange(round == 0 ? [] : times);
+            }
+        }
+
+        foreach ((string name, _, _, List<double> all) in sides)
+        {
+            Add($"{name}p50-ms", Quantile.Median(all), "ms");
+            Add($"{name}p99-ms", Quantile.Of(all, 0.99), "ms");
+        }
     }
 
     // Until another node has handled a new event. The slowest round counts.

@@ -3,7 +3,7 @@
 #:property InvariantGlobalization=true
 
 // The peer of the benchmark "projections": the same events and documents on Marten's async daemon. Its argument is a
-// connection string. It answers the lines "catchup EVENTS" and "latency SECONDS", each in a new schema.
+// connection string. It answers the lines "catchup EVENTS", each in a new schema, and "latency SECONDS".
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using JasperFx.Events;
@@ -18,6 +18,8 @@ const int Accounts = 10_000;
 const int EventsPerSecond = 1000;
 
 await using var postgres = NpgsqlDataSource.Create($"{args[0]};Command Timeout=1800");
+var commits = new CommitListener();
+DocumentStore? live = null;
 for (int run = 0; await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line; run++)
 {
     string schema = $"run{run}";
@@ -83,26 +85,26 @@ async Task<string> CatchUpAsync(string schema, int events)
         : throw new InvalidOperationException($"Marten's documents have {count} of {events} events.");
 }
 
-// From the append's start until the daemon has committed the document. Returns p50 and p99.
+// From the append's start until the daemon has committed the document. Returns each time. The store and its
+// connections stay between rounds, and the first appends fill the daemon's cache.
 async Task<string> LatencyAsync(string schema, int seconds)
 {
-    var commits = new CommitListener();
-    await using DocumentStore store = await OpenAsync(schema, commits);
+    commits.Latencies.Clear();
+    DocumentStore store = live ??= await OpenAsync(schema, commits);
+    using IProjectionDaemon daemon = await store.BuildProjectionDaemonAsync();
+    await daemon.StartAllAsync();
     for (int account = 0; account < EventsPerSecond; account++)
     {
         await AppendAsync(store, $"account-{account}", new Deposited(0, 0));
     }
 
-    using IProjectionDaemon daemon = await store.BuildProjectionDaemonAsync();
-    await daemon.StartAllAsync();
     await daemon.WaitForNonStaleData(TimeSpan.FromMinutes(1));
     List<Task> appends = [];
     await Task.Factory.StartNew(Send, TaskCreationOptions.LongRunning);
     await Task.WhenAll(appends);
     await daemon.WaitForNonStaleData(TimeSpan.FromMinutes(5));
     await daemon.StopAllAsync();
-    double[] sorted = [.. commits.Latencies.Order()];
-    return $"{sorted[sorted.Length / 2]} {sorted[(int)(sorted.Length * 0.99)]}";
+    return string.Join(' ', commits.Latencies);
 
     void Send()
     {

@@ -1,0 +1,60 @@
+using System.Diagnostics;
+using System.Runtime;
+
+namespace HarmonyDB.Benchmarks.Reads;
+
+/// <summary>A value. Its JSON has 200 bytes.</summary>
+internal sealed record Customer(string Id, int Visits, string Notes);
+
+/// <summary>Callers that each read and decode one random value after the other.</summary>
+internal abstract class ReadLoad
+{
+    protected static IReadOnlyList<Customer> Customers => field ??=
+        [.. Enumerable.Range(0, 10_000).Select(i => new Customer($"customer-{i:D5}", 10_000 + i, new('x', 151)))];
+
+    /// <summary>Runs the command that a line names, and returns its figure.</summary>
+    public async Task<double[]> RunAsync(string line)
+    {
+        switch (line.Split(' '))
+        {
+            case ["fill"]:
+                await FillAsync();
+                return [Customers.Count];
+            case ["rate", var callers, var milliseconds, var seed]:
+                return [await RateAsync(Number(callers), Number(milliseconds), Number(seed))];
+            case ["compiling"]:
+                return [JitInfo.GetCompilationTime().TotalSeconds];
+            default:
+                throw new FormatException($"Unknown command '{line}'.");
+        }
+    }
+
+    /// <summary>Stores all <see cref="Customers"/>.</summary>
+    protected abstract Task FillAsync();
+
+    protected abstract ValueTask<Customer?> ReadAsync(string id);
+
+    private static int Number(string text) => int.Parse(text, provider: null);
+
+    private async Task<double> RateAsync(int callers, int milliseconds, int seed)
+    {
+        IReadOnlyList<Customer> customers = Customers;
+        var clock = Stopwatch.StartNew();
+        long[] counts = await Task.WhenAll(Enumerable.Range(0, callers).Select(caller => Task.Run(async () =>
+        {
+            var random = new Random((seed * callers) + caller);
+            long count = 0;
+            for (; clock.ElapsedMilliseconds < milliseconds; count++)
+            {
+                Customer expected = customers[random.Next(customers.Count)];
+                if ((await ReadAsync(expected.Id))?.Visits != expected.Visits)
+                {
+                    throw new InvalidOperationException($"{this} returned a wrong value for {expected.Id}.");
+                }
+            }
+
+            return count;
+        })));
+        return counts.Sum() / clock.Elapsed.TotalSeconds;
+    }
+}
