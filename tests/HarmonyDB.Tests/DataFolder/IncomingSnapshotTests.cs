@@ -346,6 +346,30 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
+    public void R46_InstallationFailsAnywhere_AndPowerIsLostAfterTheRestart_TheStoreStays()
+    {
+        using SimulatedDisk member = Member(OldIndex);
+        bool done = false;
+        for (int call = 1; !done; call++)
+        {
+            using SimulatedDisk disk = member.CrashedCopy(CrashKind.ProcessKilled, 0);
+            using (NodeFiles files = Open(disk))
+            {
+                disk.InjectFault(DiskOperationKind.FlushDirectory, call, DiskFault.DeviceError);
+                done = Record.Exception(() => Install(files)) is null;
+                disk.ClearFaults();
+            }
+
+            disk.Crash(CrashKind.ProcessKilled);
+            using NodeFiles restarted = Open(disk);
+            using SimulatedDisk after = disk.CrashedCopy(CrashKind.PowerLost, 0);
+
+            // Later the log no longer begins at the snapshot, so a rename that was undone could not be repeated.
+            Assert.Empty(restarted.Keyspace.AppliedIndex < SnapshotIndex ? [] : after.ListFiles(IncomingDirectory));
+        }
+    }
+
+    [Fact]
     public void R49_StoreOlderThanTheLogBegins_IsRefusedWithTheRemedy()
     {
         using SimulatedDisk disk = Member(OldIndex);

@@ -234,6 +234,7 @@ internal sealed class StartupRecovery
     internal static Store OpenNewestStore(Disk disk, string directory, SegmentedLog log, StoreOptions options)
     {
         string path = NodeFiles.StorePath(directory);
+        IncomingSnapshot.FlushReplacement(disk, directory);
         bool waits = IncomingSnapshot.IsComplete(disk, directory, log);
         Store? store = !waits || disk.FileExists(path) ? Store.Open(path, options) : null;
         if (waits && (store is null || store.DurableMark < log.FirstIndex - 1))

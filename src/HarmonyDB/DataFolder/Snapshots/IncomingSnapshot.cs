@@ -121,8 +121,17 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
         string directory = DirectoryIn(dataDirectory);
         ReplacedStores.MoveAside(disk, dataDirectory);
         disk.Rename(StorePath(directory, index, term), NodeFiles.StorePath(dataDirectory));
-        disk.FlushDirectory(dataDirectory);
-        disk.FlushDirectory(directory);
+        FlushReplacement(disk, dataDirectory);
+    }
+
+    /// <summary>Makes a rename from this directory durable, also if an earlier process made it.</summary>
+    internal static void FlushReplacement(Disk disk, string dataDirectory)
+    {
+        if (disk.DirectoryExists(DirectoryIn(dataDirectory)))
+        {
+            disk.FlushDirectory(dataDirectory);
+            disk.FlushDirectory(DirectoryIn(dataDirectory));
+        }
     }
 
     /// <summary>Whether the store that the log begins after is here.</summary>
