@@ -79,6 +79,28 @@ public sealed class RulesTests(ITestOutputHelper output)
     }, preVote: false);
 
     [Fact]
+    public void EmptyNodesBootstrapJustBeforeProductionStarts_TheEmptyDatabaseNeverServes() => Run(false, world =>
+    {
+        SimulatedNode[] production = world.Running;
+        world.Kill(production);
+        world.Run(seconds: 3);
+        SimulatedNode[] empty = [world.Start(), world.Start(), world.Start()];
+        world.Await("their bootstrap", () => empty.Count(node => node.Raft is not null) >= 2);
+        SimulatedNode[] founders = [.. empty.Where(node => node.Raft is not null)];
+        world.Kill(empty);
+        production[0].Start();
+        world.Run(seconds: 3);
+
+        Array.ForEach(founders, node => node.Start());
+        world.Run(seconds: 10);
+        Array.ForEach(production[1..], node => node.Start());
+
+        world.Await("the founders to stop", () => founders.All(node => !node.IsUp));
+        Assert.All(founders, node => Assert.Contains("the second is empty", node.StopReason, StringComparison.Ordinal));
+        Array.ForEach(empty, node => node.Unmount());
+    });
+
+    [Fact]
     public void FollowerCrashesWhileANewcomerCopies_TheOthersLive() => Run(isListed: false, world =>
     {
         new Outages(world, _random).CrashWhileNewcomerCopies();

@@ -89,9 +89,12 @@ internal static class Rivals
     // The node that speaks for one side: of equals, the oldest. A member that is behind a fork is on neither side.
     private static CensusEntry Best(Census census, CensusEntry node, CensusEntry rival) => Members(census)
         .Where(other => !AreRivals(node, other) && AreRivals(rival, other))
-        .MaxBy(e => (HasMajority(census, e), Serves(e), e.Report!.HasQuorum, e.Report.Lineage is not null))!;
+        .MaxBy(e => (HasMajority(census, e), Serves(e), e.Report!.HasQuorum, e.Report.Lineage.HasValue, !IsEmpty(e)))!;
 
     private static bool Serves(CensusEntry node) => node.Report!.Phase == NodePhase.Serving;
+
+    // It has its first configuration, and has never had a leader.
+    private static bool IsEmpty(CensusEntry node) => node.Report!.LastIndex == 1 && !Serves(node);
 
     private static Contest Judge(Census census, CensusEntry own, CensusEntry other, CensusEntry rival)
     {
@@ -99,7 +102,13 @@ internal static class Rivals
         bool isOtherRedundant = IsRedundant(other.Report!, own.Report!);
         bool hasMajority = HasMajority(census, own);
         (bool? wins, string reason) =
-            hasMajority != HasMajority(census, other) ? (hasMajority, "only it has a majority of its voters here")
+
+            // Empty nodes may have bootstrapped just before the nodes with the data joined.
+            IsEmpty(own) != IsEmpty(other)
+                ? HasMajority(census, IsEmpty(own) ? other : own)
+                    ? (IsEmpty(other), "the second is empty")
+                    : (null, "one is empty, and the other has no majority of its voters here")
+            : hasMajority != HasMajority(census, other) ? (hasMajority, "only it has a majority of its voters here")
             : !hasMajority ? (null, "neither has a majority of its voters here")
             : Serves(own) != Serves(other) ? (Serves(own), "it already serves")
             : own.Report!.HasQuorum != other.Report!.HasQuorum ? (own.Report.HasQuorum, "only it has a leader")
