@@ -1,4 +1,5 @@
 using Akka.Actor;
+using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
@@ -23,7 +24,7 @@ namespace HarmonyDB;
 /// <remarks>
 /// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
 /// </remarks>
-public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase
+public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
@@ -93,7 +94,10 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     internal NodeAuth Auth => _node.Auth;
 
     /// <summary>What the node's health check reports.</summary>
-    internal Readiness Readiness => _node.View.Readiness;
+    internal Readiness Readiness => Archive?.Judge(View) ?? View.Readiness;
+
+    /// <inheritdoc cref="LocalNode.Archive"/>
+    internal NodeArchive? Archive => _node.Archive;
 
     /// <summary>The replica's latest state.</summary>
     internal ReplicaView View => _node.View;
@@ -501,6 +505,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
         _guard?.CheckRead(txn);
         return result;
     }
+
+    Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
+        _writes.MarkAsync(mark, cancellationToken);
 
     private NodeStatus Status()
     {

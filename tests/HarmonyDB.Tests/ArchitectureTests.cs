@@ -10,9 +10,8 @@ public sealed class ArchitectureTests
     // The top-level folders of src/HarmonyDB, top to bottom; "" is the project's root.
     private static readonly string[] Layers =
     [
-        "Coordination", "", "Node", "Dataless", "Streams", "Actors", "Requests", "DataFolder", "Housekeeping",
-        "Remoting",
-        "Configuration", "Telemetry", "Replication",
+        "Coordination", "", "Node", "Dataless", "Streams", "Actors", "Requests", "Archive", "DataFolder",
+        "Housekeeping", "Remoting", "Configuration", "Telemetry", "Replication",
         "Leases", "Watches", "Keyspace", "Messages", "Dispatch",
     ];
 
@@ -22,7 +21,8 @@ public sealed class ArchitectureTests
     public void Folders_ReferenceOnlyFoldersBelowThem()
     {
         // A public type keeps its namespace when its file moves.
-        Dictionary<string, string> moved = new() { [nameof(NodeStopReason)] = "Node" };
+        Dictionary<string, string> moved =
+            new() { [nameof(NodeStopReason)] = "Node", ["ArchiveOptions"] = "Configuration" };
 
         Assert.Equal("", UpwardReferences(Module, "HarmonyDB", Layers, moved));
     }

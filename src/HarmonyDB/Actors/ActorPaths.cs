@@ -14,6 +14,9 @@ internal sealed class ActorPaths(ExtendedActorSystem system, string? database)
     /// <summary>Finds a child of the root actor at a peer's <c>host:port</c>.</summary>
     public Func<string, ICanTell> Part(string name) => address => At(address, $"user/{RootName}/{name}");
 
+    /// <summary>Finds a child of this node's root actor.</summary>
+    public ActorSelection Local(string name) => system.ActorSelection($"/user/{RootName}/{name}");
+
     /// <summary>Finds the actor that serves nodes without data. It has the root actor's name.</summary>
     public ICanTell RemoteServer(string address) => At(address, $"system/{RootName}");
 

@@ -28,7 +28,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
     /// <summary>Creates the actor for an open data directory.</summary>
     /// <param name="files">The directory.</param>
     /// <param name="stallThreshold">How long a write or flush may take before it is logged.</param>
-    public LogActor(NodeFiles files, TimeSpan stallThreshold)
+    /// <param name="archive">What the archive still needs of the log; null without one.</param>
+    public LogActor(NodeFiles files, TimeSpan stallThreshold, Func<LogHold?>? archive)
     {
         _files = files;
         _log = new LogWriter(files.Log, files.Reserve);
@@ -46,7 +47,9 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
             FlushGathered();
         });
         Receive<ReadLogEffect>(read => Sender.Tell(new LogRangeRead(read.Request, _log.Read(read.Request))));
-        Receive<TruncateLogEffect>(Truncate);
+        Receive<ReadKeptEntries>(read => Sender.Tell(new LogRangeRead(
+            read.Request, read.Request.From.Value < files.Log.FirstIndex ? [] : _log.Read(read.Request))));
+        Receive<TruncateLogEffect>(truncate => Truncate(truncate, archive?.Invoke()));
         Receive<SaveIdentityEffect>(SaveIdentity);
         Receive<MeasureDiskEffect>(_ => Sender.Tell(new DiskMeasured(StoreEviction.Measure(_files))));
         Receive<ClockTick>(_ => LookForSpace());
@@ -58,8 +61,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
-    public static Props Props(NodeFiles files, TimeSpan stallThreshold) =>
-        Akka.Actor.Props.Create(() => new LogActor(files, stallThreshold)).WithDispatcher(NodeDispatchers.Log);
+    public static Props Props(NodeFiles files, TimeSpan stallThreshold, Func<LogHold?>? archive = null) =>
+        Akka.Actor.Props.Create(() => new LogActor(files, stallThreshold, archive)).WithDispatcher(NodeDispatchers.Log);
 
     /// <inheritdoc/>
     protected override void PreStart() => Timers.StartPeriodicTimer("space", ClockTick.Instance, SpaceInterval);
@@ -139,12 +142,12 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void Truncate(TruncateLogEffect truncate)
+    private void Truncate(TruncateLogEffect truncate, LogHold? archive)
     {
         // A deletion flushes them anyway, and is slow.
         FlushGathered();
         LogIndex? first = null;
-        _meter.Time("compaction of the log", () => first = _log.Truncate(truncate));
+        _meter.Time("compaction of the log", () => first = _log.Truncate(truncate, archive));
         if (first is { } index)
         {
             Sender.Tell(new LogTruncated(index));

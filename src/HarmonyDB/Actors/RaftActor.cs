@@ -150,6 +150,7 @@ internal sealed class RaftActor : ReceiveActor
         On<LogAppended>(appended => _replica.Appended(appended.Number));
         On<ClockTick>(_ => Tick());
         On<ClusterSeen>(seen => _replica.SeeCluster(seen.View));
+        On<PermitBootstrap>(_ => _replica.PermitBootstrap());
         On<Hello>(FromPeer);
         On<HelloResponse>(FromPeer);
         On<IdentitySaved>(saved => _replica.IdentitySaved(saved.Identity));

@@ -21,8 +21,7 @@ public sealed record BackupSettings(string Directory, TimeSpan Interval, int Kee
         }
 
         string directory = Path.GetFullPath(given);
-        if (dataDirectory.Length > 0
-            && AsPrefix(directory).StartsWith(AsPrefix(dataDirectory), StringComparison.Ordinal))
+        if (IsInside(directory, dataDirectory))
         {
             reader.Problems.Add(
                 $"harmony.backup.dir is \"{given}\", inside harmony.data-dir, and would be lost with it. "
@@ -31,6 +30,10 @@ public sealed record BackupSettings(string Directory, TimeSpan Interval, int Kee
 
         return new BackupSettings(directory, interval, keep) { Compress = compress };
     }
+
+    /// <summary>Whether a full path is the data directory, or lies in it.</summary>
+    internal static bool IsInside(string directory, string dataDirectory) =>
+        dataDirectory.Length > 0 && AsPrefix(directory).StartsWith(AsPrefix(dataDirectory), StringComparison.Ordinal);
 
     private static string AsPrefix(string path) =>
         Path.TrimEndingDirectorySeparator(path) + Path.DirectorySeparatorChar;

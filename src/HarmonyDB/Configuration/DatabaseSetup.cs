@@ -35,7 +35,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
 
         Config given = database is null ? system.Settings.Config : SectionOf(system.Settings.Config, database);
         Config config = given.WithFallback(HarmonyConfig.Reference);
-        var reader = new SettingsReader(config);
+        var reader = new SettingsReader(config) { ConfigureArchive = ArchiveSetup.Of(system, database) };
         SettingNames.Check(given, reader.Problems);
         IReadOnlyList<MemberSettings> listed = reader.Members("harmony.cluster.members");
         bool followsCluster = reader.Switch("harmony.cluster.members-from-akka-cluster");
@@ -87,7 +87,11 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
               }
             }
             """);
-        var reader = new SettingsReader(derived.WithFallback(config)) { IsAutomatic = true };
+        var reader = new SettingsReader(derived.WithFallback(config))
+        {
+            IsAutomatic = true,
+            ConfigureArchive = given.ConfigureArchive,
+        };
         reader.Problems.AddRange(given.Problems);
         return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
+using HarmonyDB.Archive;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -76,6 +77,9 @@ public sealed partial record HarmonySettings
 
     /// <summary><c>harmony.backup</c>; null if the node makes no backups.</summary>
     public BackupSettings? Backup { get; init; }
+
+    /// <summary><c>harmony.archive</c>; null without an archive.</summary>
+    internal ArchiveOptions? Archive { get; init; }
 
     /// <summary>The size below which the log is not truncated, in bytes.</summary>
     public required long LogRetainBytes { get; init; }
@@ -207,7 +211,11 @@ public sealed partial record HarmonySettings
                 "harmony.streams.upload-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             ResolveTimeout = reader.Duration("harmony.resolve-timeout", Millisecond, TimeSpan.FromHours(24)),
         };
-        settings = settings with { Backup = BackupSettings.From(reader, settings.DataDirectory) };
+        settings = settings with
+        {
+            Backup = BackupSettings.From(reader, settings.DataDirectory),
+            Archive = ArchiveOptions.From(reader, settings),
+        };
         settings.CheckTogether(reader.Problems);
         return settings with { Warnings = [.. reader.Warnings.Select(ConfigurationProblemException.Printable)] };
     }
@@ -250,6 +258,7 @@ public sealed partial record HarmonySettings
         RetainLogForFollowersBytes = LogRetainForFollowersBytes,
         AutoUpgrade = AutoUpgrade,
         Joins = Joins,
+        RestoresIfEmpty = Archive is { RestoreIfEmpty: true },
         PinnedClusterId = ClusterId,
         MayEvict = CanRejoin,
         Discovery = Discovery.IsOn

@@ -29,6 +29,9 @@ internal sealed class SettingsReader
     /// </summary>
     public bool IsAutomatic { get; init; }
 
+    /// <summary>The application's changes to <c>harmony.archive</c>; null if it adds no archive in code.</summary>
+    public Func<Archive.ArchiveOptions, Archive.ArchiveOptions>? ConfigureArchive { get; init; }
+
     /// <summary>Whether remoting encrypts.</summary>
     public bool UsesPeerTls => Switch(
         $"{HarmonyConfig.Tcp}.enable-ssl",

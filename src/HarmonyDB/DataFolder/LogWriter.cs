@@ -120,29 +120,36 @@ internal sealed class LogWriter
     /// deleted.
     /// </returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
-    public LogIndex? Truncate(TruncateLogEffect truncate)
+    public LogIndex? Truncate(TruncateLogEffect truncate, LogHold? archive = null)
     {
-        int? deleted = TryTruncate(truncate);
+        archive = truncate.KeepsUnarchived ? archive : null;
+        int? deleted = TryTruncate(truncate, archive);
         if (deleted is null && _reserve?.GiveUp() == true)
         {
-            deleted = TryTruncate(truncate);
+            deleted = TryTruncate(truncate, archive);
         }
 
         return deleted > 0 ? new LogIndex(_log.FirstIndex) : null;
     }
 
     // Returns null if there is no space for the deletion. The remaining segments are still part of the log.
-    private int? TryTruncate(TruncateLogEffect truncate)
+    private int? TryTruncate(TruncateLogEffect truncate, LogHold? archive)
     {
+        bool Delete(ulong before, long retainBytes) =>
+            _log.TruncatePrefix(before, retainBytes, maximumSegments: 1) > 0;
+
+        bool DeleteUnheld(LogIndex before, long retainBytes) => archive is null
+            ? Delete(before.Value, retainBytes)
+            : Delete(Math.Min(before.Value, archive.From), retainBytes)
+                || Delete(before.Value, Math.Max(retainBytes, archive.MaxBytes));
+
         try
         {
-            int deleted = _log.TruncatePrefix(
-                truncate.FollowersNeedFrom.Value, truncate.RetainBytes, maximumSegments: 1);
-            return deleted > 0 ? deleted
-                : _log.TruncatePrefix(
-                    truncate.FirstIndexToKeep.Value,
-                    Math.Max(truncate.RetainBytes, truncate.FollowersRetainBytes),
-                    maximumSegments: 1);
+            long forFollowers = Math.Max(truncate.RetainBytes, truncate.FollowersRetainBytes);
+            return DeleteUnheld(truncate.FollowersNeedFrom, truncate.RetainBytes)
+                || DeleteUnheld(truncate.FirstIndexToKeep, forFollowers)
+                ? 1
+                : 0;
         }
         catch (DiskFullException)
         {
@@ -220,3 +227,6 @@ internal sealed class LogWriter
         GatheredAppends++;
     }
 }
+
+/// <summary>The entries from an index on are kept, until the log has reached a size.</summary>
+internal sealed record LogHold(ulong From, long MaxBytes);

@@ -59,6 +59,12 @@ public sealed record NewClusterOptions
     public bool MarkCompacted { get; init; }
 
     /// <summary>
+    /// Moves the revision to the current Unix time in microseconds, and compacts the history. Fencing tokens then rise
+    /// also if one backup is restored twice. It needs a clock that is about right, and a single first member.
+    /// </summary>
+    public bool AdvanceRevision { get; init; }
+
+    /// <summary>
     /// In a restore of a file that etcd wrote, does not require the SHA-256 at its end. <c>member/snap/db</c> of an
     /// etcd data directory has none. Corrupt values then go unnoticed. HarmonyDB's own snapshots are always checked.
     /// </summary>
@@ -68,4 +74,12 @@ public sealed record NewClusterOptions
     /// Called from time to time, on the calling thread, with the share of the work that is done: 0 to 1.
     /// </summary>
     public Action<double>? Progress { get; init; }
+
+    /// <summary>
+    /// The raft addresses of members that join with empty directories, and vote once they have the data.
+    /// </summary>
+    internal IReadOnlyList<string> Joiners { get; init; } = [];
+
+    /// <summary>The least number of restores that the new cluster's lineage counts.</summary>
+    internal uint MinRestores { get; init; }
 }

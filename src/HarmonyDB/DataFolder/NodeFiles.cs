@@ -125,6 +125,7 @@ internal sealed class NodeFiles : IDisposable
             string lockPath = Path.Combine(directory, "lock");
             @lock = disk.Lock(lockPath);
             DirectoryChecks.RefuseUnreliableFileSystem(disk, directory, lockPath);
+            StagedDirectory.Install(disk, directory);
             StoredIdentity identity = OpenIdentity(settings, disk, directory, newBirthId);
             DirectoryChecks.RefuseOtherCluster(identity, settings);
             DirectoryChecks.RefuseRemoved(identity, settings);

@@ -1,3 +1,4 @@
+using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
@@ -11,7 +12,7 @@ namespace HarmonyDB.Dataless;
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeout, bool isAnonymous = false)
-    : IHarmonyDb
+    : IHarmonyDb, IMarkWriter
 {
     private readonly RemoteCaller _caller = node.Caller(requestTimeout, isAnonymous);
 
@@ -209,6 +210,9 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     /// <inheritdoc/>
     public IEventStreams Streams(string journal = "") => new EventStreams(
         new StreamTransport(node.Settings.Limits.RequestBytesMaximum, _writes.WriteAsync, _caller.ReadAsync), journal);
+
+    Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
+        _writes.MarkAsync(mark, cancellationToken);
 
     // A member knows neither this node's writes nor what it has read from other members.
     private static ReadConsistency OnMember(ReadConsistency consistency) =>

@@ -223,6 +223,9 @@ internal sealed class CommandApplier(
             case Command.OperationOneofCase.HashReport:
                 HashReports.Add(StateHashReport.From(command.HashReport));
                 break;
+            case Command.OperationOneofCase.Mark:
+                result.Archive = writer.Mark(command.Mark, index);
+                break;
             case Command.OperationOneofCase.Alarm:
                 alarms.Apply(command.Alarm, result);
                 break;

@@ -92,6 +92,7 @@ internal static class CommandBatchDecoder
                     : null;
             case Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.SessionExpire:
             case Command.OperationOneofCase.HashCheck or Command.OperationOneofCase.HashReport:
+            case Command.OperationOneofCase.Mark:
                 return null;
             case Command.OperationOneofCase.Stream:
                 return StreamLayout.Problem(command.Stream) is { } wrong ? $"with {wrong}" : null;

@@ -306,6 +306,9 @@ internal sealed class KeyspaceWriter
         _system.Put(KeyspaceLayout.ConfigurationKey, ConfigurationRecord.Write(index, payload));
     }
 
+    /// <inheritdoc cref="ArchiveRecords.Apply"/>
+    public ArchiveRecord Mark(MarkCommand mark, ulong index) => ArchiveRecords.Apply(_system, mark, index);
+
     private void Keep(ReadOnlySpan<byte> key, KeyRecord before, RepeatedField<StoredKeyValue>? previous)
     {
         if (previous is not null && Answer.TryTake(key.Length + before.Value.Length))

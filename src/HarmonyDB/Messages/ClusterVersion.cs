@@ -12,11 +12,14 @@ internal static class ClusterVersion
     /// <summary>Release 0.2.0: event streams, users and long keys.</summary>
     public const int V2 = 2;
 
-    /// <summary>All that was added to the log and the store after release 0.2.0.</summary>
+    /// <summary>Release 0.3.0: conditional appends, lineage, and positions that skip at a restore.</summary>
     public const int V3 = 3;
 
+    /// <summary>Release 0.4.0: the archive's marks.</summary>
+    public const int V4 = 4;
+
     /// <summary>The newest version that this build supports.</summary>
-    public const int Newest = V3;
+    public const int Newest = V4;
 
     /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
     public const int MaxV1KeyBytes = 1 << 10;

@@ -29,6 +29,7 @@ internal static class OperationTable
         Operation.Compact => new(V1, command.Compact.SweepOnly ? DataEffect.None : DataEffect.Changes),
         Operation.LeaseCheckpoint or Operation.SessionRegister or Operation.SessionExpire => new(V1, DataEffect.None),
         Operation.HashCheck or Operation.HashReport or Operation.Alarm => new(V1, DataEffect.None),
+        Operation.Mark => new(ClusterVersion.V4, DataEffect.None),
         Operation.Stream => RuleOf(command.Stream.ActionCase),
         Operation.Auth => Enum.IsDefined(command.Auth.Action) ? RuleOf(command.Auth.Action) : Invalid,
     };

@@ -29,7 +29,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
     {
         _files.AuthObserver = node.Auth;
         return new NodeParts(
-            Log: () => LogActor.Props(_files, Settings.LogStallThreshold),
+            Log: () => LogActor.Props(_files, Settings.LogStallThreshold, () => node.Archive?.Hold),
             Storage: () => StorageActor.Props(_files, Settings.Store, Settings.LogStallThreshold),
             Snapshots: () => SnapshotActor.Props(_files, incarnation.Stopping),
             Members: () => MembershipActor.Props(ClusterId, node.Clock, node.Paths.Part("members")),

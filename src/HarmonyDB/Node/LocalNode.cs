@@ -1,5 +1,6 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
+using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
@@ -68,6 +69,9 @@ internal sealed class LocalNode
     /// <summary>Says whether the cluster version allows a request.</summary>
     public IVersionGate Versions { get; }
 
+    /// <summary>Its share of the archive's work; null without an archive.</summary>
+    public NodeArchive? Archive { get; private set; }
+
     /// <summary>Users, roles and logins, across all incarnations.</summary>
     public NodeAuth Auth { get; }
 
@@ -119,10 +123,12 @@ internal sealed class LocalNode
         HarmonySettings settings = setup.Settings;
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
         string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
+        ArchiveObjects? objects = settings.Archive is null ? null : new ArchiveObjects(settings.Archive);
         (NodeFiles files, ReplicaRestore restore) = NodeLifecycle.Open(settings, log, peerProblem);
         try
         {
             var node = new LocalNode(system, settings, files, restore, factory, log) { PeerProblem = peerProblem };
+            node.Archive = objects is null ? null : new(new ArchiveSource(node, settings.Archive!, objects, log));
             Props supervisor = Props.Create(() => new HarmonySupervisor(node._lifecycle.Parts(restore)));
             node._supervisor = system.ActorOf(supervisor.WithMailbox(NodeDispatchers.Mailbox), node.Paths.RootName);
             node.CatchUp(node.Incarnation);
@@ -131,11 +137,9 @@ internal sealed class LocalNode
                 node._leave.Follow(system, node._supervisor);
             }
 
-            if (settings.Backup is { } backup)
-            {
-                node._backups = new BackupScheduler(node, backup, log).RunAsync();
-            }
-
+            node._backups = Task.WhenAll(
+                settings.Backup is { } backup ? new BackupScheduler(node, backup, log).RunAsync() : Task.CompletedTask,
+                node.Archive?.RunAsync() ?? Task.CompletedTask);
             return node;
         }
         catch
@@ -166,6 +170,7 @@ internal sealed class LocalNode
         {
             if (!Completion.IsCompleted)
             {
+                await (Archive?.FlushAsync() ?? Task.CompletedTask).ConfigureAwait(false);
                 await _leave.RunAsync().ConfigureAwait(false);
                 Incarnation.Stop();
                 Task<bool> stopping = _supervisor.GracefulStop(timeout, new StopParts());

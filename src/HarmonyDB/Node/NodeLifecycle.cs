@@ -111,7 +111,7 @@ internal sealed class NodeLifecycle
     /// </remarks>
     public string? RebuildBlocker(Exception failure)
     {
-        if (failure is not (RejoinException or StoreEvictionException))
+        if (failure is not (RejoinException or StoreEvictionException or RestoredException))
         {
             if (Settings.RefetchInterval is not { } interval || !StateDivergedException.IsCauseOf(failure))
             {
@@ -245,7 +245,7 @@ internal sealed class NodeLifecycle
     private bool LacksData(NodeFiles files, ReplicaRestore restore)
     {
         bool clusterMayHaveData = restore.Identity.ClusterId != 0 || restore.Identity.Replaces != default
-            || Settings.Joins || Settings.Discovery.IsOn;
+            || Settings.Joins || Settings.Discovery.IsOn || Settings.Archive is { RestoreIfEmpty: true };
         return files.CatchUp.IsSet || (restore.Applied == LogIndex.Zero && clusterMayHaveData);
     }
 }

@@ -193,7 +193,8 @@ internal sealed class NodeMaintenance
         }
     }
 
-    private (SnapshotSource Source, ResponseHeader Header, long ExpectedBytes) OpenSource(NodeIncarnation incarnation)
+    /// <summary>Pins the newest state of a store that may be served.</summary>
+    public (SnapshotSource Source, ResponseHeader Header, long ExpectedBytes) OpenSource(NodeIncarnation incarnation)
     {
         while (true)
         {

@@ -16,12 +16,20 @@ internal sealed partial class Replica
         Pump();
     }
 
-    private void TryCreateCluster()
+    /// <summary>Event: the archive is empty, so there is nothing to restore in place of a bootstrap.</summary>
+    public void PermitBootstrap()
     {
-        // A node with corrupt files was a member. Bootstrapping an empty cluster would discard the former cluster's
-        // data.
-        if (_node is not null || _identity.Replaces != default || _adopted is not null
-            || _membership.FindFounders(_identity) is not { } founders)
+        TryCreateCluster(isArchiveEmpty: true);
+        Pump();
+    }
+
+    // A node with corrupt files was a member. Bootstrapping an empty cluster would discard the former cluster's data.
+    private NodeIdentity[]? FindFounders() =>
+        _node is null && _identity.Replaces == default && _adopted is null ? _membership.FindFounders(_identity) : null;
+
+    private void TryCreateCluster(bool isArchiveEmpty = false)
+    {
+        if ((_options.RestoresIfEmpty && !isArchiveEmpty) || FindFounders() is not { } founders)
         {
             return;
         }

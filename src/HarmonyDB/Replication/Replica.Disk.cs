@@ -153,6 +153,7 @@ internal sealed partial class Replica
         {
             FollowersNeedFrom = LogIndex.Min(_truncatedTo, FollowersNeedFrom(node)),
             FollowersRetainBytes = _space.IsFull && !_keepsLogOnFullDisk ? 0 : _options.RetainLogForFollowersBytes,
+            KeepsUnarchived = retainsBytes && !_space.IsFull,
         });
     }
 

@@ -109,6 +109,7 @@ internal sealed partial class Replica
         SupportedVersions = _versions.Supported,
         Progress = _monitor.Report(_node),
         IsHeld = _node is not null && IsHeld,
+        AwaitsArchive = _options.RestoresIfEmpty && FindFounders() is not null,
         Readiness = _membership.Readiness,
         Routes = _membership.Routes,
         Zones = _membership.Zones,

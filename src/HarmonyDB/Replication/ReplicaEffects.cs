@@ -45,6 +45,9 @@ internal sealed record TruncateLogEffect(LogIndex FirstIndexToKeep, long RetainB
 
     /// <summary>The total size up to which the log is kept for followers, in bytes.</summary>
     public long FollowersRetainBytes { get; init; }
+
+    /// <summary>Whether entries that the archive lacks are kept, up to its bound. A full disk overrides that.</summary>
+    public bool KeepsUnarchived { get; init; }
 }
 
 /// <summary>

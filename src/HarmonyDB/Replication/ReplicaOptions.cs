@@ -38,7 +38,10 @@ internal sealed record ReplicaOptions(
     public ulong PinnedClusterId { get; init; }
 
     /// <summary>Whether this node may take part in a bootstrap, which draws a new cluster id.</summary>
-    public bool MayBootstrap => !Joins && PinnedClusterId == 0;
+    public bool MayBootstrap => (!Joins || RestoresIfEmpty) && PinnedClusterId == 0;
+
+    /// <summary>Whether a bootstrap waits for <see cref="Replica.PermitBootstrap"/>.</summary>
+    public bool RestoresIfEmpty { get; init; }
 
     /// <summary>Whether a follower that cannot continue with its files may give them up and rejoin.</summary>
     public bool MayEvict { get; init; }

@@ -54,6 +54,11 @@ internal sealed record ReplicaView(
     /// <summary>Whether the member stays out of Raft until it has compared its cluster id with other nodes'.</summary>
     public bool IsHeld { get; init; }
 
+    /// <summary>
+    /// Whether this node would bootstrap a database now, if it did not have to try the archive first.
+    /// </summary>
+    public bool AwaitsArchive { get; init; }
+
     /// <summary>What its health check reports.</summary>
     public Readiness Readiness { get; init; } = Readiness.Plain;
 

@@ -73,7 +73,7 @@ internal static class CommandLimits
         return command.OperationCase switch
         {
             Command.OperationOneofCase.Compact or Command.OperationOneofCase.SessionRegister
-                or Command.OperationOneofCase.HashReport => null,
+                or Command.OperationOneofCase.HashReport or Command.OperationOneofCase.Mark => null,
             Command.OperationOneofCase.Alarm => Enum.IsDefined((AlarmKind)command.Alarm.Kind) ? null
                 : new InvalidRequestException(InvalidRequestReason.Malformed, $"{command.Alarm.Kind} is no alarm."),
             Command.OperationOneofCase.Put =>

@@ -142,6 +142,10 @@ internal sealed class DatabaseWrites
         _gateway.WriteAsync(
             new Command { Stream = command }, _options, static result => result.Stream, cancellationToken);
 
+    /// <summary>Commits a mark of the archive.</summary>
+    public Task<ArchiveRecord> MarkAsync(MarkCommand mark, CancellationToken cancellationToken) => _gateway.WriteAsync(
+        new Command { Mark = mark }, _options with { UsesSession = false }, done => done.Archive, cancellationToken);
+
     // As in etcd, a transaction needs no quorum only if none of its reads does.
     private static ReadConsistency ConsistencyOf(TxnRequest request)
     {

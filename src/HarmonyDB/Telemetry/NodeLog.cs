@@ -226,6 +226,20 @@ internal sealed partial class NodeLog
         "The node is rebuilding its store and serves nothing meanwhile: {Reason}")]
     public partial void Rebuilding(string reason);
 
+    /// <summary>The archive needs attention.</summary>
+    [LoggerMessage(EventId = 44, Level = LogLevel.Warning, Message = "Archive: {Problem}")]
+    public partial void ArchiveDegraded(string problem);
+
+    /// <summary>The archive has a gap or a fork.</summary>
+    [LoggerMessage(EventId = 45, Level = LogLevel.Error, Message = "{Reason} This cluster begins a new timeline.")]
+    public partial void ArchiveTimelineEnded(string reason);
+
+    /// <summary>A base is complete.</summary>
+    [LoggerMessage(
+        EventId = 46, Level = LogLevel.Information,
+        Message = "Uploaded the archive's base {Name}: {Bytes} bytes before compression, in {Seconds:F1} s.")]
+    public partial void ArchiveBaseSaved(string name, ulong bytes, double seconds);
+
     /// <summary>The store is running out of space, and most of it is history.</summary>
     [LoggerMessage(
         EventId = 70, Level = LogLevel.Warning,

@@ -84,3 +84,6 @@ internal sealed record ProposeBatch(ulong BatchId, ReadOnlyMemory<byte> Payload)
 /// From ClientActor to RaftActor: request a read index. The response is a <see cref="CompleteReadEffect"/>.
 /// </summary>
 internal sealed record AskReadIndex(ulong RequestId) : INoSerializationVerificationNeeded;
+
+/// <summary>The archive is empty, so a database may be bootstrapped now.</summary>
+internal sealed record PermitBootstrap : INoSerializationVerificationNeeded;

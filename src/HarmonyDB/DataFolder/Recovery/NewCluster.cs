@@ -35,7 +35,9 @@ internal sealed class NewCluster
     {
         ulong clusterId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
         var self = new NodeIdentity(options.Name!, options.RaftAddress!, [.. options.ClientUrls ?? []], birthId, 0, 0);
-        return new NewCluster(options, ClusterConfiguration.Initial(clusterId, [self]));
+        return new NewCluster(options, options.Joiners.Aggregate(
+            ClusterConfiguration.Initial(clusterId, [self]),
+            (members, address) => members.WithLearner(PeerAddress.Normalize(address), wantsVote: true)));
     }
 
     /// <summary>A cluster whose members are each restored from the same snapshot. Writes nothing.</summary>
@@ -63,12 +65,14 @@ internal sealed class NewCluster
         Lineage source = keyspace.Configuration is { Index: > 0 } old
             ? ClusterConfiguration.Parse(old.Payload).Lineage
             : default;
-        ClusterConfiguration configuration =
-            _configuration.WithVersion(clusterVersion).WithLineage(source.Restored(index, keyspace.StateHash.Value));
+        Lineage lineage = source.Restored(index, keyspace.StateHash.Value);
+        ClusterConfiguration configuration = _configuration.WithVersion(clusterVersion)
+            .WithLineage(lineage with { Restores = Math.Max(lineage.Restores, _options.MinRestores) });
+        long bump = _options.BumpRevision + (_options.AdvanceRevision ? StepToClock(keyspace.Revision) : 0);
         using (ApplyBatch batch = keyspace.BeginApply())
         {
             batch.ApplyConfiguration(index, configuration.ToPayload());
-            batch.RaiseRevision(_options.BumpRevision, _options.MarkCompacted);
+            batch.RaiseRevision(bump, _options.MarkCompacted || _options.AdvanceRevision);
             batch.BeginCluster(_configuration.ClusterId);
             batch.Commit();
         }
@@ -83,5 +87,12 @@ internal sealed class NewCluster
         ulong term = log.HardState.Term + 1;
         log.Reset(keyspace.AppliedIndex, term, new LogHardState(term, 0, keyspace.AppliedIndex));
         log.Close();
+    }
+
+    // No cluster makes a revision each microsecond. So only a clock that is behind can be below the revision.
+    private static long StepToClock(long revision)
+    {
+        long microseconds = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
+        return microseconds > revision ? microseconds - revision : 1_000_000_000;
     }
 }

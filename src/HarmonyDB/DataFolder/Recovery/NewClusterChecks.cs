@@ -19,6 +19,18 @@ internal static class NewClusterChecks
         }
 
         CheckAddress(options.RaftAddress);
+        options.Joiners.ToList().ForEach(CheckAddress);
+        if (options.Joiners.Append(options.RaftAddress!).CountBy(PeerAddress.Normalize).Any(same => same.Value > 1))
+        {
+            throw new ArgumentException("Two members have the same raft address.");
+        }
+
+        if (options is { AdvanceRevision: true, InitialCluster.Count: > 1 })
+        {
+            throw new ArgumentException(
+                "Members that are restored one by one cannot take their revision from the clock. Use BumpRevision.");
+        }
+
         if (options.ClientUrls?.FirstOrDefault(url => !SettingsReader.IsClientUrl(url)) is { } wrong)
         {
             throw new ArgumentException(

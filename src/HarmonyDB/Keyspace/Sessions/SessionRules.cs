@@ -12,7 +12,7 @@ internal static class SessionRules
     /// <param name="operation">Its operation.</param>
     public static string? Problem(SessionRequest request, Command.OperationOneofCase operation) =>
         operation is Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.SessionExpire
-            or Command.OperationOneofCase.LeaseCheckpoint
+            or Command.OperationOneofCase.LeaseCheckpoint or Command.OperationOneofCase.Mark
             or Command.OperationOneofCase.HashCheck or Command.OperationOneofCase.HashReport
             ? $"{operation} that belongs to a session"
             : !SessionSequence.Of(request).IsPossible

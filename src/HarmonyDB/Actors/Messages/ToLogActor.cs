@@ -1,0 +1,7 @@
+using Akka.Actor;
+using HarmonyDB.Raft;
+
+namespace HarmonyDB.Actors;
+
+/// <summary>To LogActor: read applied entries. The <see cref="LogRangeRead"/> is empty if the first is gone.</summary>
+internal sealed record ReadKeptEntries(LogRead Request) : INoSerializationVerificationNeeded;

@@ -1,0 +1,81 @@
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Archive;
+
+/// <summary>Names positions in the log that a restore can return to.</summary>
+public static class ArchiveMarks
+{
+    private const int MaxNameLength = 200;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>
+    /// Sets a mark after all writes that have completed, and returns once it can be restored from the archive.
+    /// Thread-safe.
+    /// </summary>
+    /// <param name="database">An embedded database, on a node with or without data.</param>
+    /// <param name="name">1 to 200 characters. A name that was set twice can be restored only by its index.</param>
+    /// <param name="cancellationToken">Ends the wait. The mark may still be set.</param>
+    /// <returns>The mark's log index.</returns>
+    /// <exception cref="ArgumentException">The name is invalid, or the database is a network client.</exception>
+    /// <exception cref="ArchiveException">It is not restorable after a minute. It may still become so.</exception>
+    /// <exception cref="HarmonyException">The node has stopped, or the cluster version is below 4.</exception>
+    public static async Task<ulong> MarkArchiveAsync(
+        this IHarmonyDb database, string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, MaxNameLength, nameof(name));
+        IMarkWriter writer = database as IMarkWriter
+            ?? throw new ArgumentException("Only an embedded database can set a mark.", nameof(database));
+        long began = TimeProvider.System.GetTimestamp();
+
+        // If the timeline ends before the mark is uploaded, the mark is set again in the next.
+        while (true)
+        {
+            ArchiveRecord based = await RepeatAsync(new MarkCommand(), record => record.HasBase).ConfigureAwait(false);
+            var mark = new MarkCommand { Name = name, NameId = ArchiveObjects.NewId(), Flush = true };
+            ulong index = (await RepeatAsync(mark, _ => true).ConfigureAwait(false)).FlushIndex;
+            ArchiveRecord passed =
+                await RepeatAsync(new MarkCommand(), record => record.Progress.Through >= index).ConfigureAwait(false);
+            if (passed.Progress.TimelineId == based.Progress.TimelineId)
+            {
+                return index;
+            }
+        }
+
+        async Task<ArchiveRecord> RepeatAsync(MarkCommand command, Func<ArchiveRecord, bool> isDone)
+        {
+            while (TimeProvider.System.GetElapsedTime(began) < Patience)
+            {
+                try
+                {
+                    ArchiveRecord record = await writer.WriteAsync(command, cancellationToken).ConfigureAwait(false);
+                    if (isDone(record))
+                    {
+                        return record;
+                    }
+                }
+                catch (HarmonyException e) when (e is not (NodeStoppedException or ClusterVersionException))
+                {
+                    // A repeated mark counts once.
+                }
+
+                await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+            }
+
+            throw new ArchiveException(
+                ArchiveFailure.Unavailable,
+                $"The mark \"{name}\" is not restorable after a minute. Check that the members have an archive "
+                + "(WithHarmonyArchive), and see their health.");
+        }
+    }
+}
+
+/// <summary>A database that can commit the archive's command.</summary>
+internal interface IMarkWriter
+{
+    /// <summary>Commits a mark, and returns the record after it.</summary>
+    Task<ArchiveRecord> WriteAsync(MarkCommand mark, CancellationToken cancellationToken);
+}

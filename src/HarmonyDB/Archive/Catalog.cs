@@ -1,0 +1,147 @@
+using HarmonyDB.Messages;
+using static HarmonyDB.Messages.TimelineRecord.Types;
+
+namespace HarmonyDB.Archive;
+
+/// <summary>
+/// One version of an archive's list of timelines. A change creates the next version, so of two concurrent changes one
+/// fails. Immutable.
+/// </summary>
+internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObject content)
+{
+    /// <summary>When this version was written, by the store's clock.</summary>
+    public DateTimeOffset ChangedAt { get; private init; }
+
+    public IReadOnlyList<TimelineRecord> Timelines => content.Timelines;
+
+    /// <summary>The timeline that a restore uses by default; null in an empty archive.</summary>
+    public TimelineRecord? Current => Timelines.FirstOrDefault(timeline => timeline.State == State.Current);
+
+    /// <summary>Describes the timelines that compete, with the remedy; null if none do.</summary>
+    public string? Conflict => Timelines.Any(timeline => timeline.State == State.Forked)
+        ? "The archive has forked: timelines "
+            + string.Join(" and ", Timelines.Where(IsLive).Select(timeline => timeline.Number))
+            + " hold different histories, as after cloning or reverting volumes. Pruning and automatic restores are "
+            + "suspended. Choose production's: harmony archive choose URL --timeline N."
+        : null;
+
+    /// <summary>
+    /// A restored cluster must count more restores than any before it, or a leftover could outrank it.
+    /// </summary>
+    public uint Restores => Timelines.Select(timeline => timeline.Restores).DefaultIfEmpty().Max();
+
+    /// <summary>Reads the newest version.</summary>
+    public static async Task<Catalog> ReadAsync(ArchiveObjects objects, CancellationToken token)
+    {
+        List<ArchiveObject> versions = await objects.ListAsync(ObjectNames.Catalogs, token).ConfigureAwait(false);
+        if (versions is not [.., var newest])
+        {
+            return new Catalog(objects, 0, new CatalogObject());
+        }
+
+        CatalogObject content = await objects.ReadAsync(newest.Name, CatalogObject.Parser, token).ConfigureAwait(false);
+        return new Catalog(objects, ObjectNames.NumberOf(newest.Name), content) { ChangedAt = newest.CreatedAt };
+    }
+
+    /// <summary>Checks that no newer version was deleted, as a bucket's expiry rule could do.</summary>
+    public async Task CheckIsCompleteAsync(CancellationToken token)
+    {
+        List<ArchiveObject> unknown = await objects.ListAsync(
+            version == 0 ? "" : $"{Timelines.Count + 1}/",
+            all => all.Where(found => found.Name.Split('/') is [_, "log" or "base" or "part", _]).Take(1),
+            token).ConfigureAwait(false);
+        if (unknown is [var orphan])
+        {
+            // It may have been created since this version was read.
+            string next = ObjectNames.Catalog(version + 1);
+            _ = await objects.FindAsync(next, token).ConfigureAwait(false)
+                ?? throw ArchiveException.Damaged(next, $"is missing, although {orphan.Name} exists. Put it back");
+        }
+    }
+
+    public TimelineRecord? Find(ulong id) => Timelines.FirstOrDefault(timeline => timeline.Id == id);
+
+    /// <exception cref="ArchiveException">There is no such timeline.</exception>
+    public TimelineRecord Numbered(int number) => Timelines.ElementAtOrDefault(number - 1)
+        ?? throw new ArchiveException(
+            ArchiveFailure.NotRestorable, $"The archive has no timeline {number}: it has {Timelines.Count}.");
+
+    /// <summary>The current timeline and those that it follows, newest first.</summary>
+    public IEnumerable<TimelineRecord> History()
+    {
+        for (TimelineRecord? next = Current; next is not null; next = Timelines.ElementAtOrDefault(next.Follows - 1))
+        {
+            yield return next;
+        }
+    }
+
+    /// <summary>Adds a cluster's next timeline. It takes the place of its parent only after a gap.</summary>
+    public Task AddAsync(ArchiveProgress progress, uint restores, CancellationToken token)
+    {
+        TimelineRecord? follows = Find(progress.ParentId) is { } parent && IsLive(parent) && !progress.IsFork
+            && parent.ClusterId == progress.ClusterId
+            ? parent
+            : null;
+        var added = new TimelineRecord
+        {
+            Id = progress.TimelineId,
+            ClusterId = progress.ClusterId,
+            Restores = restores,
+            Follows = follows?.Number ?? 0,
+            Origin = Current is null ? Origin.First : follows is null ? Origin.Fork : Origin.Gap,
+            State = Current is null ? State.Current : follows?.State ?? State.Forked,
+        };
+        return ChangeAsync(timeline => timeline.Number == added.Follows ? State.Ended : timeline.State, added, token);
+    }
+
+    /// <summary>Ends all timelines, and adds an empty one that a cluster may write to.</summary>
+    public Task TakeOverAsync(ulong clusterId, TimelineRecord? source, CancellationToken token)
+    {
+        var added = new TimelineRecord
+        {
+            Id = ArchiveObjects.NewId(),
+            ClusterId = clusterId,
+            Restores = Restores + 1,
+            Follows = (source is null || History().Contains(source) ? Current : source)?.Number ?? 0,
+            Origin = Origin.Takeover,
+        };
+        return ChangeAsync(timeline => IsLive(timeline) ? State.Ended : timeline.State, added, token);
+    }
+
+    /// <summary>Makes a timeline the current one, and rejects those that compete with it.</summary>
+    public Task ChooseAsync(TimelineRecord chosen, CancellationToken token) => ChangeAsync(
+        timeline => timeline.Id == chosen.Id ? State.Current : IsLive(timeline) ? State.Rejected : timeline.State,
+        null,
+        token);
+
+    /// <summary>Writes the same content under the newest key, so that older keys can be retired.</summary>
+    public Task RewriteAsync(CancellationToken token) =>
+        objects.CreateAsync(ObjectNames.Catalog(version + 1), content, token);
+
+    private static bool IsLive(TimelineRecord timeline) => timeline.State is State.Current or State.Forked;
+
+    private async Task ChangeAsync(Func<TimelineRecord, State> stateOf, TimelineRecord? added, CancellationToken token)
+    {
+        await CheckIsCompleteAsync(token).ConfigureAwait(false);
+        CatalogObject next = content.Clone();
+        foreach (TimelineRecord timeline in next.Timelines)
+        {
+            timeline.State = stateOf(timeline);
+        }
+
+        if (added is not null)
+        {
+            added.Number = next.Timelines.Count + 1;
+            next.Timelines.Add(added);
+        }
+
+        // An equal object is this change, whose response was lost.
+        string name = ObjectNames.Catalog(version + 1);
+        if (!await objects.CreateAsync(name, next, token).ConfigureAwait(false)
+            && !next.Equals(await objects.ReadAsync(name, CatalogObject.Parser, token).ConfigureAwait(false)))
+        {
+            throw new ArchiveException(
+                ArchiveFailure.Conflict, "Another cluster or operator has changed the archive meanwhile. Try again.");
+        }
+    }
+}

@@ -1,0 +1,150 @@
+using System.Security.Cryptography;
+using HarmonyDB.Configuration;
+
+namespace HarmonyDB.Archive;
+
+/// <summary>The settings of an archive, as in <c>harmony.archive</c>. docs/backups.md explains them.</summary>
+/// <remarks>Not thread-safe. Do not change them once they are in use.</remarks>
+public sealed class ArchiveOptions
+{
+    private const int KeyBytes = 32;
+
+    /// <summary>
+    /// An existing directory that all members share, <c>s3://BUCKET/PREFIX</c> or <c>azblob://CONTAINER/PREFIX</c>.
+    /// Each database needs its own.
+    /// </summary>
+    public string? Url { get; set; }
+
+    /// <summary>A store to use instead of <see cref="Url"/>. The caller keeps ownership of it.</summary>
+    public IArchiveStore? Store { get; set; }
+
+    /// <summary>
+    /// The encryption keys, each 32 random bytes in base64 (<see cref="NewKey"/>). The first one writes, and all of
+    /// them read. Nothing can be restored without them, so keep them outside the database.
+    /// </summary>
+    public IReadOnlyList<string> Keys { get; set; } = [];
+
+    /// <summary>Whether objects may be unencrypted. They are written that way only if there is no key.</summary>
+    public bool Unencrypted { get; set; }
+
+    /// <summary>How far back every second stays restorable: 1 hour to 10 years. Default: 7 days.</summary>
+    public TimeSpan Retention { get; set; } = TimeSpan.FromDays(7);
+
+    /// <summary>Whether the leader deletes what is beyond <see cref="Retention"/>. Default: true.</summary>
+    public bool Prune { get; set; } = true;
+
+    /// <summary>
+    /// Whether nodes that all have empty data directories restore the archive's newest state and take the archive
+    /// over. They then start a new database only if the archive is reachable and empty.
+    /// </summary>
+    public bool RestoreIfEmpty { get; set; }
+
+    /// <summary>
+    /// How long the archive must have been unchanged for <see cref="RestoreIfEmpty"/>: up to 1 day. Default: 3 minutes.
+    /// An idle cluster writes once a minute, so less than that can restore a database that still runs.
+    /// </summary>
+    public TimeSpan RestoreAfter { get; set; } = TimeSpan.FromMinutes(3);
+
+    /// <summary>The time between two uploads while there are writes: 100 ms to 1 minute. Default: 5 seconds.</summary>
+    public TimeSpan UploadInterval { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// Up to this size, in bytes, each member keeps the log that is not uploaded yet. It never takes more than half of
+    /// the free disk space. Default: 4 GiB.
+    /// </summary>
+    public long MaxBacklogBytes { get; set; } = 4L << 30;
+
+    /// <summary>The assembly-qualified name of a store with a constructor that takes the URL; empty for none.</summary>
+    internal string StoreClass { get; set; } = "";
+
+    /// <summary>The full path, if the archive is a directory.</summary>
+    internal string? Directory => Store is not null || StoreClass.Length > 0 || string.IsNullOrEmpty(Url) ? null
+        : !Url.Contains("://", StringComparison.Ordinal) ? Path.GetFullPath(Url)
+        : Uri.TryCreate(Url, UriKind.Absolute, out Uri? uri) && uri.IsFile ? uri.LocalPath
+        : null;
+
+    /// <summary>Generates a key for <see cref="Keys"/>.</summary>
+    public static string NewKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes));
+
+    /// <summary>The keys in a file, one on each line.</summary>
+    internal static string[] ReadKeyFile(string path)
+    {
+        using var file = new StreamReader(path);
+        char[] text = new char[1 << 16];
+        return new string(text, 0, file.ReadBlock(text))
+            .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    }
+
+    /// <summary>Reads the settings, with the application's changes; null if there is no archive.</summary>
+    internal static ArchiveOptions? From(SettingsReader reader, HarmonySettings node)
+    {
+        TimeSpan longest = TimeSpan.FromDays(3650);
+        var options = new ArchiveOptions
+        {
+            Url = reader.IsOff("harmony.archive.url") ? "" : reader.Text("harmony.archive.url"),
+            StoreClass = reader.Text("harmony.archive.store-class"),
+            Keys = reader.Texts("harmony.archive.keys"),
+            Unencrypted = reader.Switch("harmony.archive.unencrypted"),
+            Retention = reader.Duration("harmony.archive.retention", TimeSpan.Zero, longest),
+            Prune = reader.Switch("harmony.archive.prune"),
+            RestoreIfEmpty = reader.Switch("harmony.archive.restore-if-empty"),
+            RestoreAfter = reader.Duration("harmony.archive.restore-after", TimeSpan.Zero, longest),
+            UploadInterval = reader.Duration("harmony.archive.upload-interval", TimeSpan.Zero, longest),
+            MaxBacklogBytes = reader.Bytes("harmony.archive.max-backlog-bytes", 0, long.MaxValue),
+        };
+        try
+        {
+            string file = reader.FilePath("harmony.archive.key-file");
+            options.Keys = file.Length == 0 ? options.Keys : [.. options.Keys, .. ReadKeyFile(file)];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The message would quote the setting, which may be a key by mistake.
+            reader.Problems.Add($"harmony.archive.key-file cannot be read ({e.GetType().Name}). Check its path.");
+        }
+
+        if (reader.ConfigureArchive is null && options is { Url: "", RestoreIfEmpty: false })
+        {
+            return null;
+        }
+
+        options = reader.ConfigureArchive?.Invoke(options) ?? options;
+        reader.Problems.AddRange(options.Problems());
+        if (options.RestoreIfEmpty && node.ClusterId != 0)
+        {
+            reader.Problems.Add(
+                "harmony.archive.restore-if-empty makes a new cluster id, but harmony.cluster.id pins it. Remove one.");
+        }
+
+        if (options.Directory is { } directory && BackupSettings.IsInside(directory, node.DataDirectory))
+        {
+            reader.Problems.Add(
+                "harmony.archive.url is inside harmony.data-dir, and would be lost with it. Name another disk.");
+        }
+
+        return options;
+    }
+
+    /// <summary>What is wrong, each with its remedy. No text quotes a key or the URL.</summary>
+    internal IEnumerable<string> Problems()
+    {
+        (bool IsWrong, string Text)[] checks =
+        [
+            (Store is null && string.IsNullOrEmpty(Url),
+                "harmony.archive.url is not set. Set it, or ArchiveOptions.Url or Store."),
+            (Keys.Count == 0 && !Unencrypted,
+                "The archive has no key. Set harmony.archive.key-file or ArchiveOptions.Keys; harmony archive new-key "
+                + "prints one. Or set harmony.archive.unencrypted = on."),
+            (!Keys.All(IsKey),
+                "A key of the archive is not 32 bytes in base64. harmony archive new-key prints one."),
+            (Retention.TotalHours is < 1 or > 24 * 3650, "harmony.archive.retention must be from 1h to 3650d."),
+            (RestoreAfter.TotalDays is < 0 or > 1, "harmony.archive.restore-after must be from 0s to 1d."),
+            (UploadInterval.TotalSeconds is < 0.1 or > 60, "harmony.archive.upload-interval must be from 100ms to 1m."),
+            (MaxBacklogBytes < 0, "harmony.archive.max-backlog-bytes must not be negative."),
+        ];
+        return checks.Where(check => check.IsWrong).Select(check => check.Text);
+    }
+
+    private static bool IsKey(string? text) =>
+        Convert.TryFromBase64String(text ?? "", stackalloc byte[KeyBytes], out int length) && length == KeyBytes;
+}

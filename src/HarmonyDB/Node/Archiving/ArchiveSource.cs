@@ -1,0 +1,94 @@
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Archive;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Requests;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.Node;
+
+/// <summary>A member as its archive uses it: the applied state, the log, and marks. Thread-safe.</summary>
+internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, ArchiveObjects objects, NodeLog log)
+{
+    // Appends wait for each read.
+    private const int ReadBytes = 256 << 10;
+
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
+
+    public LocalNode Node => node;
+
+    public ArchiveOptions Options => options;
+
+    public ArchiveObjects Objects => objects;
+
+    public NodeLog Log => log;
+
+    /// <summary>How long a member waits for another before it does that one's work: 30 s by default.</summary>
+    public TimeSpan Patience => 6 * options.UploadInterval;
+
+    /// <summary>How often a member reads the catalog and the manifests: each minute by default.</summary>
+    public TimeSpan SurveyInterval => 12 * options.UploadInterval;
+
+    /// <summary>Reads the store.</summary>
+    public AppliedState Read() => node.Read(read =>
+    {
+        ArchiveRecord record = ArchiveRecords.Read(read);
+        bool isOwn = record.Progress?.ClusterId == node.View.Identity.ClusterId;
+        return new AppliedState(
+            read.Mark, KeyspaceReader.State(read).Hash.Value, record, isOwn ? record.Progress : null);
+    });
+
+    /// <summary>Commits a mark, and waits until this member has applied it.</summary>
+    public async Task MarkAsync(MarkCommand mark, CancellationToken token)
+    {
+        var request = new RequestOptions(node.Settings.Limits.RequestTimeout, UsesSession: false);
+        await node.Gateway.WriteAsync(new Command { Mark = mark }, request, token).ConfigureAwait(false);
+        if (!node.View.IsLeader)
+        {
+            await node.Gateway.ReadIndexAsync(request.Timeout, token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Reads applied entries, about as many bytes as given and at least one entry.</summary>
+    /// <returns>Fewer or none if the log no longer has them.</returns>
+    public async Task<List<Entry>> ReadLogAsync(ulong first, ulong last, long maxBytes, CancellationToken token)
+    {
+        NodeActors actors = await node.Incarnation.ActorsAsync(ReadTimeout, token).ConfigureAwait(false);
+        List<Entry> entries = [];
+        while (first <= last && (entries.Count == 0 || maxBytes > ReadBytes))
+        {
+            var request = new ReadKeptEntries(new LogRead(0, new(first), new(last + 1), ReadBytes, MemberId.None));
+            LogRangeRead read =
+                await actors.Parts.Log.Ask<LogRangeRead>(request, ReadTimeout, token).ConfigureAwait(false);
+            if (read.Entries.Count == 0)
+            {
+                break;
+            }
+
+            entries.AddRange(read.Entries);
+            first += (ulong)read.Entries.Count;
+            maxBytes -= read.Entries.Sum(entry => entry.SizeBytes);
+        }
+
+        return entries;
+    }
+}
+
+/// <summary>One state of a member's store.</summary>
+/// <param name="Index">The applied index.</param>
+/// <param name="Hash">The state hash.</param>
+/// <param name="Record">The archive's record.</param>
+/// <param name="Progress">
+/// Its progress; null if there is none, or if it is that of the cluster before a restore.
+/// </param>
+internal sealed record AppliedState(ulong Index, ulong Hash, ArchiveRecord Record, ArchiveProgress? Progress)
+{
+    /// <summary>Whether the log has a restore point that is not uploaded.</summary>
+    public bool IsUploadDue => Record.Point?.Index > (Progress?.Point?.Index ?? 0);
+
+    /// <summary>Whether that point was asked for.</summary>
+    public bool IsFlushDue =>
+        Record.Point?.Index >= Record.FlushIndex && Record.FlushIndex > (Progress?.Point?.Index ?? 0);
+}
