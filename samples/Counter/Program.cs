@@ -22,7 +22,7 @@ foreach (int port in nodes.Ports)
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
         .WithRemoting("127.0.0.1", port)
         .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{nodes.Ports[0]}"], Roles = ["harmony"] })
-        .WithHarmonyDb(db => db.DataDirectory = nodes.DirectoryOf(port))
+        .WithHarmonyDb(db => (db.DataDirectory, db.Transport) = (nodes.DirectoryOf(port), HarmonyTransport.Sockets))
         .WithActors((system, registry, resolver) =>
             registry.Register<CounterActor>(system.ActorOf(resolver.Props<CounterActor>(), "counter"))));
     hosts.Add(builder.Build());

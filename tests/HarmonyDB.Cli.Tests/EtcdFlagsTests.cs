@@ -238,6 +238,17 @@ public sealed class EtcdFlagsTests : IDisposable
         Assert.Equal(run.Output, (await RunAsync(["config", "show", "-c", await WriteAsync(run.Output)])).Output);
     }
 
+    [Theory]
+    [InlineData("akka.remote.dot-netty.tcp.ssl.certificate.path=n1.pfx", "sockets")]
+    [InlineData("akka.remote.dot-netty.tcp.ssl.certificate.path=.", "dotnetty")]
+    [InlineData("harmony.transport=dotnetty", "dotnetty")]
+    public async Task Transport_IsSockets_UnlessASettingNeedsDotNetty(string setting, string transport)
+    {
+        CommandRun run = await RunAsync(["config", "show", "--set", setting]);
+
+        Assert.Contains($"harmony.transport = {transport}\n", run.Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task ConfigCheck_ReadsTheTlsFiles()
     {

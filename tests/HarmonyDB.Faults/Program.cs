@@ -81,6 +81,7 @@ const string Usage = """
                     --rounds N (9)  --splits N (1) more without a quorum  --nodes N (5), 3 with data  --seed N (random)
       blocked-pool  tasks block the leader's thread pool for 3 s; there must be no election
                     --rounds N (10)  --tasks N (64)  --min-pool-threads N|off (the default setting)
+                    --transport sockets|dotnetty (sockets)
       upgrade       replaces servers of earlier releases one by one under clients, with leader kills and a rollback;
                     then the nodes of a sharded application, one of them without data
                     --release 0.1.0|0.2.0|0.3.0|all (all)  --seed N (random)
@@ -120,7 +121,7 @@ try
 {
     var arguments = new Arguments(
         args,
-        "--splits", "--tasks", "--min-pool-threads", "--settings",
+        "--splits", "--tasks", "--min-pool-threads", "--transport", "--settings",
         "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses",
         "--longest", "--cuts", "--file-system", "--folder",
         "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image", "--release");
@@ -200,7 +201,8 @@ try
             return await BlockedPoolRun.RunAsync(
                 arguments.Number("--rounds", 10, 1, 1_000),
                 arguments.Number("--tasks", 64, 1, 1_000),
-                arguments.Options.GetValueOrDefault("--min-pool-threads"));
+                arguments.Options.GetValueOrDefault("--min-pool-threads"),
+                arguments.Options.GetValueOrDefault("--transport", "sockets"));
         case Application.Verb:
             return await Application.RunAsync(arguments.Text("--settings", ""));
         case "upgrade":

@@ -34,6 +34,26 @@ public abstract class NodeSystems(string transport)
         {{more}}
         """);
 
+    protected string PemSettings(TestCertificate shown, string trustedPem, string more = "")
+    {
+        (string certificate, string key, string trusted) = shown.Write(Folder.FullPath, trustedPem);
+        return $$"""
+            harmony.peer.tls {
+              cert-file = "{{certificate}}", key-file = "{{key}}", trusted-ca-file = "{{trusted}}"
+              {{more}}
+            }
+            """;
+    }
+
+    /// <summary>The settings for a kind of TLS: none, pem or pkcs12. Nodes that share them trust each other.</summary>
+    protected string TlsSettings(string kind)
+    {
+        var root = TestCertificate.Root("root");
+        return kind == "pem" ? PemSettings(root.Issue("n1"), root.Pem)
+            : kind == "pkcs12" ? TestCertificates.For("127.0.0.1")
+            : "";
+    }
+
     /// <summary>Creates a system with all of Akka.NET's serializers, which ends with the test.</summary>
     protected ActorSystem Create(Config config) => Keep(HarmonyConfig.CreateActorSystem(config));
 

@@ -58,7 +58,7 @@ public abstract class PeerPortTests : NodeSystems
         RaftOf(other, address).Tell(new JsonObject(), ActorRefs.NoSender);
         DeployTo(other, address);
 
-        await AwaitConditionAsync(() => (_jsonObjects, _deployedActors) == (1, 1));
+        await AwaitAssertAsync(() => Assert.Equal((1, 1), (_jsonObjects, _deployedActors)));
     }
 
     private static ActorSelection RaftOf(ActorSystem from, string address) =>

@@ -121,16 +121,8 @@ public abstract class PeerTlsTests(string transport) : NodeSystems(transport)
             .Tell("secret", ActorRefs.NoSender);
     }
 
-    private Config Tls(TestCertificate shown, string trustedPem, string more = "")
-    {
-        (string certificate, string key, string trusted) = shown.Write(Folder.FullPath, trustedPem);
-        return NodeConfig($$"""
-            harmony.peer.tls {
-              cert-file = "{{certificate}}", key-file = "{{key}}", trusted-ca-file = "{{trusted}}"
-              {{more}}
-            }
-            """);
-    }
+    private Config Tls(TestCertificate shown, string trustedPem, string more = "") =>
+        NodeConfig(PemSettings(shown, trustedPem, more));
 
     public sealed class OnSockets() : PeerTlsTests("sockets");
 

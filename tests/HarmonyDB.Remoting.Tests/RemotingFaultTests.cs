@@ -9,11 +9,17 @@ namespace HarmonyDB.Remoting.Tests;
 
 public abstract class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
 {
+    private const string QuickDeathWatch = """
+        akka.remote.watch-failure-detector {
+          heartbeat-interval = 200ms, expected-response-after = 1s, acceptable-heartbeat-pause = 4s
+        }
+        """;
+
     private readonly List<ActorSystem> _peers = [];
     private readonly string _transport;
 
     protected RemotingFaultTests(string transport)
-        : base(RemoteSystem.Config(more: RemoteSystem.On(transport)), "local")
+        : base(RemoteSystem.Config(more: RemoteSystem.On(transport) + QuickDeathWatch), "local")
     {
         _transport = RemoteSystem.On(transport);
     }

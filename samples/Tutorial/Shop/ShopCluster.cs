@@ -17,6 +17,7 @@ public static class ShopCluster
         string[] seeds = [.. Enumerable.Range(5201, 3).Select(port => $"akka.tcp://shop@127.0.0.1:{port}")];
         return akka
             .WithRemoting("127.0.0.1", 5200 + node)
+            .AddHocon("harmony.transport = sockets", HoconAddMode.Prepend)
             .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] });
     }
 }

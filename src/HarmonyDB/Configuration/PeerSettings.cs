@@ -29,6 +29,7 @@ public sealed record PeerSettings
             Transport = TransportSettings.From(reader),
             UrlScheme = reader.Text("harmony.peer.url-scheme"),
         };
+        TransportSettings.CheckChoice(reader);
         if (settings.UrlScheme is not ("tcp" or "http" or "https"))
         {
             reader.Problems.Add($"harmony.peer.url-scheme is \"{settings.UrlScheme}\"; it must be tcp, http or https.");

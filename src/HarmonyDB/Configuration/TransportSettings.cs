@@ -16,7 +16,13 @@ internal readonly record struct TransportSettings(bool UsesSockets, int MaxConne
         "certificate.path", "certificate.password", "certificate.store-name", "certificate.store-location",
     ];
 
-    public static TransportSettings From(SettingsReader reader)
+    public static TransportSettings From(SettingsReader reader) => new(
+        reader.Text(Path) == "sockets",
+        reader.Number("harmony.peer.max-connections", 1, 1 << 16),
+        reader.Bytes("harmony.peer.max-backlog-bytes", 64 << 10, 16L << 30));
+
+    /// <summary>Adds a problem unless the chosen transport is the ActorSystem's, or will be by default.</summary>
+    public static void CheckChoice(SettingsReader reader)
     {
         string name = reader.Text(Path);
         string? problem = (name, reader.TransportClass) switch
@@ -35,11 +41,6 @@ internal readonly record struct TransportSettings(bool UsesSockets, int MaxConne
         {
             reader.Problems.Add(problem);
         }
-
-        return new TransportSettings(
-            name == "sockets",
-            reader.Number("harmony.peer.max-connections", 1, 1 << 16),
-            reader.Bytes("harmony.peer.max-backlog-bytes", 64 << 10, 16L << 30));
     }
 
     /// <summary>Whether any database asks for sockets, which then serve the whole ActorSystem.</summary>

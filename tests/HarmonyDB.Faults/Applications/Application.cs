@@ -58,6 +58,7 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
     {
         var lease = new HarmonyLeaseOption();
         akka.AddHocon(settings.Hocon, HoconAddMode.Prepend)
+            .AddHocon("harmony.transport = sockets", HoconAddMode.Append)
             .WithRemoting(settings.Host, settings.Port)
             .WithClustering(new()
             {

@@ -8,14 +8,15 @@ namespace HarmonyDB.Faults.Applications;
 /// </summary>
 internal static class BlockedPoolRun
 {
-    public static async Task<int> RunAsync(int rounds, int tasks, string? minPoolThreads)
+    public static async Task<int> RunAsync(int rounds, int tasks, string? minPoolThreads, string transport)
     {
         Console.WriteLine($"blocked-pool: {tasks} tasks block the leader's pool for "
-            + $"{Application.BlockTime.TotalSeconds} s, {rounds} times");
+            + $"{Application.BlockTime.TotalSeconds} s, {rounds} times, on {transport}");
         int unblocked = 0, elections = 0;
         using var cluster = new ApplicationCluster(
             network: null,
-            minPoolThreads is null ? "" : $"harmony.min-pool-threads = \"{minPoolThreads}\"",
+            $"harmony.transport = \"{transport}\"\n"
+                + (minPoolThreads is null ? "" : $"harmony.min-pool-threads = \"{minPoolThreads}\""),
             (_, report) => Interlocked.Add(ref unblocked, report is UnblockedReport ? 1 : 0));
         await cluster.CompleteAsync();
         (ApplicationProcess leader, ulong term) = await SettleAsync(cluster);

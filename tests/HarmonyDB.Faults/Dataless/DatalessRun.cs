@@ -31,6 +31,7 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
             cluster.Nodes.Select(n => $$"""{ name = {{n.Name}}, raft-address = "{{cluster.RaftAddress(n)}}" }""");
         using var system = ActorSystem.Create("harmony", HarmonyConfig.ForRemoting(HarmonyConfig.Parse($$"""
             harmony.cluster.members = [{{string.Join(", ", members)}}]
+            harmony.transport = sockets
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }
             """)));

@@ -55,6 +55,8 @@ internal static class JournalNode
         }
         """;
 
+    public const string DatabaseSettings = "transport = sockets, log.segment-bytes = 4MiB";
+
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Runs a node.</summary>
@@ -73,7 +75,7 @@ internal static class JournalNode
             .AddHocon(Settings, HoconAddMode.Prepend)
             .WithRemoting(own[0], int.Parse(own[1], provider: null))
             .WithClustering(new() { SeedNodes = seeds, Roles = [index < Members ? "harmony" : "web"] })
-            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, "log.segment-bytes = 4MiB"))
+            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, DatabaseSettings))
             .WithHarmonyPersistence()
             .WithHarmonyProjection(_ => new HashChain { Tag = Tag })
             .WithShardRegion<Entity>(

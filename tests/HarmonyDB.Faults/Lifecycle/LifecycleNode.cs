@@ -47,7 +47,7 @@ internal sealed class LifecycleNode(IServiceProvider services)
             .AddHocon(JournalNode.Settings, HoconAddMode.Prepend)
             .WithRemoting(own[0], int.Parse(own[1], provider: null))
             .WithClustering(new() { Roles = ["harmony"] })
-            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, "log.segment-bytes = 4MiB"))
+            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, DatabaseSettings))
             .WithHarmonyPersistence()
             .WithShardRegion<Entity>(
                 "entities",

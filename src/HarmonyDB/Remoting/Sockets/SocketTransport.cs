@@ -38,9 +38,12 @@ internal sealed class SocketTransport : Transport
         var reader = new SettingsReader(system.Settings.Config.WithFallback(HarmonyConfig.Reference));
         var own = TransportSettings.From(reader);
         var pem = PeerTlsSettings.From(reader);
-        if (system.Settings.Setup.Get<DotNettySslSetup>().HasValue)
+        string? unsupported = system.Settings.Setup.Get<DotNettySslSetup>().HasValue
+            ? $"a {nameof(DotNettySslSetup)}"
+            : TransportSettings.FindUnsupported(reader);
+        if (unsupported is not null)
         {
-            reader.Problems.Add(TransportSettings.Unsupported($"a {nameof(DotNettySslSetup)}"));
+            reader.Problems.Add(TransportSettings.Unsupported(unsupported));
         }
 
         bool usesTls = reader.UsesPeerTls;
