@@ -9,6 +9,12 @@ public sealed class ArchiveOptions
 {
     private const int KeyBytes = 32;
 
+    private static readonly (TimeSpan Min, TimeSpan Max) Retentions = (TimeSpan.FromHours(1), TimeSpan.FromDays(3650));
+    private static readonly (TimeSpan Min, TimeSpan Max) Intervals =
+        (TimeSpan.FromSeconds(0.1), TimeSpan.FromMinutes(1));
+    private static readonly (TimeSpan Min, TimeSpan Max) RestoreDelays =
+        (TimeSpan.FromMilliseconds(1), TimeSpan.FromDays(1));
+
     /// <summary>
     /// An existing directory that all members share, <c>s3://BUCKET/PREFIX</c> or <c>azblob://CONTAINER/PREFIX</c>.
     /// Each database needs its own.
@@ -40,8 +46,8 @@ public sealed class ArchiveOptions
     public bool RestoreIfEmpty { get; set; }
 
     /// <summary>
-    /// How long the archive must have been unchanged for <see cref="RestoreIfEmpty"/>: up to 1 day. Default: 3 minutes.
-    /// An idle cluster writes once a minute, so less than that can restore a database that still runs.
+    /// How long the archive must have been unchanged for <see cref="RestoreIfEmpty"/>: 1 ms to 1 day, and 3 minutes
+    /// by default. An idle cluster writes once a minute, so less than that can restore a database that still runs.
     /// </summary>
     public TimeSpan RestoreAfter { get; set; } = TimeSpan.FromMinutes(3);
 
@@ -78,19 +84,18 @@ public sealed class ArchiveOptions
     /// <summary>Reads the settings, with the application's changes; null if there is no archive.</summary>
     internal static ArchiveOptions? From(SettingsReader reader, HarmonySettings node)
     {
-        TimeSpan longest = TimeSpan.FromDays(3650);
         var options = new ArchiveOptions
         {
             Url = reader.IsOff("harmony.archive.url") ? "" : reader.Text("harmony.archive.url"),
             StoreClass = reader.Text("harmony.archive.store-class"),
             Keys = reader.Texts("harmony.archive.keys"),
             Unencrypted = reader.Switch("harmony.archive.unencrypted"),
-            Retention = reader.Duration("harmony.archive.retention", TimeSpan.Zero, longest),
+            Retention = reader.Duration("harmony.archive.retention", Retentions.Min, Retentions.Max),
             Prune = reader.Switch("harmony.archive.prune"),
             RestoreIfEmpty = reader.Switch("harmony.archive.restore-if-empty"),
-            RestoreAfter = reader.Duration("harmony.archive.restore-after", TimeSpan.Zero, longest),
-            UploadInterval = reader.Duration("harmony.archive.upload-interval", TimeSpan.Zero, longest),
-            MaxBacklogBytes = reader.Bytes("harmony.archive.max-backlog-bytes", 0, long.MaxValue),
+            RestoreAfter = reader.Duration("harmony.archive.restore-after", RestoreDelays.Min, RestoreDelays.Max),
+            UploadInterval = reader.Duration("harmony.archive.upload-interval", Intervals.Min, Intervals.Max),
+            MaxBacklogBytes = reader.Bytes("harmony.archive.max-backlog-bytes", 1, long.MaxValue),
         };
         try
         {
@@ -103,13 +108,15 @@ public sealed class ArchiveOptions
             reader.Problems.Add($"harmony.archive.key-file cannot be read ({e.GetType().Name}). Check its path.");
         }
 
-        if (reader.ConfigureArchive is null && options is { Url: "", RestoreIfEmpty: false })
+        bool isOn = reader.ConfigureArchive is not null || options is not { Url: "", RestoreIfEmpty: false };
+        options = reader.ConfigureArchive?.Invoke(options) ?? options;
+        string[] problems = [.. options.Problems(isOn)];
+        reader.Problems.AddRange(problems);
+        if (!isOn || problems.Length > 0)
         {
             return null;
         }
 
-        options = reader.ConfigureArchive?.Invoke(options) ?? options;
-        reader.Problems.AddRange(options.Problems());
         if (options.RestoreIfEmpty && node.ClusterId != 0)
         {
             reader.Problems.Add(
@@ -126,24 +133,30 @@ public sealed class ArchiveOptions
     }
 
     /// <summary>What is wrong, each with its remedy. No text quotes a key or the URL.</summary>
-    internal IEnumerable<string> Problems()
+    internal IEnumerable<string> Problems(bool isOn = true)
     {
         (bool IsWrong, string Text)[] checks =
         [
-            (Store is null && string.IsNullOrEmpty(Url),
-                "harmony.archive.url is not set. Set it, or ArchiveOptions.Url or Store."),
-            (Keys.Count == 0 && !Unencrypted,
-                "The archive has no key. Set harmony.archive.key-file or ArchiveOptions.Keys; harmony archive new-key "
-                + "prints one. Or set harmony.archive.unencrypted = on."),
-            (!Keys.All(IsKey),
-                "A key of the archive is not 32 bytes in base64. harmony archive new-key prints one."),
-            (Retention.TotalHours is < 1 or > 24 * 3650, "harmony.archive.retention must be from 1h to 3650d."),
-            (RestoreAfter.TotalDays is < 0 or > 1, "harmony.archive.restore-after must be from 0s to 1d."),
-            (UploadInterval.TotalSeconds is < 0.1 or > 60, "harmony.archive.upload-interval must be from 100ms to 1m."),
-            (MaxBacklogBytes < 0, "harmony.archive.max-backlog-bytes must not be negative."),
+            (isOn && Store is null && (string.IsNullOrWhiteSpace(Url) || Url.Any(char.IsControl)),
+                "harmony.archive.url is not set to a directory or a URL. Set it, or ArchiveOptions.Url or Store."),
+            (isOn && Keys is null or [] && !Unencrypted,
+                "harmony.archive.url needs a key. Set harmony.archive.key-file or ArchiveOptions.Keys; harmony archive "
+                + "new-key prints one. Or set harmony.archive.unencrypted = on."),
+            (Keys?.All(IsKey) != true,
+                "harmony.archive.keys or key-file has a key that is not 32 bytes in base64. harmony archive new-key "
+                + "prints one."),
+            (StoreClass.Length > 0 && !StoreClass.Contains(',', StringComparison.Ordinal),
+                "harmony.archive.store-class must have the form \"Namespace.Type, Assembly\"."),
+            (IsOutside(Retention, Retentions), "harmony.archive.retention must be from 1h to 3650d."),
+            (IsOutside(RestoreAfter, RestoreDelays), "harmony.archive.restore-after must be from 1ms to 1d."),
+            (IsOutside(UploadInterval, Intervals), "harmony.archive.upload-interval must be from 100ms to 1m."),
+            (MaxBacklogBytes < 1, "harmony.archive.max-backlog-bytes must be positive."),
         ];
         return checks.Where(check => check.IsWrong).Select(check => check.Text);
     }
+
+    private static bool IsOutside(TimeSpan value, (TimeSpan Min, TimeSpan Max) range) =>
+        value < range.Min || value > range.Max;
 
     private static bool IsKey(string? text) =>
         Convert.TryFromBase64String(text ?? "", stackalloc byte[KeyBytes], out int length) && length == KeyBytes;

@@ -29,8 +29,11 @@ internal sealed class VolumeMishaps(Orchestrator world, SimulatedRandom random)
     /// <inheritdoc cref="RevertAll()"/>
     public void RevertAll(bool isNewestLate)
     {
+        // A member that was just removed may still run.
+        Raft.Configuration members = world.Leader.Raft!.Configuration;
         SimulatedNode newest = random.Pick(world.Followers);
-        SimulatedNode[] older = [.. world.Running.Where(node => node != newest && node.CanRead)];
+        SimulatedNode[] older =
+            [.. world.Running.Where(node => node != newest && node.CanRead && members.IsMember(node.Raft!.Id))];
         VolumeImage[] volumes = Array.ConvertAll(older, node =>
         {
             world.Run(random.Next(200) / 1000.0);

@@ -47,7 +47,7 @@ internal sealed class ArchiveScenario : IDisposable
           store-class = "{{typeof(MemoryArchiveStore).FullName}}, HarmonyDB.Tests"
           keys = ["{{Key}}"]
           upload-interval = 100ms
-          restore-after = 0s
+          restore-after = 1ms
           prune = off
         }
         {{more}}

@@ -33,7 +33,7 @@ public sealed class OperationTableTests
 
     private static readonly string[] AlwaysAdmitted =
     [
-        "lease_checkpoint", "session_register", "session_expire", "hash_check", "hash_report", "alarm",
+        "lease_checkpoint", "session_register", "session_expire", "hash_check", "hash_report", "alarm", "mark",
         .. OfVersion2.Where(name => name.StartsWith("auth.", StringComparison.Ordinal)),
     ];
 
@@ -42,7 +42,7 @@ public sealed class OperationTableTests
     {
         int expected = OfVersion1.Contains(operation.Name) ? ClusterVersion.V1
             : OfVersion2.Contains(operation.Name) ? ClusterVersion.V2
-            : ClusterVersion.V3;
+            : ClusterVersion.V4;
         Assert.Equal(expected, ClusterVersion.RequiredBy(operation.Command));
     });
 
