@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using HarmonyDB.Dispatch;
 
 namespace HarmonyDB.Remoting.Sockets;
 
@@ -151,6 +152,7 @@ internal sealed class SocketConnection(
         // A closing connection reads to the end: unread bytes would cause a reset, and the peer could lose frames.
         while (frames.WaitForFrame())
         {
+            using var scope = InlineScope.Open();
             while (frames.HasFrame)
             {
                 ReadOnlySpan<byte> payload = frames.Take();
@@ -159,8 +161,6 @@ internal sealed class SocketConnection(
                     ReadHandlerSource.Task.Result.Notify(new InboundPayload(ByteString.CopyFrom(payload)));
                 }
             }
-
-            // All frames of this read are delivered. The thread holds no lock, and blocks next.
         }
     }
 
