@@ -32,9 +32,9 @@ internal sealed class SocketStream : Stream
 
     public override bool CanSeek => false;
 
-    public override long Length => throw new NotSupportedException();
+    public override long Length => throw new NotSupportedException("A socket cannot seek.");
 
-    public override long Position { get => Length; set => throw new NotSupportedException(); }
+    public override long Position { get => Length; set => throw new NotSupportedException("A socket cannot seek."); }
 
     public SocketError Connect(IPEndPoint endpoint)
     {
@@ -89,9 +89,10 @@ internal sealed class SocketStream : Stream
 
     public override void Flush() => Unsent.Flush();
 
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+    public override long Seek(long offset, SeekOrigin origin) =>
+        throw new NotSupportedException("A socket cannot seek.");
 
-    public override void SetLength(long value) => throw new NotSupportedException();
+    public override void SetLength(long value) => throw new NotSupportedException("A socket cannot seek.");
 
     public void Shutdown(SocketShutdown how)
     {
