@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands;
+using HarmonyDB.Cli.Commands.Archive;
 using HarmonyDB.Cli.Commands.Auth;
 using HarmonyDB.Cli.Commands.Bench;
 using HarmonyDB.Cli.Commands.Collections;
@@ -109,6 +110,9 @@ internal sealed class HarmonyCommandLine
         var upgrade = new Command("upgrade", "Upgrade a running cluster.");
         _root.Add(upgrade);
         Add(upgrade, new UpgradeFinalizeCommand(host, _globals));
+        AddGroup(
+            new Command("archive", "Inspect the continuous archive, and restore a point in time."),
+            ArchiveCommand.All(host, _globals));
         var snapshot = new Command("snapshot", "Save, verify and restore snapshots.");
         _root.Add(snapshot);
         Add(snapshot, new SnapshotSaveCommand(host, _globals));

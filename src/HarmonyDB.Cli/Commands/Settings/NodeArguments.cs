@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Akka.Configuration;
+using HarmonyDB.Archive;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Flags;
 using HarmonyDB.Cli.Errors;
@@ -109,12 +110,20 @@ internal sealed class NodeArguments(CommandHost host)
         }
     }
 
+    // The archive's store rejects a URL with a credential, before a command can print it.
+    private static HarmonySettings Check(Config config)
+    {
+        HarmonySettings settings = HarmonyNode.Check(config);
+        _ = settings.Archive is { } archive ? ArchiveStores.Open(archive) : null;
+        return settings;
+    }
+
     private LoadedConfig FromFile(string file, string[] overrides)
     {
         Config config = file.Length > 0
             ? HarmonyConfig.LoadForNode(file, overrides, Warn)
             : throw new ConfigurationProblemException("--config needs the name of a file.");
-        return new LoadedConfig(config, HarmonyNode.Check(config), Path.GetFullPath(file));
+        return new LoadedConfig(config, Check(config), Path.GetFullPath(file));
     }
 
     private LoadedConfig FromFlags(EtcdTranslation translation, string[] overrides)
@@ -130,7 +139,7 @@ internal sealed class NodeArguments(CommandHost host)
         {
             Config config = HarmonyConfig.WithOverrides(translation.Config, overrides, Warn);
             string source = flags["config-file"] ?? (flags.Given.Any() ? "etcd's flags" : "defaults");
-            return new LoadedConfig(config, HarmonyNode.Check(config), source);
+            return new LoadedConfig(config, Check(config), source);
         }
         catch (ConfigurationProblemException exception)
         {

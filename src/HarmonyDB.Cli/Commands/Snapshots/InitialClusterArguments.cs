@@ -26,6 +26,9 @@ internal sealed class InitialClusterArguments
         HelpName = "URL",
     };
 
+    /// <summary>The option that lists the members.</summary>
+    public Option<string> List => _cluster;
+
     public void AddTo(Command command)
     {
         command.Add(_cluster);

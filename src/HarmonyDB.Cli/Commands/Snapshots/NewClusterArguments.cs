@@ -4,7 +4,7 @@ using HarmonyDB.DataFolder;
 
 namespace HarmonyDB.Cli.Commands.Snapshots;
 
-/// <summary>The options that <c>snapshot restore</c> and <c>recover</c> share.</summary>
+/// <summary>The options that the restore commands and <c>recover</c> share.</summary>
 /// <param name="needsMember">Whether the name must be given, as there is no old member to take it from.</param>
 internal sealed class NewClusterArguments(bool needsMember)
 {
@@ -41,9 +41,12 @@ internal sealed class NewClusterArguments(bool needsMember)
             + "clients read again.",
     };
 
+    /// <summary>The options that describe the member.</summary>
+    public Option[] MemberOptions => [_name, _raftAddress, _clientUrls];
+
     public void AddTo(Command command)
     {
-        foreach (var option in (Option[])[_name, _raftAddress, _clientUrls, _bumpRevision, _markCompacted])
+        foreach (var option in (Option[])[.. MemberOptions, _bumpRevision, _markCompacted])
         {
             command.Add(option);
         }
@@ -52,13 +55,14 @@ internal sealed class NewClusterArguments(bool needsMember)
     /// <summary>Runs the work with the given options, and shows its progress.</summary>
     public Task<T> RunAsync<T>(
         Terminal terminal, string title, ParseResult arguments, Func<NewClusterOptions, T> work) =>
-        SnapshotFiles.RunAsync(terminal, title, progress => work(new NewClusterOptions
-        {
-            Name = arguments.GetValue(_name),
-            RaftAddress = arguments.GetValue(_raftAddress),
-            ClientUrls = arguments.GetValue(_clientUrls) is { Length: > 0 } urls ? urls : null,
-            BumpRevision = arguments.GetValue(_bumpRevision),
-            MarkCompacted = arguments.GetValue(_markCompacted),
-            Progress = progress,
-        }));
+        SnapshotFiles.RunAsync(terminal, title, progress => work(Read(arguments) with { Progress = progress }));
+
+    public NewClusterOptions Read(ParseResult arguments) => new()
+    {
+        Name = arguments.GetValue(_name),
+        RaftAddress = arguments.GetValue(_raftAddress),
+        ClientUrls = arguments.GetValue(_clientUrls) is { Length: > 0 } urls ? urls : null,
+        BumpRevision = arguments.GetValue(_bumpRevision),
+        MarkCompacted = arguments.GetValue(_markCompacted),
+    };
 }
