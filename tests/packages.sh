@@ -81,6 +81,10 @@ for name in "${libraries[@]}"; do
   ! grep -qF '<description>Package Description' "$package"/*.nuspec || fail "the project $name has no Description"
   grep -qF "lib/net10.0/$name.pdb" "$feed/$name.$version.snupkg" || fail "the package $name has no symbols"
 done
+for name in HarmonyDB.Archive.{S3,Azure}; do
+  [ "$(grep -o 'id="HarmonyDB[^"]*' "$work/cache/${name,,}/$version"/*.nuspec)" = 'id="HarmonyDB.Abstractions' ] ||
+    fail "the package $name needs more of HarmonyDB than its abstractions"
+done
 echo "${#libraries[@]} packages of version $version: ${libraries[*]}"
 
 (cd "$work" && dotnet out/Counter.dll) | tee "$work/output" || fail "the sample failed against the packages"
@@ -99,4 +103,8 @@ dotnet pack src/HarmonyDB.Cli -c Release --no-build -o "$feed" -m:1 --nologo -v 
 [ "$("$work/tool/harmony" --version)" = "harmony $version" ] || fail "the installed tool does not report $version"
 [ -n "$(find "$work/tool" -path '*/any/samples/unicode/UnicodeData.txt')" ] ||
   fail "the tool is not for every platform, or lacks the demo's data"
+for url in s3://bucket 'azblob://container?endpoint=https://127.0.0.1'; do
+  "$work/tool/harmony" config check --set "harmony.archive.url=$url" --set harmony.archive.unencrypted=on >/dev/null ||
+    fail "the tool has no store for $url"
+done
 "$work/tool/harmony" completion bash | bash -n || fail "the tool's completion script is invalid"
