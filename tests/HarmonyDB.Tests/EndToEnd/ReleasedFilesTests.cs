@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Fixtures;
@@ -7,6 +8,7 @@ using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Tests.Archive;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
@@ -50,6 +52,24 @@ public sealed class ReleasedFilesTests : IDisposable
             Assert.Equal(4, await database.FinalizeUpgradeAsync());
         });
         Assert.Equal(KeyspaceLayout.NewestFormat, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
+    }
+
+    [Fact]
+    public async Task Archive_WaitsForTheUpgrade_AndThenHoldsAllKeys()
+    {
+        using var scenario = new ArchiveScenario();
+        await RunAsync("data", scenario.Hocon("harmony.cluster.auto-upgrade = off"), async database =>
+        {
+            await Assert.ThrowsAsync<ClusterVersionException>(() => database.MarkArchiveAsync("early"));
+            Assert.Contains("upgrade finalize", ((HarmonyDb)database).Archive!.Problem, StringComparison.Ordinal);
+
+            await database.FinalizeUpgradeAsync();
+            await database.MarkArchiveAsync("upgraded");
+        });
+
+        await scenario.Archive.RestoreAsync(_folder.File("restored"), new() { Name = "n1" });
+        await RunAsync("restored", "", async database =>
+            Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.LastRevision), await KeysAsync(database)));
     }
 
     [Fact]

@@ -12,6 +12,7 @@ namespace HarmonyDB.Node;
 internal sealed class BaseUploader(ArchiveSource source)
 {
     private const long MinLogBytes = 1L << 30;
+    private const int MaxPartAttempts = 3;
 
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
 
@@ -134,11 +135,28 @@ internal sealed class BaseUploader(ArchiveSource source)
             if (isEnd || length + SnapshotWindow.ChunkBytes > part.Length)
             {
                 string name = ObjectNames.Part(timeline, manifest, ++manifest.Parts);
-                await source.Objects.CreateAsync(name, part.AsSpan(0, length), token).ConfigureAwait(false);
+                await CreatePartAsync(name, part.AsMemory(0, length), token).ConfigureAwait(false);
                 (manifest.Bytes, length) = (manifest.Bytes + (ulong)length, 0);
             }
 
             yield return data;
+        }
+    }
+
+    // A large base has thousands of parts, and must not begin again for one failed request.
+    private async Task CreatePartAsync(string name, ReadOnlyMemory<byte> part, CancellationToken token)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await source.Objects.CreateAsync(name, part.Span, token).ConfigureAwait(false);
+                return;
+            }
+            catch (ArchiveException) when (attempt < MaxPartAttempts)
+            {
+                await Task.Delay(source.Options.UploadInterval, token).ConfigureAwait(false);
+            }
         }
     }
 
