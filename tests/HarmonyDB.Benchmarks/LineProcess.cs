@@ -44,6 +44,9 @@ internal sealed class LineProcess : IDisposable
     /// <summary>Ends its input, on which it stops gracefully.</summary>
     public void Stop() => _process.CloseInput();
 
+    /// <summary>Waits until it has exited.</summary>
+    public Task EndedAsync() => _ended.WaitAsync(Limit, _cancellationToken);
+
     /// <summary>SIGKILL.</summary>
     public void Dispose() => _process.Dispose();
 

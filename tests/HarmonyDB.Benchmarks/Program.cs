@@ -1,4 +1,5 @@
 using HarmonyDB.Benchmarks;
+using HarmonyDB.Benchmarks.Archive;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Cluster.Bare;
@@ -65,6 +66,10 @@ const string Usage = """
                 --events N (1000000)  --seconds N (3) per round of latency  --rounds N (9) of latency and takeovers
                 --only FIGURE,... such as catchup,p99,takeover,idle,scale
                 --peer marten|none (marten)  --warm-up N (40) seconds for latency  --dir DIR (temporary)  --check
+      archive   what continuous backup costs and loses, and a restore against PostgreSQL's (postgresql 15+ and zstd)
+                --events N (5000000) and --log-percent N (20) of them after the base, for memory and restore
+                --in-flight N (1000) actors  --seconds N (5), --rounds N (5) and --warm-up N (30) of write-rate
+                --only loss,write-rate,memory,restore  --dir DIR (temporary)  --check
       store     the embedded store against LMDB and SQLite called from C (needs gcc, liblmdb-dev and libsqlite3-dev)
                 --keys N (1000000)  --rounds N (5)  --only FIGURE,...  --dir DIR (temporary)
                 --open-mib N (1024) file size for open-ms  --check
@@ -92,7 +97,7 @@ try
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib",
-        "--entries", "--peer",
+        "--entries", "--peer", "--log-percent",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
         "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon");
     using var network = new Network(arguments);
@@ -183,6 +188,9 @@ try
                 return await large.RunAsync(args.Contains(Check));
             }
 
+        case ArchiveBenchmark.Verb:
+            StopGracefully();
+            return await new ArchiveBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));
         case JournalNode.Verb:
             return await JournalNode.RunAsync(arguments);
         case ProjectionsBenchmark.Verb:

@@ -20,6 +20,7 @@ internal sealed class ActorLoads(ActorSystem system)
     {
         ["rate", var actors, var ms, .. var tag] =>
             [await RateAsync((int)Number(actors), Number(ms), tag.FirstOrDefault())],
+        ["json-rate", var actors, var ms] => [await RateAsync((int)Number(actors), Number(ms), null, isJson: true)],
         ["random", var actors, var inFlight, var ms] =>
             [await RandomRateAsync((int)Number(actors), (int)Number(inFlight), Number(ms))],
         ["compiling"] => [JitInfo.GetCompilationTime().TotalSeconds],
@@ -68,13 +69,13 @@ internal sealed class ActorLoads(ActorSystem system)
     }
 
     // Each actor writes one event after the other.
-    private async Task<double> RateAsync(int count, long milliseconds, string? tag)
+    private async Task<double> RateAsync(int count, long milliseconds, string? tag, bool isJson = false)
     {
         IActorRef[] actors = await StartAsync(count, tag);
         long started = Stopwatch.GetTimestamp();
         using var stop = new CancellationTokenSource(TimeSpan.FromMilliseconds(milliseconds));
-        long[] events = await Task.WhenAll(
-            actors.Select(actor => AskAsync(actor, new EventWriter.Write(long.MaxValue, Stop: stop.Token))));
+        var write = new EventWriter.Write(long.MaxValue, IsJson: isJson, Stop: stop.Token);
+        long[] events = await Task.WhenAll(actors.Select(actor => AskAsync(actor, write)));
         double rate = events.Sum() / Stopwatch.GetElapsedTime(started).TotalSeconds;
         Stop(actors);
         return rate;

@@ -6,7 +6,7 @@ using Akka.Persistence.Journal;
 namespace HarmonyDB.Benchmarks.Journal;
 
 /// <summary>
-/// A persistent actor that writes events of 200 bytes. Each begins with the time at which it was persisted.
+/// A persistent actor that writes events of 200 bytes: JSON, or the time of its Persist and random bytes.
 /// </summary>
 internal sealed class EventWriter(string id, string? tag) : UntypedPersistentActor
 {
@@ -31,11 +31,11 @@ internal sealed class EventWriter(string id, string? tag) : UntypedPersistentAct
                 Write rest = write with { Events = write.Events - left };
                 if (left == 1)
                 {
-                    Persist(NextEvent(), _ => Self.Forward(rest));
+                    Persist(NextEvent(write), _ => Self.Forward(rest));
                     break;
                 }
 
-                PersistAll(Enumerable.Range(0, left).Select(_ => NextEvent()), _ =>
+                PersistAll(Enumerable.Range(0, left).Select(_ => NextEvent(write)), _ =>
                 {
                     if (--left == 0)
                     {
@@ -55,8 +55,13 @@ internal sealed class EventWriter(string id, string? tag) : UntypedPersistentAct
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
         Sender.Tell(new Status.Failure(cause));
 
-    private object NextEvent()
+    private object NextEvent(Write write)
     {
+        if (write.IsJson)
+        {
+            return OrderEvents.Data(Random.Shared.Next(1_000_000), (int)LastSequenceNr);
+        }
+
         byte[] data = new byte[EventBytes];
         _random.NextBytes(data);
         BitConverter.TryWriteBytes(data, Stopwatch.GetTimestamp());
@@ -66,7 +71,7 @@ internal sealed class EventWriter(string id, string? tag) : UntypedPersistentAct
     /// <summary>
     /// Writes events, each call after the last has completed. The response is the last sequence number.
     /// </summary>
-    public sealed record Write(long Events, int AtOnce = 1, CancellationToken Stop = default);
+    public sealed record Write(long Events, int AtOnce = 1, bool IsJson = false, CancellationToken Stop = default);
 
     /// <summary>The response is the number of events that were recovered.</summary>
     public sealed record GetRecovered;

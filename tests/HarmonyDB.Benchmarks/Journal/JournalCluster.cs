@@ -17,19 +17,29 @@ internal sealed class JournalCluster(string parent, Network network, Cancellatio
 
     public string DirectoryOf(int node) => Path.Combine(Root, $"n{node}");
 
+    public string AddressOf(int node) => $"127.0.0.1:{_ports[node]}";
+
     /// <summary>Starts the nodes, or starts them again, and waits until they serve.</summary>
-    public Task StartAsync(int nodes, MemoryLimit? limit = null)
+    public Task StartAsync(int nodes, MemoryLimit? limit = null, string hocon = "")
     {
-        Nodes.AddRange(Enumerable.Range(0, nodes).Select(i => Start(i, nodes, "--cgroup", limit?.Path ?? "")));
+        Nodes.AddRange(Enumerable.Range(0, nodes).Select(i => Start(i, nodes, "--cgroup", limit?.Path ?? "", hocon)));
         return Task.WhenAll(Nodes.Select(node => node.AskAsync("ready")));
     }
 
     /// <summary>Adds a learner with an empty directory.</summary>
     public async Task<LineProcess> JoinAsync()
     {
-        await Nodes[0].AskAsync($"add 127.0.0.1:{_ports[Nodes.Count]}");
+        await Nodes[0].AskAsync($"add {AddressOf(Nodes.Count)}");
         Nodes.Add(Start(Nodes.Count, Nodes.Count + 1, "--join", "on"));
         return Nodes[^1];
+    }
+
+    /// <summary>Stops all nodes gracefully.</summary>
+    public async Task StopAsync()
+    {
+        Nodes.ForEach(node => node.Stop());
+        await Task.WhenAll(Nodes.Select(node => node.EndedAsync()));
+        Kill();
     }
 
     /// <summary>Kills all nodes.</summary>
@@ -45,10 +55,10 @@ internal sealed class JournalCluster(string parent, Network network, Cancellatio
         Directory.Delete(Root, recursive: true);
     }
 
-    private LineProcess Start(int node, int members, string option, string value) => new(
+    private LineProcess Start(int node, int members, string option, string value, string hocon = "") => new(
         cancellationToken,
         typeof(JournalNode).Assembly.Location, JournalNode.Verb, "--member", $"{node}", "--dir", DirectoryOf(node),
-        "--ports", string.Join(',', _ports.Take(members)), "--hocon", network.Hocon, option, value);
+        "--ports", string.Join(',', _ports.Take(members)), "--hocon", network.Hocon + hocon, option, value);
 }
 
 /// <summary>Runs the load that a line names in one ActorSystem, and returns its figures.</summary>

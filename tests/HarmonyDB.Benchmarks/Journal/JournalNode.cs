@@ -9,8 +9,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Journal;
 
 /// <summary>
-/// A process of the journal and read benchmarks: a member with default settings, and actors beside it. It runs the load
-/// that each line of its input names.
+/// A process of the journal, read and archive benchmarks: a member with default settings, and actors beside it. It runs
+/// the load that each line of its input names.
 /// </summary>
 internal static class JournalNode
 {

@@ -25,6 +25,7 @@ internal sealed class PostgresServer : IDisposable
                 "PostgreSQL is not installed: apt-get install postgresql, or use --peer none.");
         _directory = Directory.CreateDirectory(Path.Combine(parent, $"harmony-postgres-{Guid.NewGuid():N}")).FullName;
         IReadOnlyList<int> ports = FreePorts.Take(1 + standbys);
+        Port = ports[0];
         ConnectionString = $"Host=127.0.0.1;Port={ports[0]};Username=bench;Database=postgres";
         try
         {
@@ -43,7 +44,7 @@ internal sealed class PostgresServer : IDisposable
             Start("primary", ports[0], standbys > 0 ? "-c synchronous_standby_names='ANY 1 (*)'" : "");
             foreach (int port in ports.Skip(1))
             {
-                Run("pg_basebackup", $"{port}", "-R", "-c", "fast", "-h", "127.0.0.1", $"-p{ports[0]}", "-Ubench");
+                BackUp($"{port}", "-R");
                 Start($"{port}", port, "");
             }
         }
@@ -62,9 +63,35 @@ internal sealed class PostgresServer : IDisposable
 
     public string ConnectionString { get; }
 
+    /// <summary>The port of the server named <c>primary</c>.</summary>
+    public int Port { get; }
+
+    public string PathOf(string name) => Path.Combine(_directory, name);
+
+    /// <summary>Starts the server whose data is in the directory of that name.</summary>
+    public void Start(string server, int port, string settings)
+    {
+        settings += $" -p {port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=''";
+        Run("pg_ctl", server, "start", "--wait", "--log", Path.Combine(_directory, $"{server}.log"), "-o", settings);
+        _started.Add(server);
+    }
+
+    public void Stop(string server, string mode)
+    {
+        Run("pg_ctl", server, "stop", "--wait", "--timeout=600", $"--mode={mode}");
+        _started.Remove(server);
+    }
+
+    /// <summary>Writes a base backup of the primary to a directory.</summary>
+    public void BackUp(string name, params string[] options) =>
+        Run("pg_basebackup", name, [.. options, "-c", "fast", "-h", "127.0.0.1", $"-p{Port}", "-Ubench"]);
+
+    /// <summary>Runs a script as the servers' user, in the parent of their directories.</summary>
+    public void Shell(string script) => RunAsOwner(["sh", "-c", $"cd \"$0\" && {script}", _directory]);
+
     public void Dispose()
     {
-        _started.ForEach(server => Run("pg_ctl", server, "stop", "--wait", "--mode=immediate"));
+        _started.ToList().ForEach(server => Stop(server, "immediate"));
         Directory.Delete(_directory, recursive: true);
     }
 
@@ -79,17 +106,12 @@ internal sealed class PostgresServer : IDisposable
         File.WriteAllText(Path.Combine(data, "pg_hba.conf"), "hostssl all,replication all 127.0.0.1/32 trust\n");
     }
 
-    private void Start(string server, int port, string settings)
-    {
-        settings += $" -p {port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=''";
-        Run("pg_ctl", server, "start", "--wait", "--log", Path.Combine(_directory, $"{server}.log"), "-o", settings);
-        _started.Add(server);
-    }
+    private void Run(string program, string server, params string[] arguments) =>
+        RunAsOwner([Path.Combine(_bin, program), "-D", PathOf(server), .. arguments]);
 
     // PostgreSQL does not run as root.
-    private void Run(string program, string server, params string[] arguments)
+    private static void RunAsOwner(string[] command)
     {
-        string[] command = [Path.Combine(_bin, program), "-D", Path.Combine(_directory, server), .. arguments];
         command = Environment.IsPrivilegedProcess ? ["runuser", "-u", "postgres", "--", .. command] : command;
         SystemCommand.Run(command[0], command[1..]);
     }

@@ -8,14 +8,14 @@ namespace HarmonyDB.Benchmarks.Journal;
 internal delegate Task<double> RateLoad(LoadHost[] hosts, int round);
 
 /// <summary>Warms up HarmonyDB and its peers, and compares their rates in interleaved rounds.</summary>
-internal sealed class RateComparison(Arguments arguments, string unit)
+internal sealed class RateComparison(Arguments arguments, string unit, int defaultRounds = 9, int defaultWarmUp = 75)
 {
     // A warm-up ends when the JIT compilers, which share the CPUs, are busy for less than this share of a round.
     private const double MaxCompilingShare = 0.05;
 
-    private readonly TimeSpan _maxWarmUp = TimeSpan.FromSeconds(arguments.Number("--warm-up", 75, 1, 3600));
+    private readonly TimeSpan _maxWarmUp = TimeSpan.FromSeconds(arguments.Number("--warm-up", defaultWarmUp, 1, 3600));
 
-    public int Rounds { get; } = arguments.Number("--rounds", 9, 1, 1_000);
+    public int Rounds { get; } = arguments.Number("--rounds", defaultRounds, 1, 1_000);
 
     /// <summary>Adds a ratio for each peer that has hosts. Its name ends in the peer's suffix.</summary>
     public async Task RunAsync(

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
+using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 
@@ -19,6 +20,9 @@ internal sealed class StreamLoads(IHarmonyDb database)
     // All streams take their sequence numbers from one counter, so no stream's highest number has to be known.
     private long _sequence;
 
+    /// <summary>Like real ids, the names do not sort in the order of their creation.</summary>
+    public static string NameOf(int stream) => $"account-{(uint)stream * 2654435761:x8}";
+
     /// <summary>Runs the load that a line names, and returns its figures; null if it names none of these.</summary>
     public async Task<double[]?> TryRunAsync(string line) => line.Split(' ') switch
     {
@@ -29,6 +33,11 @@ internal sealed class StreamLoads(IHarmonyDb database)
         ["append", var streams, var hotPercent, var inFlight, var count] =>
             [await AppendRateAsync(Number(streams), Number(hotPercent), Number(inFlight), Number(count))],
         ["read", var streams, var count] => await ReadAsync(Number(streams), Number(count)),
+        ["orders", var streams, var first, var last, var atOnce] =>
+            [await AppendOrdersAsync(Number(streams), Number(first), Number(last), Number(atOnce))],
+        ["events"] => [(await _streams.StatisticsAsync()).Events],
+        ["last-event-ticks"] => [(await _streams.ReadAsync(new EventQuery { Last = 1 }).LastAsync())[^1].Timestamp],
+        ["mark"] => [await database.MarkArchiveAsync("benchmark")],
         ["backup", var path] => [await BackUpAsync(path)],
         ["add", var address] => [(await database.AddMemberAsync(new(address) { IsLearner = true })).Members.Count],
         _ => null,
@@ -41,9 +50,6 @@ internal sealed class StreamLoads(IHarmonyDb database)
     private static ulong LeaderTerm(NodeStatus status) =>
         status.Leader == status.Header.MemberId ? status.Header.RaftTerm : 0;
 
-    // Like real ids, the names do not sort in the order of their creation.
-    private static string NameOf(int stream) => $"account-{(uint)stream * 2654435761:x8}";
-
     private static Task ForEachAsync(int count, int inFlight, Func<int, Task> action) => Parallel.ForAsync(
         0, count, new ParallelOptions { MaxDegreeOfParallelism = inFlight }, (i, _) => new ValueTask(action(i)));
 
@@ -54,9 +60,17 @@ internal sealed class StreamLoads(IHarmonyDb database)
         {
             long first = Interlocked.Add(ref _sequence, count) - count + 1;
             StreamEvent[] events = [.. Enumerable.Range(0, count).Select(i => new StreamEvent(first + i, _data))];
+            isStored = await TryAppendAsync(stream, events);
+        }
+    }
+
+    private async Task<bool> TryAppendAsync(int stream, StreamEvent[] events)
+    {
+        while (true)
+        {
             try
             {
-                isStored = (await _streams.AppendAsync(new AppendRequest(NameOf(stream), events))).Succeeded;
+                return (await _streams.AppendAsync(new AppendRequest(NameOf(stream), events))).Succeeded;
             }
             catch (HarmonyException e) when (e.IsTransient)
             {
@@ -69,6 +83,18 @@ internal sealed class StreamLoads(IHarmonyDb database)
     {
         await ForEachAsync(streams, FillsInFlight, stream => AppendAsync(stream, each));
         return (double)streams * each;
+    }
+
+    // The streams take turns.
+    private async Task<double> AppendOrdersAsync(int streams, int first, int last, int atOnce)
+    {
+        foreach (int[] numbers in Enumerable.Range(first, last - first + 1).Chunk(atOnce))
+        {
+            await ForEachAsync(streams, atOnce == 1 ? 1000 : FillsInFlight, stream => TryAppendAsync(
+                stream, [.. numbers.Select(number => new StreamEvent(number, OrderEvents.Data(stream, number)))]));
+        }
+
+        return streams * (last - first + 1.0);
     }
 
     // A share of the appends goes to every hundredth stream, and the rest to any.
