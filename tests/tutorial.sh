@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Does with samples/Tutorial what docs/tutorial.md tells its reader to do: one local node, three nodes, a killed leader,
-# a backup and a restore. Then checks that samples/ApiByExample prints the outputs of docs/api.md. DocsTests compares
+# and an undone mistake. Then checks that samples/ApiByExample prints the outputs of docs/api.md. DocsTests compares
 # the pages' code with these samples.
 #
 #   dotnet build -c Release && tests/tutorial.sh
@@ -14,6 +14,9 @@ declare -A pids
 trap 'kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$work"' EXIT
 cd "$work"
 export HARMONY_ENDPOINTS=127.0.0.1:5301,127.0.0.1:5302,127.0.0.1:5303
+ARCHIVE_KEY=$(head -c 32 /dev/urandom | base64)
+export ARCHIVE_KEY
+mkdir archive
 
 fail() {
   echo "FAILED: $*"
@@ -60,6 +63,12 @@ expect() {
 
 sell() { expect POST "$1" "{\"till\":\"till-$1\",\"number\":$2}"; }
 
+# mark NODE NAME
+mark() {
+  curl -fsS --noproxy '*' --max-time 90 -o /dev/null -X POST "http://127.0.0.1:510$1/marks/$2" ||
+    fail "the mark $2 did not reach the archive"
+}
+
 has_three_voters() { [ "$(harmony status --cluster 2>&1 | tee status.log | grep -cE ' (leader|follower) +up ')" = 3 ]; }
 
 start false 1
@@ -86,15 +95,24 @@ sell $survivor $((survivor == 3 ? 1 : 3))
 expect GET $survivor 4
 echo "three nodes: they have the first node's events, and survive the leader's kill"
 
-harmony snapshot save shop.snapshot || fail "the snapshot was not saved"
+mistake=$((survivor == 3 ? 2 : 4))
+mark $survivor before-mistake
+sell $survivor $mistake
+expect GET $survivor 5
+
+# With the mistake in the archive, a restore of the newest state would fail this test.
+mark $survivor after-mistake
 stop KILL "${!pids[@]}"
 rm -r data
-harmony snapshot restore shop.snapshot --data-dir data/1 --name local --raft-address localhost:5201 ||
-  fail "the snapshot was not restored"
-start false 1
-expect GET 1 4
-stop TERM 1
-echo "the backup has every sale"
+dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node $survivor --restore before-mistake ||
+  fail "the archive was not restored"
+start false $survivor
+expect GET $survivor 4
+mark $survivor taken-over
+sell $survivor $mistake
+expect GET $survivor 5
+stop TERM $survivor
+echo "the archive: the till and the read model are back before the mistake, and both continue"
 
 dotnet "$root/samples/ApiByExample/$built/ApiByExample.dll" >examples.log 2>&1 || fail "the API's examples failed"
 awk '/^```/ { inside = ($0 == "```text"); next } inside' "$root/docs/api.md" | diff - examples.log ||
