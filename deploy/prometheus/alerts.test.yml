@@ -18,6 +18,9 @@ tests:
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 0+60x30 }
       - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 3x30 }
+      - { series: 'harmonydb_archive_age_seconds{job="harmony"}', values: 75x30 }
+      - { series: 'harmonydb_archive_age_seconds{job="harmony",node="cut-off"}', values: 0+60x30 }
+      - { series: 'harmonydb_archive_degraded{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_projection_lag_seconds{job="harmony",projection="a",version="1"}', values: 2x30 }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 28m, exp_samples: [] }
@@ -39,6 +42,8 @@ tests:
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 7200+60x30 }
       - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 0+1x30 }
+      - { series: 'harmonydb_archive_age_seconds{job="harmony"}', values: 0+60x30 }
+      - { series: 'harmonydb_archive_degraded{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_projection_lag_seconds{job="harmony",projection="a",version="1"}', values: 0+60x30 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -55,4 +60,6 @@ tests:
           - { labels: '{alertname="HarmonyDBFilesQuarantined"}', value: 1 }
           - { labels: '{alertname="HarmonyDBBackupTooOld"}', value: 1 }
           - { labels: '{alertname="HarmonyDBBackupsFailing"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBArchiveTooOld"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBArchiveDegraded"}', value: 1 }
           - { labels: '{alertname="HarmonyDBProjectionLags"}', value: 1 }

@@ -91,6 +91,23 @@ groups:
           summary: "Backups on {{ $labels.instance }} keep failing."
           description: Its log says why.
 
+      # An idle cluster's age reaches about 70 s.
+      - alert: HarmonyDBArchiveTooOld
+        expr: min by (job, database) (harmonydb_archive_age_seconds) > 180
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The archive of {{ $labels.job }} has no restorable point from the last five minutes."
+          description: Later writes would be lost with the volumes. The leader's /health and log say why.
+
+      - alert: HarmonyDBArchiveDegraded
+        expr: harmonydb_archive_degraded > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive needs attention on {{ $labels.instance }}."
+          description: Its /health says why; see docs/backups.md.
+
       - alert: HarmonyDBProjectionLags
         expr: max by (job, projection, version) (harmonydb_projection_lag_seconds) > 60
         for: 5m

@@ -1,7 +1,8 @@
 // Three harmony processes on loopback, and their JSON API.
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -66,13 +67,16 @@ export class Cluster {
 
   async start() {
     this.directory = await mkdtemp(join(tmpdir(), 'harmony-console-'));
+    this.archive = join(this.directory, '<b>archive');
+    await mkdir(this.archive);
+    const archive = { url: this.archive, keys: [base64(randomBytes(32))], 'upload-interval': '500ms' };
     const ports = await freePorts(6);
     this.nodes = [1, 2, 3].map(n => new Node(`n${n}`, ports.pop(), ports.pop()));
     const members = this.nodes.map(node => ({ name: node.name, 'raft-address': node.peer, 'client-urls': [node.url] }));
     for (const node of this.nodes) {
       const path = join(this.directory, node.name);
       const raft = { 'election-timeout-min': '1s', 'election-timeout-max': '2s' };
-      const harmony = { name: node.name, 'data-dir': path, cluster: { members }, raft };
+      const harmony = { name: node.name, 'data-dir': path, cluster: { members }, raft, archive };
       await writeFile(`${path}.conf`, JSON.stringify({ harmony }));
       node.process = spawn('dotnet', [HARMONY, 'start', '--config', `${path}.conf`], { stdio: 'ignore' });
     }

@@ -1,7 +1,7 @@
 // The console as an operator uses it. The tests share one cluster and run in order.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFile, rename } from 'node:fs/promises';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { Cluster, base64, until } from './cluster.js';
@@ -397,6 +397,20 @@ describe('web console', () => {
     await see(`NOSPACE alarm on ${node.name}`);
     await node.call('maintenance/alarm', { action: 'DEACTIVATE', ...alarm });
     await page.getByText('NOSPACE alarm').waitFor({ state: 'detached' });
+  });
+
+  test('the archive shows its range, and its problem as text', async () => {
+    const leader = await cluster.leader();
+    await open('', leader);
+    const range = await page.getByText('Restorable from').textContent();
+    const [from, to] = /from (\S+) to (\S+), in timeline 1/.exec(range).slice(1).map(Date.parse);
+    assert.ok(performance.timeOrigin < from && from < to && to <= Date.now(), range);
+
+    await rename(cluster.archive, `${cluster.archive}-away`);
+    await leader.put('/archive', 'not uploaded');
+    await page.getByRole('alert').filter({ hasText: `'${cluster.archive}' does not exist` }).waitFor();
+    await picture('archive');
+    await rename(`${cluster.archive}-away`, cluster.archive);
   });
 
   test('the keyboard reaches the pages and the dark theme', async () => {

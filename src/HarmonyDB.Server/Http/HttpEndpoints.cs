@@ -15,9 +15,11 @@ internal sealed class HttpEndpoints
 {
     private readonly HealthChecks _checks;
     private readonly MetricsEndpoint _metrics;
+    private readonly HarmonyDb? _node;
 
     public HttpEndpoints(IHarmonyDb database, TimeSpan healthTimeout, RpcMetrics calls)
     {
+        _node = database as HarmonyDb;
         _metrics = new MetricsEndpoint(database, calls);
         _checks = new HealthChecks(database, healthTimeout);
     }
@@ -70,10 +72,16 @@ internal sealed class HttpEndpoints
         string?[] excluded = [.. http.Request.Query["exclude"], isLocal ? "CORRUPT" : null];
         var reason = await _checks.FindAlarmAsync(excluded, http.RequestAborted)
             ?? await _checks.WhyNotReadableAsync(isLocal, http.RequestAborted);
+        var body = new JsonObject { ["health"] = reason is null ? "true" : "false", ["reason"] = reason ?? "" };
+
+        // All members share the archive, so a probe that failed with it would take them all out of service.
+        if (_node?.Archive is { Problem: { } problem })
+        {
+            body["archive"] = _node.View.AwaitsArchive ? _node.Readiness.IfNotReadable.Text : problem;
+        }
+
         await WriteAsync(
-            http,
-            reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-            new JsonObject { ["health"] = reason is null ? "true" : "false", ["reason"] = reason ?? "" });
+            http, reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, body);
     }
 
     private static Task VersionAsync(HttpContext http)

@@ -65,6 +65,14 @@ internal sealed class MaintenanceService
                 TotalBytes = snapshot.TotalBytes,
             },
         }));
+        if (_database is HarmonyDb { Archive: { Restorable: var range } archive })
+        {
+            response.ArchiveTimeline = archive.Timeline ?? 0;
+            response.ArchiveFromMs = range?.From.ToUnixTimeMilliseconds() ?? 0;
+            response.ArchiveToMs = range?.To.ToUnixTimeMilliseconds() ?? 0;
+            response.ArchiveProblem = archive.Problem ?? "";
+        }
+
         if (status.Leader == 0)
         {
             response.Errors.Add(EtcdErrors.NoLeader.Message);

@@ -1,4 +1,4 @@
-// Members, leader, alarms and live charts.
+// Members, leader, alarms, the archive and live charts.
 import { call } from './api.js';
 import { chart } from './chart.js';
 import { cluster, memberName, onUpdate } from './cluster.js';
@@ -11,13 +11,21 @@ export default function overviewPage(signal) {
   const contents = {};
   countContents(contents, signal);
   const [problems, tiles, members, charts] = [el('div.stack'), el('div.tiles'), el('div'), el('div.pair')];
+  const range = el('p');
+  const archive = card('Archive', range);
   onUpdate(() => {
     const { status, samples, error } = cluster;
-    const notices = [error, ...(status?.errors ?? []).map(describeError)].filter(Boolean);
+    const archiveProblem = !error && status?.archive_problem && `Archive: ${visible(status.archive_problem)}`;
+    const notices = [error, ...(status?.errors ?? []).map(describeError), archiveProblem].filter(Boolean);
     if (problems.textContent !== notices.join('')) {
       fill(problems, notices.map(text => notice(text)));
     }
     problems.hidden = notices.length === 0;
+    const restorable = error || !status ? '' : describeRange(status);
+    if (range.textContent !== restorable) {
+      fill(range, restorable);
+    }
+    archive.hidden = !restorable;
     if (status) {
       // What a node said before it stopped responding is no longer known to be true.
       const current = error ? { header: status.header } : status;
@@ -30,7 +38,7 @@ export default function overviewPage(signal) {
         chart('Store size', samples, { file: 'file', 'in use': 'used' }, size, 2));
     }
   }, signal);
-  return [problems, tiles, card('Members', members), charts];
+  return [problems, tiles, card('Members', members), archive, charts];
 }
 
 const progressOf = (status, member) => status.member_progress?.find(progress => progress.ID === member.ID);
@@ -40,6 +48,14 @@ function describeError(text) {
   return !alarm ? text
     : alarm === 'NOSPACE' ? `NOSPACE alarm on ${memberName(id)}: compact, defragment, or add disk space.`
     : `${alarm} alarm on ${memberName(id)}: see that member's log.`;
+}
+
+// The times are exact, so that a restore accepts them.
+function describeRange({ archive_timeline: timeline, archive_from_ms: from, archive_to_ms: to, archive_problem }) {
+  const time = milliseconds => new Date(Number(milliseconds)).toISOString();
+  return to ? `Restorable from ${time(from)} to ${time(to)}${timeline ? `, in timeline ${timeline}` : ''}.`
+    : archive_problem ? 'This node knows of no restorable range.'
+    : '';
 }
 
 // Counting keys reads them all, so it takes at most a twentieth of the time.
