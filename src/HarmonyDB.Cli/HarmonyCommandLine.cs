@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using System.Text.RegularExpressions;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands;
 using HarmonyDB.Cli.Commands.Archive;
@@ -180,7 +181,8 @@ internal sealed class HarmonyCommandLine
         {
             foreach (var error in result.Errors)
             {
-                _host.Terminal.WriteError(error.Message);
+                // The parser quotes a stray argument, which may be an archive's key.
+                _host.Terminal.WriteError(Regex.Replace(error.Message, "[A-Za-z0-9+/]{43}=", "***"));
             }
 
             _host.Terminal.WriteRemedy($"{CommandPath(result.CommandResult.Command)} {Meant(result) ?? "--help"}");

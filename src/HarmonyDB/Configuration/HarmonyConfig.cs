@@ -172,7 +172,9 @@ public static class HarmonyConfig
     {
         foreach ((string given, string hocon) in settings)
         {
-            Config overriding = Read($"The setting '{given}'", () => new HoconDocument().Read(new HoconSource(hocon)));
+            // Without the value, which may be a key or a password.
+            string path = given.Split('=')[0];
+            Config overriding = Read($"The setting '{path}'", () => new HoconDocument().Read(new HoconSource(hocon)));
             SettingNames.CheckOutside(overriding, new HashSet<string>(), problems, warn);
             config = overriding.WithFallback(config);
         }

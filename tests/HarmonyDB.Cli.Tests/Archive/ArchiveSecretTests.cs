@@ -41,6 +41,8 @@ public sealed class ArchiveSecretTests : IDisposable
         await PrintedAsync(ExitCode.Usage, [.. show, "--set", $"harmony.archive.keys={_node.Key}x"]);
         await PrintedAsync(ExitCode.Usage, [.. show, "--set", $"harmony.archive.key={_node.Key}"]);
         await PrintedAsync(ExitCode.Usage, [.. show, "--set", $"harmony.archive.key-file={_node.Key}"]);
+        await PrintedAsync(ExitCode.Usage, [.. show, "--set", $"harmony.archive.keys=[{_node.Key}]"]);
+        await _node.RunAsync(ExitCode.Usage, "status", _node.Key);
         await _node.RunAsync(ExitCode.Usage, "status", "--key", _node.Key);
         await _node.RunAsync(ExitCode.Usage, "status", "--key-file", _node.Key);
     }
