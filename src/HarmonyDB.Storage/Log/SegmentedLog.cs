@@ -227,6 +227,26 @@ public sealed class SegmentedLog : IDisposable
         return _preparation = new SegmentPreparation(_disk, _directory, _options.SegmentBytes);
     }
 
+    /// <summary>
+    /// Flushes the current segment and begins the next, so that <see cref="TruncatePrefix"/> can delete all entries so
+    /// far.
+    /// </summary>
+    /// <exception cref="DiskFullException">No space is left; the log continues in its current segment.</exception>
+    /// <exception cref="DeviceFailedException">The device failed; the log accepts no more writes.</exception>
+    public void RollSegment()
+    {
+        ThrowIfUnusable();
+        try
+        {
+            MakeRoom(batchBytes: 0, rolls: true);
+        }
+        catch (IOException exception) when (exception is not DiskFullException)
+        {
+            _failure = exception;
+            throw;
+        }
+    }
+
     /// <summary>Reads entries, flushed or not.</summary>
     /// <param name="fromIndex">The first one wanted.</param>
     /// <param name="toIndexExclusive">The one after the last one wanted; may be beyond the end.</param>
@@ -496,7 +516,7 @@ public sealed class SegmentedLog : IDisposable
         }
     }
 
-    private void MakeRoom(long batchBytes)
+    private void MakeRoom(long batchBytes, bool rolls = false)
     {
         var segment = Active;
         if (segment.LeftoverEnd > segment.End)
@@ -508,7 +528,7 @@ public sealed class SegmentedLog : IDisposable
             segment.LeftoverEnd = segment.End;
         }
 
-        if (segment.End + batchBytes > segment.Header.LengthBytes
+        if (rolls || segment.End + batchBytes > segment.Header.LengthBytes
             || segment.Header.MaximumBodyBytes < _options.MaximumBodyBytes)
         {
             // The next segment's header declares all of this one flushed.

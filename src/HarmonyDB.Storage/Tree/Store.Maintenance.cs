@@ -6,6 +6,21 @@ namespace HarmonyDB.Storage.Tree;
 /// long.</content>
 public sealed partial class Store
 {
+    /// <summary>The oldest state whose pages were kept when the open write transaction began.</summary>
+    internal ulong OldestPin
+    {
+        get
+        {
+            lock (StateLock)
+            {
+                return _freelist.Pins[0];
+            }
+        }
+    }
+
+    /// <summary>Whether a reader keeps pages that neither durable state needs.</summary>
+    internal bool HasOldReader => OldestPin < (_durable.Older ?? _durable.Newest).TxId;
+
     /// <summary>
     /// Verifies the newest committed state and the free list: checksums, order, separators, counts, and that every page
     /// is exactly one of in use, free, or pending. Writes nothing; the writer may continue.
@@ -88,7 +103,8 @@ public sealed partial class Store
 
     /// <summary>
     /// Moves some pages from the end of the file into free pages, and truncates the file if its end is unused, in one
-    /// flushed write transaction. Readers continue, and so does the writer between steps.
+    /// flushed write transaction. Readers continue, and so does the writer between steps. Once it has finished, the
+    /// file has no byte of an entry that was deleted before the first step.
     /// </summary>
     /// <param name="maximumPages">
     /// About how many pages to move at most, at least 1. No more than 1,024 leaves are looked at in any case.
@@ -138,7 +154,7 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// Writes the newest committed state to a stream: consistent, without free pages, checksummed page by page and as a
+    /// Writes the newest committed state to a stream: consistent, without deleted data, checksummed by page and as a
     /// whole. Readers and the writer continue, and nothing that happens to the file meanwhile, a compaction included,
     /// shows in the copy (B8).
     /// </summary>
@@ -257,6 +273,41 @@ public sealed partial class Store
                 Latch(exception);
                 throw;
             }
+        }
+    }
+
+    /// <summary>
+    /// Zeroes pages whose bytes in the file no state needs. The caller has a write transaction that has allocated
+    /// nothing yet, and flushes.
+    /// </summary>
+    /// <returns>The page to continue at; null at the end of the file.</returns>
+    internal ulong? ZeroUnusedPages(ulong first, int maximumPages)
+    {
+        const int MaxExaminedPages = 1 << 16;
+
+        // A checkpoint writes pages, and allocates some for its space map.
+        using (EnterDurability())
+        {
+            List<ulong> unused = [];
+            ulong next = first;
+            ulong end;
+            lock (StateLock)
+            {
+                ThrowIfNotWritable();
+                end = (ulong)(_file.LengthBytes / PageSizeBytes);
+                for (; next < Math.Min(end, first + MaxExaminedPages) && unused.Count < maximumPages; next++)
+                {
+                    // A page in memory may be freed without ever being written.
+                    if (next >= _freelist.PageCount || _freelist.Free.Contains(next)
+                        || _freelist.Unwritten.Set.Contains(next))
+                    {
+                        unused.Add(next);
+                    }
+                }
+            }
+
+            unused.ForEach(page => _file.WriteZeros((long)page * PageSizeBytes, PageSizeBytes));
+            return next < end ? next : null;
         }
     }
 

@@ -2,7 +2,7 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
 /// Writes one state to a stream, children before what points to them, so that each page's new number is known when it
-/// is needed and nothing has to be written twice. Memory: one page for each level.
+/// is needed and nothing has to be written twice. It writes no byte of a deleted entry. Memory: a page per level.
 /// </summary>
 internal sealed unsafe class BackupWriter
 {
@@ -17,6 +17,7 @@ internal sealed unsafe class BackupWriter
     private readonly CancellationToken _cancellationToken;
     private readonly byte[]?[] _buffers = new byte[StoreLimits.DepthMaximum][];
     private readonly byte[] _padding;
+    private readonly byte[] _scratch;
     private ulong _next = PageHeader.FirstPageId;
     private ulong _reported;
     private uint _checksum;
@@ -38,6 +39,7 @@ internal sealed unsafe class BackupWriter
         _cancellationToken = cancellationToken;
         _pages = reader.CreateVerifyingPages();
         _padding = new byte[pageSizeBytes];
+        _scratch = new byte[pageSizeBytes];
     }
 
     internal BackupSummary Run()
@@ -47,42 +49,50 @@ internal sealed unsafe class BackupWriter
         BackupFormat.WriteHeader(frame, _storeId, _pageSizeBytes, state.TxId, state.Mark, state.HasLongKeys);
         Write(frame);
 
-        ulong root = state.Root == 0 ? 0 : CopyNode(state.Root, PageSource.AnyLevel, isTreeOfTrees: true);
+        ulong root = state.Root == 0 ? 0 : CopyNode(state.Root, PageSource.AnyLevel, isTreeOfTrees: true, out _);
         BackupFormat.WriteTrailer(frame, _next, root, state.TreeCount, _checksum);
         Write(frame);
         return new BackupSummary(_storeId, new TxId(state.TxId), state.Mark, (long)_next, _writtenBytes);
     }
 
-    private ulong CopyNode(ulong pageId, int level, bool isTreeOfTrees)
+    private ulong CopyNode(ulong pageId, int level, bool isTreeOfTrees, out NodePage firstLeaf)
     {
         _cancellationToken.ThrowIfCancellationRequested();
 
         // An ousted reader ends here; its pages are safe until it is disposed.
         _ = _reader.Snapshot;
         NodePage source = _pages.GetNode(pageId, level);
+        firstLeaf = source;
 
         // While a page of the tree of trees waits, whole trees are copied; so those pages have buffers of their own.
         byte[] buffer = isTreeOfTrees ? new byte[_pageSizeBytes] : _buffers[source.Level] ??= new byte[_pageSizeBytes];
         new ReadOnlySpan<byte>(source.Pointer, _pageSizeBytes).CopyTo(buffer);
-        fixed (byte* page = buffer)
+        fixed (byte* page = buffer, scratch = _scratch)
         {
             var editor = new NodeEditor(page, _pageSizeBytes);
+            editor.EraseResidue(scratch);
             for (int i = 0; i < source.Count; i++)
             {
-                if (source.TryGetLongKey(i, out OverflowReference run, out int keyBytes))
-                {
-                    OverflowReference copy = CopyRun(run.Transaction, _pages.GetOverflow(run, keyBytes));
-                    copy.Write(new Span<byte>(editor.Node.KeyReference(i), OverflowReference.SizeBytes));
-                }
-
                 if (source.IsLeaf)
                 {
+                    CopyKey(editor.Node, i);
                     CopyValue(editor.Node, i, isTreeOfTrees);
+                    continue;
+                }
+
+                _pages.ReadAheadAt(source, i);
+                editor.SetChild(i, CopyNode(source.Child(i), source.Level - 1, isTreeOfTrees, out NodePage leaf));
+                if (i == 0)
+                {
+                    firstLeaf = leaf;
+                }
+                else if (Separators.Renew(_pages, source, i, leaf) is { } separator)
+                {
+                    editor.ReplaceSeparator(i, StoreKey(source.Transaction, separator), scratch);
                 }
                 else
                 {
-                    _pages.ReadAheadAt(source, i);
-                    editor.SetChild(i, CopyNode(source.Child(i), source.Level - 1, isTreeOfTrees));
+                    CopyKey(editor.Node, i);
                 }
             }
 
@@ -91,6 +101,18 @@ internal sealed unsafe class BackupWriter
             PageHeader.Seal(page, _pageSizeBytes);
             Write(buffer);
             return copyId;
+        }
+    }
+
+    private byte[] StoreKey(ulong txId, byte[] key) =>
+        key.Length > _pages.MaxInlineKeyBytes ? LongKey.CreateStub(key, CopyRun(txId, key), _pageSizeBytes) : key;
+
+    private void CopyKey(NodePage node, int index)
+    {
+        if (node.TryGetLongKey(index, out OverflowReference run, out int keyBytes))
+        {
+            OverflowReference copy = CopyRun(run.Transaction, _pages.GetOverflow(run, keyBytes));
+            copy.Write(new Span<byte>(node.KeyReference(index), OverflowReference.SizeBytes));
         }
     }
 
@@ -109,7 +131,7 @@ internal sealed unsafe class BackupWriter
         {
             TreeRecord record = TreeRecord.Read(_reader.Path, leaf, value);
             byte[] copied = new byte[TreeRecord.SizeBytes];
-            ulong root = record.Root == 0 ? 0 : CopyNode(record.Root, PageSource.AnyLevel, isTreeOfTrees: false);
+            ulong root = record.Root == 0 ? 0 : CopyNode(record.Root, PageSource.AnyLevel, isTreeOfTrees: false, out _);
             (record with { Root = root }).Write(copied);
             value = copied;
             if (!isLarge)
@@ -126,12 +148,11 @@ internal sealed unsafe class BackupWriter
     {
         ulong first = _next;
         int pageCount = OverflowRun.PageCount(value.Length, _pageSizeBytes);
-        long paddingBytes = ((long)pageCount * _pageSizeBytes) - OverflowRun.ValueOffset(value.Length) - value.Length;
         byte[] header = new byte[OverflowRun.ValueOffset(value.Length)];
         OverflowRun.WriteHeader(header, first, txId, value);
         Write(header);
         Write(value);
-        Write(_padding.AsSpan(0, (int)paddingBytes));
+        Write(_padding.AsSpan(0, OverflowRun.TailBytes(value.Length, _pageSizeBytes)));
         _next += (ulong)pageCount;
         return new OverflowReference(first, txId);
     }

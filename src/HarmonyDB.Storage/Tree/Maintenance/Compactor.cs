@@ -3,7 +3,8 @@ namespace HarmonyDB.Storage.Tree;
 /// <summary>
 /// Shrinks the file while it is in use. Passes over all trees move pages from its end to free pages earlier in it, in
 /// write transactions of bounded size. The free pages at the end then drop out of both durable states, and are
-/// truncated once no reader's mapping reaches them.
+/// truncated once no reader's mapping reaches them. The first pass also erases deleted data in the pages in use, and
+/// the last steps zero all other pages.
 /// </summary>
 internal sealed class Compactor
 {
@@ -22,6 +23,15 @@ internal sealed class Compactor
     private long _movedInPass;
     private int _settled;
     private int _mapMoves;
+
+    // The commit that ended the first pass; null until then. Only older states have deleted data.
+    private ulong? _erasedAt;
+
+    // The next page to zero if it is unused; null when all are done.
+    private ulong? _zeroFrom = PageHeader.FirstPageId;
+
+    // Whether only the end of a reader can bring more progress.
+    private bool _awaitsReaders;
 
     internal Compactor(Store store)
     {
@@ -43,7 +53,7 @@ internal sealed class Compactor
             moved += step.MovedPages;
             step = step with { MovedPages = moved };
             progress?.Report(step);
-            if (step.IsFinished || _settled >= SettlingSteps)
+            if (step.IsFinished || _awaitsReaders)
             {
                 Restart();
                 return step;
@@ -59,15 +69,31 @@ internal sealed class Compactor
         }
 
         long moved;
+        bool isZeroing;
         using (WriteTransaction transaction = _store.BeginWrite(trimsTail: true))
         {
-            moved = Move(transaction, maximumPages);
-            transaction.Commit(Durability.Flushed);
+            try
+            {
+                bool wasSettled = _settled >= SettlingSteps;
+                _store.File.ErasesTails = true;
+                isZeroing = wasSettled && ZeroUnusedPages(maximumPages);
+                bool isStalled = _erasedAt is null && _store.HasOldReader && !transaction.Pages.HasSparePages();
+                moved = isZeroing || isStalled ? 0 : Move(transaction, maximumPages);
+                _awaitsReaders = isStalled || (wasSettled && !isZeroing && _settled >= SettlingSteps);
+                transaction.Commit(Durability.Flushed);
+            }
+            catch (Exception exception)
+            {
+                // The pass has gone beyond pages whose changes are now rolled back.
+                Restart();
+                _store.Latch(exception);
+                throw;
+            }
         }
 
         bool isCut = _store.TryShrink();
         StoreStatistics statistics = _store.Statistics;
-        bool isFinished = isCut && _settled >= SettlingSteps;
+        bool isFinished = isCut && _settled >= SettlingSteps && _zeroFrom is null;
         if (isFinished)
         {
             // The next compaction starts over, to cover later deletions.
@@ -76,12 +102,28 @@ internal sealed class Compactor
 
         return new CompactionProgress(
             moved, statistics.PageCount, statistics.FileBytes, isFinished)
-        { IsInPass = _mover is not null };
+        { IsInPass = isZeroing || (_mover is not null && !_awaitsReaders) };
+    }
+
+    /// <returns>Whether the next step can zero more.</returns>
+    private bool ZeroUnusedPages(int maximumPages)
+    {
+        if (_zeroFrom is not { } first || _store.OldestPin < _erasedAt)
+        {
+            return false;
+        }
+
+        _zeroFrom = _store.ZeroUnusedPages(first, maximumPages);
+        return _zeroFrom is not null;
     }
 
     private long Move(WriteTransaction transaction, int maximumPages)
     {
-        if (_mover is null)
+        if (_erasedAt is null)
+        {
+            _mover ??= new PageMover(_store.MeasureTail().Target, erases: true);
+        }
+        else if (_mover is null)
         {
             // Recently deleted pages become free only some commits later, so a pass that made no progress may succeed
             // with more free pages.
@@ -110,6 +152,7 @@ internal sealed class Compactor
         if (_mover.IsAtEnd)
         {
             _mover = null;
+            _erasedAt ??= transaction.Pages.Transaction;
             _settled = _movedInPass == 0 ? 1 : 0;
         }
 
@@ -123,5 +166,9 @@ internal sealed class Compactor
         _freeBefore = 0;
         _settled = 0;
         _mapMoves = 0;
+        _movedInPass = 0;
+        _erasedAt = null;
+        _zeroFrom = PageHeader.FirstPageId;
+        _store.File.ErasesTails = false;
     }
 }

@@ -3,6 +3,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <summary>
 /// One pass over all trees, in as many write transactions as it takes, that copies the pages beyond a given one to free
 /// pages before it. It remembers where it is by tree name and key, so the trees may change between two transactions.
+/// It can also erase what deleted entries have left in the pages that are in use.
 /// </summary>
 internal sealed unsafe class PageMover
 {
@@ -10,13 +11,16 @@ internal sealed unsafe class PageMover
     private const int LeavesMaximum = 1024;
 
     private readonly ulong _target;
+    private readonly bool _erases;
     private byte[] _treeName = [];
     private byte[] _key = [];
     private bool _isInTreeOfTrees;
 
     /// <param name="target">First page that is to become free.</param>
-    internal PageMover(ulong target)
+    /// <param name="erases">Whether to erase, too.</param>
+    internal PageMover(ulong target, bool erases = false)
     {
+        _erases = erases;
         _target = target;
     }
 
@@ -38,6 +42,11 @@ internal sealed unsafe class PageMover
             }
 
             moved = transaction.Pages.Retired.PageCount;
+            if (_erases && moved > 0 && !transaction.Pages.HasSparePages())
+            {
+                // The next commits free the pages that were copied.
+                break;
+            }
         }
 
         return moved;
@@ -91,6 +100,11 @@ internal sealed unsafe class PageMover
             return false;
         }
 
+        if (_erases)
+        {
+            Erase(pages, tree);
+        }
+
         byte[]? next = null;
         ulong highest = tree.Root;
         NodePage node = pages.GetNode(tree.Root, PageSource.AnyLevel);
@@ -133,6 +147,53 @@ internal sealed unsafe class PageMover
 
         _key = next ?? [];
         return next is not null;
+    }
+
+    /// <summary>Erases the residue on the path to the current leaf, and in the separator before that leaf.</summary>
+    private void Erase(UncommittedPages pages, TreeWriter tree)
+    {
+        NodePage node = pages.GetNode(tree.Root, PageSource.AnyLevel);
+        (NodePage Branch, int Depth, int Index) before = default;
+        bool hasResidue = node.HasResidue;
+        for (int depth = 0; !node.IsLeaf; depth++)
+        {
+            int index = _key.Length == 0 ? 0 : pages.ChildIndex(node, _key);
+            before = index > 0 ? (node, depth, index) : before;
+            node = pages.GetNode(node.Child(index), node.Level - 1);
+            hasResidue |= node.HasResidue;
+        }
+
+        for (int i = 0; i < node.Count; i++)
+        {
+            pages.EraseTails(node, i);
+        }
+
+        byte[]? separator = null;
+        if (before.Index > 0)
+        {
+            pages.EraseTails(before.Branch, before.Index);
+            separator = Separators.Renew(pages, before.Branch, before.Index, node);
+        }
+
+        if (!hasResidue && separator is null)
+        {
+            return;
+        }
+
+        TreePath path = tree.CopyPath(_key);
+        if (separator is not null)
+        {
+            _key = separator;
+            byte[] stored = separator.Length > pages.MaxInlineKeyBytes ? pages.WriteLongKey(separator) : separator;
+            NodeEditor branch = pages.Edit(path.PageId(before.Depth));
+            pages.FreeKey(branch.Node, before.Index);
+            branch.ReplaceSeparator(before.Index, stored, pages.LeftScratch);
+        }
+
+        for (int depth = 0; depth < path.Depth; depth++)
+        {
+            pages.Edit(path.PageId(depth)).EraseResidue(pages.LeftScratch);
+        }
     }
 
     private void MoveKey(UncommittedPages pages, TreeWriter tree, int depth, ref NodePage node, int index)

@@ -151,6 +151,43 @@ internal readonly unsafe struct NodeEditor
                 node.Level, key.Length - node.PrefixBytes, 0);
     }
 
+    /// <summary>Removes what deleted entries have left: dead cells, bytes in the gap, and an unused prefix.</summary>
+    /// <param name="scratch">A page of working memory.</param>
+    internal void EraseResidue(byte* scratch)
+    {
+        NodePage node = Node;
+        if (node.LivePrefix.Length < node.PrefixBytes)
+        {
+            node.CopyTo(scratch);
+            var before = new NodePage(scratch, _sizeBytes);
+            Initialize(before.Level, before.Id, before.Transaction);
+            for (int i = 0; i < before.Count; i++)
+            {
+                TryInsert(i, before.StoredKeyToArray(i), before.Child(i), default, scratch: null);
+            }
+        }
+        else if (node.DeadBytes > 0)
+        {
+            Compact(scratch);
+        }
+
+        new Span<byte>(_page + node.CellsStart - node.FreeBytes, node.FreeBytes).Clear();
+    }
+
+    /// <summary>Stores a result of <see cref="Separators.Renew"/>, or its stub, and erases the old key.</summary>
+    internal void ReplaceSeparator(int index, ReadOnlySpan<byte> key, byte* scratch)
+    {
+        ulong child = Node.Child(index);
+        EraseResidue(scratch);
+        Remove(index);
+        if (!TryInsert(index, key, child, default, scratch))
+        {
+            throw new InvalidOperationException("A separator does not fit in place of the one that it replaces.");
+        }
+
+        EraseResidue(scratch);
+    }
+
     internal void Remove(int index)
     {
         NodePage node = Node;

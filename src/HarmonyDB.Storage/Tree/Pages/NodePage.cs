@@ -89,6 +89,14 @@ internal readonly unsafe struct NodePage
 
     internal ReadOnlySpan<byte> Prefix => new(PrefixPointer, PrefixBytes);
 
+    /// <summary>The prefix, if a live key certainly has it. In a branch, the keys between two separators do.</summary>
+    internal ReadOnlySpan<byte> LivePrefix => IsLeaf || Count > 2 ? Prefix : default;
+
+    /// <summary>Whether it has bytes that <see cref="NodeEditor.EraseResidue"/> would remove.</summary>
+    internal bool HasResidue => DeadBytes > 0
+        || LivePrefix.Length < PrefixBytes
+        || new ReadOnlySpan<byte>(_page + CellsStart - FreeBytes, FreeBytes).ContainsAnyExcept((byte)0);
+
     internal static int SlotBytesOf(int level) => level == 0 ? LeafSlotBytes : BranchSlotBytes;
 
     /// <summary>Bytes that the prefix takes: heads are aligned to multiples of four.</summary>

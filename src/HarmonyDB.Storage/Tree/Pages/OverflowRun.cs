@@ -22,6 +22,10 @@ internal static unsafe class OverflowRun
     internal static int PageCount(int valueBytes, int pageSizeBytes) =>
         (int)((ValueOffset(valueBytes) + (long)valueBytes + pageSizeBytes - 1) / pageSizeBytes);
 
+    /// <summary>The unused bytes of the last page.</summary>
+    internal static int TailBytes(int valueBytes, int pageSizeBytes) =>
+        -(ValueOffset(valueBytes) + valueBytes) & (pageSizeBytes - 1);
+
     /// <summary>Writes a value into pages that were allocated for it and that have no reader yet.</summary>
     internal static void Write(StoreFile file, ulong firstPageId, ulong txId, ReadOnlySpan<byte> value)
     {
@@ -38,6 +42,21 @@ internal static unsafe class OverflowRun
         }
 
         ArrayPool<byte>.Shared.Return(buffer);
+        if (file.ErasesTails)
+        {
+            file.WriteZeros(offset + headerBytes + value.Length, TailBytes(value.Length, file.PageSizeBytes));
+        }
+    }
+
+    /// <summary>Zeroes what an earlier use of a run's last page has left after the value. Nothing reads that.</summary>
+    internal static void EraseTail(StoreFile file, OverflowReference run, int valueBytes)
+    {
+        long offset = ((long)run.FirstPageId * file.PageSizeBytes) + ValueOffset(valueBytes) + valueBytes;
+        Span<byte> tail = stackalloc byte[TailBytes(valueBytes, file.PageSizeBytes)];
+        if (tail[..file.Read(offset, tail)].ContainsAnyExcept((byte)0))
+        {
+            file.WriteZeros(offset, tail.Length);
+        }
     }
 
     /// <summary>Writes what comes before the value in a run.</summary>

@@ -48,6 +48,7 @@ internal sealed class StoreFile : IDisposable
     private long _stableFrom;
     private long _stableTo;
     private int _unreadablePages;
+    private byte[]? _zeros;
 
     internal StoreFile(IDiskFile file, int pageSizeBytes, long maximumBytes = long.MaxValue, bool isReadOnly = false)
     {
@@ -65,6 +66,9 @@ internal sealed class StoreFile : IDisposable
 
     internal int PageSizeBytes { get; }
 
+    /// <summary>Set during a compaction: a new overflow run must not keep old bytes in its last page.</summary>
+    internal bool ErasesTails { get; set; }
+
     internal string Path => _file.Path;
 
     internal long LengthBytes => _file.LengthBytes;
@@ -80,6 +84,15 @@ internal sealed class StoreFile : IDisposable
         lock (_writing)
         {
             _file.Write(offset, source);
+        }
+    }
+
+    /// <summary>Zeroes at most a page.</summary>
+    internal void WriteZeros(long offset, int count)
+    {
+        if (count > 0)
+        {
+            Write(offset, (_zeros ??= new byte[PageSizeBytes]).AsSpan(0, count));
         }
     }
 

@@ -217,6 +217,31 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
     }
 
+    /// <summary>Whether one more path can be copied, and some commits made, before the file has to grow.</summary>
+    internal bool HasSparePages()
+    {
+        const int Margin = 32;
+        lock (_stateLock)
+        {
+            long beyondEnd = (long)_file.PageCapacity - (long)_freelist.PageCount;
+            return _freelist.FreeCount + _setAside.Count + beyondEnd >= KeptCount + Margin;
+        }
+    }
+
+    /// <summary>Erases the tails of the runs of a slot.</summary>
+    internal void EraseTails(NodePage node, int index)
+    {
+        if (node.TryGetLongKey(index, out OverflowReference run, out int lengthBytes))
+        {
+            EraseTail(run, lengthBytes);
+        }
+
+        if (node.IsLeaf && node.TryGetOverflow(index, out run, out lengthBytes))
+        {
+            EraseTail(run, lengthBytes);
+        }
+    }
+
     /// <summary>Copies a large value of the committed state to a free run earlier in the file.</summary>
     /// <returns>False if there is none.</returns>
     internal bool TryMoveOverflow(OverflowReference reference, int valueBytes, out OverflowReference moved)
@@ -400,6 +425,13 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
 
         return new OverflowReference(first, Transaction);
+    }
+
+    private void EraseTail(OverflowReference run, int lengthBytes)
+    {
+        // Verified first: a corrupt reference must not direct a write.
+        _ = GetOverflow(run, lengthBytes);
+        OverflowRun.EraseTail(_file, run, lengthBytes);
     }
 
     private ulong Initialize(int level, Stack<ulong> places)
