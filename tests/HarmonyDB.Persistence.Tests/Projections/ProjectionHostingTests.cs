@@ -166,6 +166,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         var mail = new QueueDefinition<string>("mail");
         List<long> restores = [];
         long position = 0;
+        long fencingToken = 0;
         ActorSystem system = await StartAsync("old", isInBackup ? [Model(), Target()] : [Model()]);
         var projections = new HarmonyProjections(system);
         await new Plugins(system).WriteAsync("a", 1, "e1", "e2");
@@ -180,9 +181,9 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
         await new Plugins(system).WriteAsync("a", 3, "lost1", "lost2");
         await Task.WhenAll(projections.WaitForAsync(Name), projections.WaitForAsync("target"));
-        Member member = (await HarmonyDb.Get(system).StatusAsync()).Members.Single();
+        long lastRevision = (await HarmonyDb.Get(system).StatusAsync()).Header.Revision;
         await _nodes.HostOf(system).StopAsync();
-        SnapshotFile.Restore(backup, Path.Combine(_nodes.Root, "new"), member.Name, member.RaftAddress, []);
+        long restoredRevision = SnapshotFile.Restore(backup, Path.Combine(_nodes.Root, "new")).Content.Revision;
 
         system = await StartAsync("new", Model(), Target());
         projections = new HarmonyProjections(system);
@@ -195,6 +196,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         await projections.WaitForAsync("target");
         Assert.Equal(["e1", "e2", "lost1", "lost2", "e3"], rows);
         Assert.Equal([2], restores);
+        Assert.InRange(restoredRevision, lastRevision, fencingToken - 1);
         Assert.Equal(2, (await projections.StatusAsync("target")).RestoredPosition);
         Assert.Null((await projections.StatusAsync(Name)).MissedPosition);
         await projections.DropAsync(Name, 1);
@@ -214,6 +216,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
         Task HandleAsync(ProjectionBatch batch, CancellationToken token)
         {
+            fencingToken = batch.FencingToken;
             Assert.True(!storesPosition || batch.After == position);
             rows.AddRange(batch.Events.Select(e => e.Event));
             position = batch.Through;

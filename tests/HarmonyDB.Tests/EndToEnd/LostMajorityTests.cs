@@ -1,4 +1,7 @@
+using Akka.Actor;
+using Akka.Coordination;
 using HarmonyDB.Client;
+using HarmonyDB.Coordination;
 using HarmonyDB.DataFolder;
 using Xunit;
 
@@ -57,6 +60,36 @@ public sealed class LostMajorityTests : IAsyncLifetime
                 Assert.Empty(response.Events);
             }
         });
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task FencingTokens_RiseAcrossARecovery_AndTwoRestoresOfOneBackup()
+    {
+        string file = _cluster.DataFolder("snapshot");
+        await _cluster["n3"].PutAsync("k", "old");
+        await _cluster["n3"].SaveAsync(file);
+        await _cluster.StopAsync("n3");
+        List<long> tokens = [await AcquireAsync(await _cluster.LeaderAsync())];
+        await Task.WhenAll(_cluster.StopAsync("n1"), _cluster.StopAsync("n2"));
+
+        DataDirectoryRecovery.Recover(_cluster.DataFolder("n3"));
+        tokens.Add(await AcquireAsync(await _cluster.StartAsync("n3")));
+
+        // The next token is the next revision.
+        tokens.Add(SnapshotFile.Restore(file, _cluster.DataFolder("first")).Content.Revision);
+        tokens.Add(SnapshotFile.Restore(file, _cluster.DataFolder("second")).Content.Revision);
+        Assert.Equal(tokens.Distinct().Order(), tokens);
+
+        static async Task<long> AcquireAsync(EmbeddedNode node)
+        {
+            await node.PutAsync("k", "new");
+            var config = HarmonyLease.DefaultConfig.GetConfig(HarmonyLease.ConfigPath);
+            var timeouts = new TimeoutSettings(
+                TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(20));
+            var lease = new HarmonyLease(new("lease", node.Name, timeouts, config), (ExtendedActorSystem)node.System);
+            Assert.True(await lease.Acquire());
+            return lease.Token!.Value;
+        }
     }
 
     private void AssertFailedRestoresLeaveNothing(string file)

@@ -41,12 +41,18 @@ internal sealed class NewClusterArguments(bool needsMember)
             + "clients read again.",
     };
 
+    private readonly Option<bool> _advanceRevision = new("--advance-revision")
+    {
+        Description = "Take the revision from the clock and compact the history, so that fencing tokens keep rising. "
+            + "Use it for Akka.NET applications.",
+    };
+
     /// <summary>The options that describe the member.</summary>
     public Option[] MemberOptions => [_name, _raftAddress, _clientUrls];
 
     public void AddTo(Command command)
     {
-        foreach (var option in (Option[])[.. MemberOptions, _bumpRevision, _markCompacted])
+        foreach (var option in (Option[])[.. MemberOptions, _bumpRevision, _markCompacted, _advanceRevision])
         {
             command.Add(option);
         }
@@ -64,5 +70,6 @@ internal sealed class NewClusterArguments(bool needsMember)
         ClientUrls = arguments.GetValue(_clientUrls) is { Length: > 0 } urls ? urls : null,
         BumpRevision = arguments.GetValue(_bumpRevision),
         MarkCompacted = arguments.GetValue(_markCompacted),
+        AdvanceRevision = arguments.GetValue(_advanceRevision),
     };
 }

@@ -29,7 +29,9 @@ public static class DataDirectoryRecovery
     /// with a new id, in place. The result is durable on return.
     /// </summary>
     /// <param name="dataDirectory">The member's data directory.</param>
-    /// <param name="options">What is to change; null keeps name, addresses and revision.</param>
+    /// <param name="options">
+    /// What is to change. Null keeps name and addresses, and sets <see cref="NewClusterOptions.AdvanceRevision"/>.
+    /// </param>
     /// <param name="cancellationToken">Ends it between two steps.</param>
     /// <returns>The new member.</returns>
     /// <remarks>
@@ -44,7 +46,7 @@ public static class DataDirectoryRecovery
     /// <exception cref="IOException">It cannot be read or written, or the disk is full.</exception>
     public static RecoveredMember Recover(
         string dataDirectory, NewClusterOptions? options = null, CancellationToken cancellationToken = default) =>
-        Recover(new SystemDisk(), dataDirectory, options ?? new NewClusterOptions(), cancellationToken);
+        Recover(new SystemDisk(), dataDirectory, options ?? new() { AdvanceRevision = true }, cancellationToken);
 
     /// <summary>The file that keeps nodes off a directory whose recovery has begun.</summary>
     internal static string UnfinishedPath(string directory) => Path.Combine(directory, "recover.pending");

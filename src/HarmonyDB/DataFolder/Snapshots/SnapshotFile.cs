@@ -126,7 +126,8 @@ public static class SnapshotFile
 
     /// <summary>
     /// Restores a snapshot for an application that embeds the database: a single local node, or one whose members come
-    /// from Akka.Cluster. The directory then starts at any address, and the other nodes join it.
+    /// from Akka.Cluster. The directory then starts at any address, and the other nodes join it. Fencing tokens keep
+    /// rising, as with <see cref="NewClusterOptions.AdvanceRevision"/>.
     /// </summary>
     /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
     /// <param name="path">The snapshot.</param>
@@ -134,7 +135,11 @@ public static class SnapshotFile
     /// <param name="cancellationToken">Ends it, like a failure.</param>
     public static RestoredMember Restore(
         string path, string dataDirectory, CancellationToken cancellationToken = default) =>
-        Restore(path, dataDirectory, "local", "localhost:4053", [], cancellationToken);
+        Restore(
+            path,
+            dataDirectory,
+            new NewClusterOptions { Name = "local", RaftAddress = "localhost:4053", AdvanceRevision = true },
+            cancellationToken);
 
     /// <summary>
     /// Creates the data directory of a member of a new cluster from a snapshot: of its only voter, or of one of those
