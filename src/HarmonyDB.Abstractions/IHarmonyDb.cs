@@ -377,7 +377,8 @@ public interface IHarmonyDb
 
     /// <summary>
     /// Shrinks this node's store file by moving pages from its end into free pages and truncating it. The node keeps
-    /// serving, and writes wait for one small step at a time. Free pages are reused even without this.
+    /// serving, and writes wait for one small step at a time. Free pages are reused even without this. It also
+    /// erases deleted data from the store, and deletes the log that no live follower and no archive needs.
     /// </summary>
     /// <returns>Completes when the file is as small as possible, or as open readers allow.</returns>
     /// <exception cref="DiskSpaceException">The disk is full: even moving pages takes some space.</exception>

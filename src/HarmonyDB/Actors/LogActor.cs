@@ -23,6 +23,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
     private readonly DiskStallMeter _meter;
     private bool _gathering;
     private bool _toldFull;
+    private TruncateLogEffect? _heldBack;
     private IActorRef _raft = ActorRefs.Nobody;
 
     /// <summary>Creates the actor for an open data directory.</summary>
@@ -49,10 +50,23 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         Receive<ReadLogEffect>(read => Sender.Tell(new LogRangeRead(read.Request, _log.Read(read.Request))));
         Receive<ReadKeptEntries>(read => Sender.Tell(new LogRangeRead(
             read.Request, read.Request.From.Value < files.Log.FirstIndex ? [] : _log.Read(read.Request))));
-        Receive<TruncateLogEffect>(truncate => Truncate(truncate, archive?.Invoke()));
+        Receive<TruncateLogEffect>(truncate =>
+        {
+            _raft = Sender;
+            Truncate(truncate, archive?.Invoke());
+        });
+        Receive<ReleaseLog>(_ => _meter.Time("write to the log", () => Sender.Tell(_log.TryRelease())));
         Receive<SaveIdentityEffect>(SaveIdentity);
         Receive<MeasureDiskEffect>(_ => Sender.Tell(new DiskMeasured(StoreEviction.Measure(_files))));
-        Receive<ClockTick>(_ => LookForSpace());
+        Receive<ClockTick>(_ =>
+        {
+            LookForSpace();
+            if (_heldBack is not null)
+            {
+                // The archive may have the entries by now, and a quiet cluster has no checkpoint that would retry.
+                Truncate(_heldBack, archive?.Invoke());
+            }
+        });
         Receive<Status.Failure>(failure =>
             throw new InvalidOperationException("Preparing the next segment of the log failed.", failure.Cause));
     }
@@ -148,12 +162,21 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         FlushGathered();
         LogIndex? first = null;
         _meter.Time("compaction of the log", () => first = _log.Truncate(truncate, archive));
+        if (!_log.HasReleasedEntries)
+        {
+            _heldBack = null;
+        }
+        else if (_heldBack is null || truncate.FirstIndexToKeep >= _heldBack.FirstIndexToKeep)
+        {
+            _heldBack = truncate;
+        }
+
         if (first is { } index)
         {
-            Sender.Tell(new LogTruncated(index));
+            _raft.Tell(new LogTruncated(index));
 
             // More segments may be deletable. Continue after the queued appends.
-            Self.Tell(truncate, Sender);
+            Self.Tell(truncate, _raft);
         }
     }
 

@@ -11,4 +11,7 @@ internal sealed record PartRefs(
 
     /// <summary>HousekeepingActor, which needs the ClientActor too.</summary>
     public IActorRef Housekeeping { get; init; } = ActorRefs.Nobody;
+
+    /// <summary>RaftActor, which is created from the others.</summary>
+    public IActorRef Raft { get; init; } = ActorRefs.Nobody;
 }

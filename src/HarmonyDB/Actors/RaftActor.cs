@@ -135,7 +135,7 @@ internal sealed class RaftActor : ReceiveActor
         AcceptHandshakeTimeAndLog();
         On<LogRangeRead>(read => _replica.LogRangeRead(read.Request, read.Entries));
         On<LogTruncated>(truncated => _replica.LogTruncated(truncated.FirstIndex));
-        On<StoreCheckpointed>(checkpointed => _replica.StoreCheckpointed(checkpointed.OlderDurable));
+        On<StoreCheckpointed>(done => _replica.StoreCheckpointed(done.OlderDurable, done.IsLogReleased));
         On<SnapshotChunk>(FromPeer);
         On<SnapshotAck>(FromPeer);
         On<SnapshotOpened>(opened => _replica.SnapshotOpened(opened.TransferId, opened.Index, opened.TotalBytes));

@@ -96,7 +96,8 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
                 ReportSpace();
             }
         });
-        Receive<DefragmentStore>(step => Sender.Tell(new StoreDefragmented(Defragment(step))));
+        Receive<DefragmentStore>(
+            step => Sender.Tell(new StoreDefragmented(Defragment(step), new LogIndex(_files.Store.OlderDurableMark))));
         Receive<Status.Failure>(failure =>
         {
             _checkpointing = false;

@@ -21,6 +21,7 @@ internal sealed class LogWriter
     private readonly Queue<ReplicaEffect> _stalled = new();
     private ulong _lastAppend;
     private ulong _installedIndex;
+    private LogIndex _releasedBefore;
 
     /// <summary>Creates a writer over an open log, which the caller still owns.</summary>
     /// <param name="log">The log.</param>
@@ -33,6 +34,9 @@ internal sealed class LogWriter
 
     /// <summary>Whether a write waits for space. If so, call <see cref="Retry"/> periodically.</summary>
     public bool IsStalled => _stalled.Count > 0;
+
+    /// <summary>Whether the log still has entries from before the last <see cref="TryRelease"/>.</summary>
+    public bool HasReleasedEntries => _log.FirstIndex < _releasedBefore.Value;
 
     /// <summary>Number of appends that are written and not reported.</summary>
     public int GatheredAppends { get; private set; }
@@ -111,6 +115,31 @@ internal sealed class LogWriter
     }
 
     /// <summary>
+    /// Ends the current segment, and exempts the entries so far from <see cref="TruncateLogEffect.RetainBytes"/>. They
+    /// stay only while the store, a follower or the archive needs them.
+    /// </summary>
+    /// <returns>False if there is no space for a new segment. The earlier segments are released all the same.</returns>
+    /// <exception cref="DeviceFailedException">The device failed.</exception>
+    public bool TryRelease()
+    {
+        _releasedBefore = new LogIndex(_log.LastIndex + 1);
+        if (!HasReleasedEntries || IsStalled || _reserve?.IsHeld == false)
+        {
+            return !HasReleasedEntries;
+        }
+
+        try
+        {
+            _log.RollSegment();
+            return true;
+        }
+        catch (DiskFullException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
     /// Deletes the oldest segment if it is no longer needed. Deletes only one, since appends wait meanwhile and many
     /// deletions would stall a leader for seconds. If the deletion needs space on a full disk, the reserve is released.
     /// If it still fails, it is retried after a later checkpoint.
@@ -148,6 +177,7 @@ internal sealed class LogWriter
             long forFollowers = Math.Max(truncate.RetainBytes, truncate.FollowersRetainBytes);
             return DeleteUnheld(truncate.FollowersNeedFrom, truncate.RetainBytes)
                 || DeleteUnheld(truncate.FirstIndexToKeep, forFollowers)
+                || (HasReleasedEntries && DeleteUnheld(LogIndex.Min(truncate.FollowersNeedFrom, _releasedBefore), 0))
                 ? 1
                 : 0;
         }

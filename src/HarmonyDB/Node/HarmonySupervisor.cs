@@ -91,7 +91,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
             Context.Watch(Context.ActorOf(cluster, ClusterMembershipActor.Name));
         }
 
-        _parts.Started(parts, watch);
+        _parts.Started(parts with { Raft = raft }, watch);
     }
 
     /// <inheritdoc/>

@@ -36,6 +36,7 @@ internal sealed class LocalNode
         Paths = new ActorPaths(system, settings.DatabaseName);
         Settings = settings;
         Loggers = loggers;
+        Log = log;
         Versions = new LocalVersionGate(this);
         Auth = new NodeAuth(this);
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions);
@@ -56,6 +57,9 @@ internal sealed class LocalNode
 
     /// <summary>The settings.</summary>
     public HarmonySettings Settings { get; }
+
+    /// <summary>Its log messages.</summary>
+    public NodeLog Log { get; }
 
     /// <summary>Where it logs.</summary>
     public ILoggerFactory Loggers { get; }

@@ -5,6 +5,7 @@ using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Tree;
+using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Node;
 
@@ -19,8 +20,12 @@ internal sealed class NodeMaintenance
 
     // The most steps that move nothing, not counting those within a pass over the store. The store needs some to
     // settle, perhaps again after its space map moved, and readers may pin the end of the file.
-    private const int IdleStepsMax = 8;
+    private const int IdleStepsMax = 16;
 
+    private const string IncompleteMessage = "The defragmentation is incomplete, and deleted data may remain: a reader "
+        + "such as a backup was open, or the disk is full. Run it again later.";
+
+    private static readonly TimeSpan ReaderPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(1);
 
     private readonly LocalNode _node;
@@ -130,35 +135,51 @@ internal sealed class NodeMaintenance
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken)
     {
         NodeIncarnation incarnation = _node.Incarnation;
-        IActorRef storage = (await incarnation.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false))
-            .Parts.Storage;
+        PartRefs parts = (await incarnation.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false)).Parts;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
+        try
+        {
+            return await DefragmentAsync(parts, either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw incarnation.IsOver();
+        }
+        catch (AskTimeoutException e)
+        {
+            throw new NodeTimeoutException($"The node's disk did not respond in time: {e.Message}", e);
+        }
+    }
+
+    // The log comes first, so that the steps bring both checkpoints beyond the entries that it releases.
+    private async Task<DefragmentResult> DefragmentAsync(PartRefs parts, CancellationToken token)
+    {
+        bool isLogReleased = await parts.Log.Ask<bool>(new ReleaseLog(), StepTimeout, token).ConfigureAwait(false);
         long moved = 0;
         int idle = 0;
         for (bool isFirst = true; ; isFirst = false)
         {
-            StoreDefragmented step;
-            try
-            {
-                step = await storage.Ask<StoreDefragmented>(
-                    new DefragmentStore(PagesPerStep, isFirst), StepTimeout, either.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-            {
-                throw incarnation.IsOver();
-            }
-            catch (AskTimeoutException e)
-            {
-                throw new NodeTimeoutException($"The node's disk did not respond in time: {e.Message}", e);
-            }
-
+            StoreDefragmented step = await parts.Storage
+                .Ask<StoreDefragmented>(new DefragmentStore(PagesPerStep, isFirst), StepTimeout, token)
+                .ConfigureAwait(false);
+            parts.Raft.Tell(new StoreCheckpointed(step.OlderDurable, IsLogReleased: true));
             CompactionProgress progress = step.Progress
                 ?? throw new DiskSpaceException("The disk is full, and defragmenting needs some free space.");
             moved += progress.MovedPages;
             idle = progress.MovedPages > 0 ? 0 : progress.IsInPass ? idle : idle + 1;
             if (progress.IsFinished || idle >= IdleStepsMax)
             {
+                if (!progress.IsFinished || !isLogReleased)
+                {
+                    _node.Log.DiskSpace(LogLevel.Warning, IncompleteMessage);
+                }
+
                 return new DefragmentResult(_header(_node.Files.Keyspace.Revision), moved, progress.FileBytes);
+            }
+
+            if (!progress.IsInPass && idle > IdleStepsMax / 2)
+            {
+                await Task.Delay(ReaderPause, token).ConfigureAwait(false);
             }
         }
     }

@@ -43,12 +43,13 @@ internal sealed partial class Replica
     /// to that one (R46, R48). Older entries are kept only for followers.
     /// </summary>
     /// <param name="olderDurable">The applied index of the older of the two checkpoints.</param>
-    public void StoreCheckpointed(LogIndex olderDurable)
+    /// <param name="isLogReleased">Whether the log retains less now, so that a truncation is worth repeating.</param>
+    public void StoreCheckpointed(LogIndex olderDurable, bool isLogReleased = false)
     {
         _olderDurable = olderDurable;
         LogIndex needed = _node is null || _space.IsFull ? olderDurable : _sending.OldestNeeded(_node, _now);
         LogIndex keepFrom = LogIndex.Min(olderDurable, needed).Next;
-        if (_node is not null && !_writes.IsInstalling && keepFrom > _truncatedTo)
+        if (_node is not null && !_writes.IsInstalling && (keepFrom > _truncatedTo || isLogReleased))
         {
             _truncatedTo = keepFrom;
             TruncateLog(_node);

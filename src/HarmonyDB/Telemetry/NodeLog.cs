@@ -306,7 +306,7 @@ internal sealed partial class NodeLog
     private partial void Snapshot(LogLevel level, string text);
 
     [LoggerMessage(EventId = 16, Message = "{Text}")]
-    private partial void DiskSpace(LogLevel level, string text);
+    public partial void DiskSpace(LogLevel level, string text);
 
     [LoggerMessage(EventId = 17, Level = LogLevel.Warning, Message = "{Text}")]
     private partial void PeerRefused(string text);

@@ -67,10 +67,31 @@ public sealed class LogWriterTests
         Assert.Equal(SegmentBytes, log.LengthBytes);
     }
 
-    private static int Truncate(LogWriter writer, SegmentedLog log, TruncateLogEffect truncate)
+    [Fact]
+    public void Truncate_AfterARelease_KeepsOnlyWhatAFollowerOrTheArchiveNeeds()
+    {
+        using var disk = new SimulatedDisk(seed: 1, maximumFileBytes: 64 << 10);
+        using SegmentedLog log = SegmentedLog.Open(
+            disk, "/log", new LogOptions { OwnerId = 1, SegmentBytes = SegmentBytes, MaximumEntryBytes = 8 << 10 });
+        var writer = new LogWriter(log);
+        Fill(writer);
+        var all = new TruncateLogEffect(new LogIndex(Entries + 1), RetainBytes: 1 << 30) { KeepsUnarchived = true };
+        Assert.Equal(0, Truncate(writer, log, all));
+
+        Assert.True(writer.TryRelease());
+
+        Truncate(writer, log, all with { FollowersNeedFrom = new LogIndex(20) });
+        Assert.InRange(log.FirstIndex, 2ul, 20ul);
+        Truncate(writer, log, all, new LogHold(40, 1 << 30));
+        Assert.InRange(log.FirstIndex, 21ul, 40ul);
+        Truncate(writer, log, all);
+        Assert.Equal(Entries + 1, log.FirstIndex);
+    }
+
+    private static int Truncate(LogWriter writer, SegmentedLog log, TruncateLogEffect truncate, LogHold? hold = null)
     {
         int deleted = 0;
-        while (writer.Truncate(truncate) is { } first)
+        while (writer.Truncate(truncate, hold) is { } first)
         {
             Assert.Equal(log.FirstIndex, first.Value);
             Assert.True(++deleted < 10, "It never ends.");

@@ -16,7 +16,8 @@ internal sealed class DefragCommand(CommandHost host, GlobalOptions globals) : I
     /// <inheritdoc/>
     public string Notes =>
         "Nodes are defragmented one at a time and keep serving; --timeout does not limit that. "
-        + "Run 'harmony compact' first to free the space of old revisions.";
+        + "Run 'harmony compact' first to free the space of old revisions. "
+        + "Deleted data is erased from the store and the log.";
 
     /// <inheritdoc/>
     public Command Describe() => new("defrag", "Return a store's free space to the file system.") { _nodes.Cluster };

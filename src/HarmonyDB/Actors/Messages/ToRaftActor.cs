@@ -21,7 +21,8 @@ internal sealed record EntriesApplied(IReadOnlyList<AppliedEntry> Entries, bool 
 /// <summary>
 /// From StorageActor: a checkpoint is durable, and the older of the two checkpoints has this applied index.
 /// </summary>
-internal sealed record StoreCheckpointed(LogIndex OlderDurable) : INoSerializationVerificationNeeded;
+internal sealed record StoreCheckpointed(LogIndex OlderDurable, bool IsLogReleased = false)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>From LogActor: segments are deleted, and this is the first entry now.</summary>
 internal sealed record LogTruncated(LogIndex FirstIndex) : INoSerializationVerificationNeeded;

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using HarmonyDB.Raft;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Actors;
@@ -12,7 +13,9 @@ internal sealed record DefragmentStore(int PagesMax, bool IsFirst) : INoSerializ
 
 /// <summary>From StorageActor: a step of defragmenting is done and durable.</summary>
 /// <param name="Progress">The progress so far; null if the disk was too full and nothing changed.</param>
-internal sealed record StoreDefragmented(CompactionProgress? Progress) : INoSerializationVerificationNeeded;
+/// <param name="OlderDurable">The applied index of the older of the two checkpoints.</param>
+internal sealed record StoreDefragmented(CompactionProgress? Progress, LogIndex OlderDurable)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// To StorageActor: subscribe the sender to changes. It gets a <see cref="RevisionApplied"/> at once, and whenever
