@@ -136,6 +136,29 @@ public sealed class LogActorTests : TestKit
         ExpectNoMsg(TimeSpan.Zero);
     }
 
+    [Fact]
+    public void Release_OfWhatTheArchiveLacks_TakesEffectOnceItIsUploaded()
+    {
+        using SimulatedDisk disk = FolderFixture.Member();
+        using NodeFiles files = FolderFixture.Open(disk);
+        Assert.True(files.Reserve.TryTake());
+        var hold = new LogHold(2, long.MaxValue);
+        IActorRef log = Watch(Sys.ActorOf(LogActor.Props(files, TimeSpan.FromMinutes(1), () => hold)));
+        log.Tell(Append(1, firstIndex: 2), TestActor);
+        ExpectMsg<LogAppended>();
+        log.Tell(new ReleaseLog(), TestActor);
+        ExpectMsg(true);
+        log.Tell(new TruncateLogEffect(new LogIndex(3), long.MaxValue) { KeepsUnarchived = true }, TestActor);
+        log.Tell(Append(2, firstIndex: 3), TestActor);
+        ExpectMsg<LogAppended>();
+
+        hold = hold with { From = 3 };
+
+        ExpectMsg(new LogTruncated(new LogIndex(3)));
+        Sys.Stop(log);
+        ExpectTerminated(log);
+    }
+
     protected override void Dispose(bool disposing)
     {
         // The system has to be gone before its files.
