@@ -93,6 +93,11 @@ public sealed class HarmonyArchive
     {
         ArgumentOutOfRangeException.ThrowIfZero(clusterId);
         Catalog catalog = await Catalog.ReadAsync(Objects, cancellationToken).ConfigureAwait(false);
+        if (catalog.Current is null)
+        {
+            throw new ArchiveException(ArchiveFailure.NotRestorable, "The archive is empty. Check its URL.");
+        }
+
         await catalog.TakeOverAsync(clusterId, null, cancellationToken).ConfigureAwait(false);
     }
 }

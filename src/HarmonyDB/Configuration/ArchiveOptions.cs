@@ -139,6 +139,9 @@ public sealed class ArchiveOptions
         [
             (isOn && Store is null && (string.IsNullOrWhiteSpace(Url) || Url.Any(char.IsControl)),
                 "harmony.archive.url is not set to a directory or a URL. Set it, or ArchiveOptions.Url or Store."),
+            (Url?.Contains(';', StringComparison.Ordinal) == true && Url.Contains('=', StringComparison.Ordinal),
+                "harmony.archive.url must not be a connection string. Use azblob://CONTAINER/PREFIX, with the "
+                + "credentials in the environment."),
             (isOn && Keys is null or [] && !Unencrypted,
                 "harmony.archive.url needs a key. Set harmony.archive.key-file or ArchiveOptions.Keys; harmony archive "
                 + "new-key prints one. Or set harmony.archive.unencrypted = on."),

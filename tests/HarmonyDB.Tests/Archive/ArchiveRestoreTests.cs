@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using HarmonyDB.Archive;
+using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using Xunit;
 
@@ -174,6 +175,19 @@ public sealed class ArchiveRestoreTests(RecordedArchive recorded) : IClassFixtur
         Assert.Equal(0, await _scenario.Open(_bucket).PruneAsync());
         await FailsAsync(new(), ArchiveFailure.NotRestorable, "timeline 2 has no base");
         Assert.Equal(6, await CountAsync(new() { Timeline = 1 }));
+    }
+
+    [Fact]
+    public async Task TakeOver_OfAMistypedUrl_IsRefused() =>
+        await Assert.ThrowsAsync<ArchiveException>(() => _scenario.Open(new MemoryBucket()).TakeOverAsync(7));
+
+    [Fact]
+    public void Url_ThatIsAConnectionString_IsRefusedWithoutQuotingIt()
+    {
+        var options = new ArchiveOptions { Url = "AccountName=a;AccountKey=hidden", Unencrypted = true };
+
+        string message = Assert.Throws<ConfigurationProblemException>(() => new HarmonyArchive(options)).Message;
+        Assert.DoesNotContain("hidden", message, StringComparison.Ordinal);
     }
 
     [Fact]

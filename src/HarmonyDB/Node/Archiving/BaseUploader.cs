@@ -22,8 +22,8 @@ internal sealed class BaseUploader(ArchiveSource source)
     // While a base is due: the number of parts in the timeline, and since when it has not changed.
     private (int Parts, TimeSpan Since)? _waiting;
 
-    /// <summary>The first point of the timeline's oldest base; null without one.</summary>
-    public RestorePoint? Oldest { get; private set; }
+    /// <summary>The oldest base of the timeline that was read last; null without one.</summary>
+    public BaseObject? Oldest { get; private set; }
 
     /// <summary>Reads the manifests if that is due, and uploads a base if it is this member's turn.</summary>
     public async Task StepAsync(TimelineRecord? timeline, CancellationToken token)
@@ -37,7 +37,7 @@ internal sealed class BaseUploader(ArchiveSource source)
 
         var reader = new TimelineReader(source.Objects, timeline);
         BaseObject[] bases = [.. (await reader.BasesAsync(token).ConfigureAwait(false)).Select(found => found.Content)];
-        Oldest = bases.FirstOrDefault()?.Point;
+        Oldest = bases.FirstOrDefault();
         if (Oldest is not null && !state.Record.HasBase)
         {
             await source.MarkAsync(new MarkCommand { BasedTimelineId = timeline.Id }, token).ConfigureAwait(false);

@@ -79,10 +79,10 @@ internal sealed class LogUploader(ArchiveSource source, TimelineKeeper timelines
         foreach (RestorePoint point in points.Prepend(progress.Point).OfType<RestorePoint>())
         {
             // A deposed leader's point can arrive late, and the next leader's clock can be behind.
-            RestorePoint last = chunk.Points.LastOrDefault() ?? point;
+            RestorePoint last = chunk.Points.LastOrDefault() ?? new RestorePoint();
             if (point.Index >= last.Index)
             {
-                chunk.Points.Add(new RestorePoint(point) { Time = Math.Max(point.Time, last.Time) });
+                chunk.Points.Add(new RestorePoint(point) { Time = Math.Max(point.Time, last.Time + 1) });
             }
         }
 

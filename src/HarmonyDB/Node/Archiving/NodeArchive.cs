@@ -67,11 +67,13 @@ internal sealed class NodeArchive
 
     /// <summary>What can be restored from that timeline; null if nothing, or if that is not known yet.</summary>
     public ArchiveRange? Restorable => _bases.Oldest is { } first && BasedProgress is { Point: { } last } progress
-        ? new ArchiveRange(first.At, last.At, first.Index, progress.Through)
+        && first.TimelineId == progress.TimelineId
+        ? new ArchiveRange(first.Point.At, last.At, first.Point.Index, progress.Through)
         : null;
 
     /// <summary>What is wrong, with the remedy; null if nothing.</summary>
-    public string? Problem => Fault ?? (Restorable is null ? "The archive has no base yet to restore from." : null);
+    public string? Problem => _restore.Activity ?? Fault
+        ?? (Restorable is null ? "No base of the archive is known yet, so nothing can be restored." : null);
 
     private ArchiveProgress? BasedProgress => _state is { Record.HasBase: true } state ? state.Progress : null;
 
