@@ -120,6 +120,38 @@ public sealed class StoreErasureTests
         }
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public unsafe void Branch_WithFewerThanTwoSeparators_LosesItsPrefix(int children)
+    {
+        const int PageBytes = 4096;
+        byte[] buffer = new byte[PageBytes];
+        fixed (byte* page = buffer, scratch = new byte[PageBytes], keys = "########1########2"u8)
+        {
+            var entries = new NodeEntries(PageBytes);
+            entries.Clear(level: 1);
+            entries.Add(NodeEntry.Of(keys, 0, 10, null, 0));
+            entries.Add(NodeEntry.Of(keys, 9, 11, null, 0));
+            entries.Add(NodeEntry.Of(keys + 9, 9, 12, null, 0));
+            entries.Write(0, 3, page, pageId: 2, txId: 1);
+            var editor = new NodeEditor(page, PageBytes);
+            editor.Remove(2);
+            if (children == 1)
+            {
+                editor.Remove(1);
+                editor.EraseResidue(scratch);
+            }
+            else
+            {
+                editor.ReplaceSeparator(1, "z"u8, scratch);
+            }
+
+            Assert.Equal(-1, buffer.AsSpan().IndexOf(Secret));
+            Assert.Equal((children, 9ul + (ulong)children), (editor.Node.Count, editor.Node.Child(children - 1)));
+        }
+    }
+
     private static bool HasSecret(Store store)
     {
         byte[] file = new byte[store.File.LengthBytes];
