@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using HarmonyDB.Archive;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Testing;
 using Xunit;
@@ -50,7 +51,8 @@ public sealed class ArchiveSecretTests : IDisposable
     [Fact]
     public async Task KeyFile_MustHoldTheArchivesKey()
     {
-        await _node.OutputAsync("choose", "--cluster-id", "a");
+        var objects = new ArchiveObjects(new ArchiveOptions { Url = _node.Url, Keys = [_node.Key] });
+        await (await Catalog.ReadAsync(objects, default)).TakeOverAsync(1, null, default);
         string[] choose = ["archive", "choose", _node.Url, "--timeline", "1"];
         string file = _node.PathOf("keys");
         Assert.Contains("--key-file", await PrintedAsync(ExitCode.Usage, choose));
