@@ -15,10 +15,11 @@ internal sealed class PostgresServer : IDisposable
 
     /// <summary>Creates a database, and starts the server.</summary>
     /// <param name="parent">Where to create its directory.</param>
-    /// <param name="network">Whether clients and standbys use TLS.</param>
+    /// <param name="pem">The files for TLS with clients and standbys; null for none.</param>
     /// <param name="standbys">How many standbys to start. A commit waits until one of them has flushed it.</param>
     /// <exception cref="InvalidOperationException">It is not installed, or does not start.</exception>
-    public PostgresServer(string parent, Network? network = null, int standbys = 0)
+    public PostgresServer(
+        string parent, (string Certificate, string Key, string TrustedCa)? pem = null, int standbys = 0)
     {
         _bin = Programs
             ?? throw new InvalidOperationException(
@@ -35,7 +36,7 @@ internal sealed class PostgresServer : IDisposable
             }
 
             Run("initdb", "primary", "--auth=trust", "--username=bench", "--encoding=UTF8", "--no-sync");
-            if (network?.Tls is { } tls)
+            if (pem is { } tls)
             {
                 RequireTls(tls.Certificate, tls.Key);
                 ConnectionString += $";SSL Mode=VerifyFull;Root Certificate={tls.TrustedCa}";

@@ -15,7 +15,7 @@ internal sealed class SqlJournal : IAsyncDisposable
     /// <summary>Starts the server with a number of synchronous standbys.</summary>
     public SqlJournal(string parent, Network network, int standbys)
     {
-        _server = new PostgresServer(parent, network, standbys);
+        _server = new PostgresServer(parent, network.Tls, standbys);
         Hosts = [Start("TagTable")];
     }
 

@@ -119,7 +119,7 @@ internal sealed class ProjectionsBenchmark(
     private async Task MeasureMartenAsync()
     {
         string program = BuildMarten();
-        using var postgres = new PostgresServer(_directory, network);
+        using var postgres = new PostgresServer(_directory, network.Tls);
         using var marten = new LineProcess(cancellationToken, program, postgres.ConnectionString);
         await marten.AskAsync($"catchup {WarmUpEvents}");
         Add("catchup-peer-rate", (await marten.MeasureAsync($"catchup {_events}"))[0], "events/s");

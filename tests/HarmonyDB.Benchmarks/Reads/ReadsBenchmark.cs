@@ -31,7 +31,7 @@ internal sealed class ReadsBenchmark(
     public async Task<int> RunAsync(bool check)
     {
         ClusterFigure.CheckSelection(only, All);
-        using var postgres = new PostgresServer(_directory, network);
+        using var postgres = new PostgresServer(_directory, network.Tls);
         using var few = new PostgresReads(postgres, "Maximum Pool Size=8");
         using var many = new PostgresReads(postgres, "Maximum Pool Size=32");
         using var multiplexed = new PostgresReads(postgres, "Maximum Pool Size=2;Multiplexing=true");
