@@ -168,7 +168,7 @@ internal sealed class ProjectionsBenchmark(
     // The node that persists and reads is not the owner.
     private async Task MeasureLatencyAsync(ProjectionCluster cluster, bool hasPeer)
     {
-        using PostgresServer? postgres = hasPeer ? new(_directory, network) : null;
+        using PostgresServer? postgres = hasPeer ? new(_directory, network.Tls) : null;
         using LineProcess? marten =
             postgres is null ? null : new(cancellationToken, BuildMarten(), postgres.ConnectionString);
         await cluster.AskAllAsync("start live end");
