@@ -121,7 +121,8 @@ internal sealed class ArchiveContent(Catalog catalog, IReadOnlyList<TimelineCont
     private static async Task<ArchiveMark[]> MarksAsync(TimelineContent timeline, CancellationToken token) =>
     [
         .. from stored in await timeline.Reader.MarksAsync(token).ConfigureAwait(false)
-           let mark = stored.Content
+           group stored.Content by stored.Content.Id into attempts
+           let mark = attempts.Last()
            where timeline.Ranges.Any(range => range.Base.Point.Index <= mark.Index && mark.Index <= range.LastIndex)
            orderby mark.Index
            select new ArchiveMark(mark.Name, mark.Index, DateTimeOffset.FromUnixTimeMilliseconds(mark.Time)),
@@ -134,7 +135,8 @@ internal sealed class ArchiveContent(Catalog catalog, IReadOnlyList<TimelineCont
         return newest.Complete is { } range
             ? new RestorePlan(newest.Reader, range.Base, range.LastChunk, range.LastIndex, range.LastPoint)
             : throw Failure($"The newest writes cannot be restored: timeline {newest.Reader.Number} has no base with "
-                + "an unbroken log. To accept an older state, name a time, an index or a timeline.");
+                + "an unbroken log. To accept an older state, name a time, an index or a timeline. To undo a takeover: "
+                + "harmony archive choose URL --timeline N.");
     }
 
     private async Task<ChunkObject> ReadChunkAsync(

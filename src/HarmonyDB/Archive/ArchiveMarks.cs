@@ -30,16 +30,16 @@ public static class ArchiveMarks
         IMarkWriter writer = database as IMarkWriter
             ?? throw new ArgumentException("Only an embedded database can set a mark.", nameof(database));
         long began = TimeProvider.System.GetTimestamp();
+        var mark = new MarkCommand { Name = name, NameId = ArchiveObjects.NewId(), Flush = true };
 
-        // If the timeline ends before the mark is uploaded, the mark is set again in the next.
+        // If the timeline ends or has lost objects, the mark is set again after the next base.
         while (true)
         {
             ArchiveRecord based = await RepeatAsync(new MarkCommand(), record => record.HasBase).ConfigureAwait(false);
-            var mark = new MarkCommand { Name = name, NameId = ArchiveObjects.NewId(), Flush = true };
             ulong index = (await RepeatAsync(mark, _ => true).ConfigureAwait(false)).FlushIndex;
             ArchiveRecord passed =
-                await RepeatAsync(new MarkCommand(), record => record.Progress.Through >= index).ConfigureAwait(false);
-            if (passed.Progress.TimelineId == based.Progress.TimelineId)
+                await RepeatAsync(new MarkCommand(), record => record.AuditedIndex >= index).ConfigureAwait(false);
+            if (passed.Progress.TimelineId == based.Progress.TimelineId && passed.LostIndex == based.LostIndex)
             {
                 return index;
             }

@@ -53,8 +53,7 @@ internal sealed class ArchivePruner(ArchiveObjects objects, DateTimeOffset now, 
             return;
         }
 
-        List<ArchiveObject> parts = await objects.ListAsync(ObjectNames.Parts(number), token).ConfigureAwait(false);
-        if (parts.Count(part => AttemptOf(part) == ObjectNames.Attempt(kept)) < (int)kept.Parts)
+        if (!await timeline.Reader.HasAllPartsAsync(kept, token).ConfigureAwait(false))
         {
             throw ArchiveException.Damaged(ObjectNames.Base(number, kept), "lacks a part, so older bases are kept");
         }

@@ -55,7 +55,8 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
             // It may have been created since this version was read.
             string next = ObjectNames.Catalog(version + 1);
             _ = await objects.FindAsync(next, token).ConfigureAwait(false)
-                ?? throw ArchiveException.Damaged(next, $"is missing, although {orphan.Name} exists. Put it back");
+                ?? throw ArchiveException.Damaged(
+                    next, $"is missing, although {orphan.Name} exists. Put it back, or begin in an empty archive");
         }
     }
 

@@ -98,6 +98,14 @@ internal sealed class TimelineReader(ArchiveObjects objects, TimelineRecord reco
         }
     }
 
+    /// <summary>Whether all parts of a base are listed.</summary>
+    public async Task<bool> HasAllPartsAsync(BaseObject manifest, CancellationToken token)
+    {
+        string prefix = ObjectNames.Parts(Number) + ObjectNames.Attempt(manifest);
+        List<ArchiveObject> parts = await objects.ListAsync(ObjectNames.Parts(Number), token).ConfigureAwait(false);
+        return parts.Count(part => part.Name.StartsWith(prefix, StringComparison.Ordinal)) >= (int)manifest.Parts;
+    }
+
     /// <summary>Reads the parts of a base.</summary>
     public IAsyncEnumerable<byte[]> ReadPartsAsync(BaseObject manifest, CancellationToken token) => objects
         .ReadAheadAsync(

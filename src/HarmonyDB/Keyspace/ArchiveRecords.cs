@@ -34,7 +34,17 @@ internal static class ArchiveRecords
             record.Progress = next;
         }
 
-        record.BasedTimelineId = mark.BasedTimelineId == timeline ? timeline : record.BasedTimelineId;
+        if (mark.LostIndex > record.LostIndex)
+        {
+            (record.LostIndex, record.BasedTimelineId) = (mark.LostIndex, 0);
+        }
+        else if (mark.BasedTimelineId == timeline && mark.BaseIndex >= record.LostIndex)
+        {
+            record.BasedTimelineId = timeline;
+        }
+
+        record.AuditedIndex = Math.Max(record.AuditedIndex, mark.AuditedIndex);
+        record.NamedIndex = mark.Name.Length > 0 ? index : record.NamedIndex;
         record.FlushIndex = mark.Flush ? index : record.FlushIndex;
         system.Put(Key, record.ToByteArray());
         return record;

@@ -114,6 +114,22 @@ public sealed class ArchiveUploadTests : IDisposable
     }
 
     [Fact]
+    public async Task Mark_AfterObjectsWereDeleted_WaitsForANewBase_AndIsRestorable()
+    {
+        await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
+        await cluster["n1"].Database.MarkArchiveAsync("first");
+        foreach ((string prefix, Index which) in ((string, Index)[])[("1/log/", ^2), ("1/part/", ^1)])
+        {
+            _scenario.Bucket.Objects.TryRemove(_scenario.Bucket.Names(prefix)[which], out _);
+            int written = await _scenario.WriteAsync(cluster["n1"]);
+
+            await cluster["n1"].Database.MarkArchiveAsync(prefix);
+
+            Assert.Equal(written, await _scenario.CountAsync(new() { Mark = prefix }));
+        }
+    }
+
+    [Fact]
     public async Task CloneAndRehearsal_BesideProduction_DoNotHarmItsArchive()
     {
         await using TestCluster production = await _scenario.StartAsync(new() { Members = 1 });

@@ -111,10 +111,17 @@ internal sealed class NodeArguments(CommandHost host)
     }
 
     // The archive's store rejects a URL with a credential, before a command can print it.
-    private static HarmonySettings Check(Config config)
+    private HarmonySettings Check(Config config)
     {
         HarmonySettings settings = HarmonyNode.Check(config);
         _ = settings.Archive is { } archive ? ArchiveStores.Open(archive) : null;
+        if (settings.Archive is null && host.EnvironmentVariable("HARMONY_ARCHIVE_URL") is { Length: > 0 })
+        {
+            throw new ConfigurationProblemException(
+                "HARMONY_ARCHIVE_URL is set, but this configuration does not read it, and has no archive. Add "
+                + "--set harmony.archive.url=URL --set harmony.archive.key-file=FILE, or unset the variable.");
+        }
+
         return settings;
     }
 

@@ -28,6 +28,8 @@ internal static class ObjectNames
 
     public static string Marks(int timeline) => $"{timeline}/mark/";
 
+    public static string Mark(int timeline, MarkObject mark) => $"{Marks(timeline)}{mark.Index:d15}-{mark.Id:x16}";
+
     public static string Expiries(int timeline) => $"{timeline}/expired/";
 
     public static string Attempt(BaseObject manifest) => $"{manifest.Index:d15}-{manifest.Attempt:x16}";

@@ -36,11 +36,17 @@ internal sealed class BaseUploader(ArchiveSource source)
         }
 
         var reader = new TimelineReader(source.Objects, timeline);
-        BaseObject[] bases = [.. (await reader.BasesAsync(token).ConfigureAwait(false)).Select(found => found.Content)];
+        BaseObject[] bases =
+        [
+            .. from found in await reader.BasesAsync(token).ConfigureAwait(false)
+               where found.Content.Index >= state.Record.LostIndex
+               select found.Content,
+        ];
         Oldest = bases.FirstOrDefault();
         if (Oldest is not null && !state.Record.HasBase)
         {
-            await source.MarkAsync(new MarkCommand { BasedTimelineId = timeline.Id }, token).ConfigureAwait(false);
+            var based = new MarkCommand { BasedTimelineId = timeline.Id, BaseIndex = Oldest.Index };
+            await source.MarkAsync(based, token).ConfigureAwait(false);
         }
 
         _surveyedAs = (timeline.Id, state.Record.HasBase);

@@ -166,8 +166,8 @@ internal sealed class LogUploader(ArchiveSource source, TimelineKeeper timelines
         {
             RestorePoint? near =
                 chunk.Points.FirstOrDefault(point => point.Index >= index) ?? chunk.Points.LastOrDefault();
-            var named = new MarkObject { Name = mark.Name, Index = index, Time = near?.Time ?? 0 };
-            await source.Objects.CreateAsync($"{ObjectNames.Marks(timeline.Number)}{mark.NameId:x16}", named, token)
+            var named = new MarkObject { Name = mark.Name, Id = mark.NameId, Index = index, Time = near?.Time ?? 0 };
+            await source.Objects.CreateAsync(ObjectNames.Mark(timeline.Number, named), named, token)
                 .ConfigureAwait(false);
         }
 

@@ -56,6 +56,7 @@ internal sealed class NodeArchive
         Points,
         Log,
         Bases,
+        Audit,
         Pruning,
     }
 
@@ -126,6 +127,7 @@ internal sealed class NodeArchive
             LoopAsync(Job.Points, ObserveAsync, Tick, token),
             LoopAsync(Job.Log, UploadAsync, retry, token),
             LoopAsync(Job.Bases, stop => _bases.StepAsync(_timelines.Timeline, stop), _source.Patience, token),
+            LoopAsync(Job.Audit, new ArchiveAuditor(_source).StepAsync, retry, token),
             LoopAsync(Job.Pruning, PruneAsync, 10 * _source.SurveyInterval, token));
         await _node.Completion.ConfigureAwait(false);
         await stopping.CancelAsync().ConfigureAwait(false);
