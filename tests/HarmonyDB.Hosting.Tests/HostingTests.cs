@@ -115,8 +115,9 @@ public sealed class HostingTests : IDisposable
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Host_NodeDoesNotStopInTime_GivesThePortBackOnceItCan()
     {
-        var configuration = Configuration();
-        using var stall = new StallingLoggerProvider("LeaderKnown");
+        var configuration = ConfigurationFactory.ParseString("harmony.store.quota-bytes = 1")
+            .WithFallback(Configuration());
+        using var stall = new StallingLoggerProvider("QuotaExceeded");
         using var stalled = Build(configuration, stall);
         await stalled.StartAsync();
         await stall.HasBegun;

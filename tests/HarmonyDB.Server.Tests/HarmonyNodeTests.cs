@@ -105,8 +105,9 @@ public sealed class HarmonyNodeTests
         var folder = Directory.CreateTempSubdirectory("harmony-node-");
         var config = ConfigurationFactory.ParseString(
             $"harmony {{ data-dir = \"{Path.Combine(folder.FullName, "data")}\", log.segment-bytes = 4MiB }}")
-            .WithFallback(Settings($"127.0.0.1:{FreePorts.Take(1)[0]}"));
-        using var stall = new StallingLoggerProvider("LeaderKnown");
+            .WithFallback(Settings($"127.0.0.1:{FreePorts.Take(1)[0]}"))
+            .WithFallback("harmony.store.quota-bytes = 1");
+        using var stall = new StallingLoggerProvider("QuotaExceeded");
         var system = ActorSystem.Create("harmony", HarmonyConfig.ForActorSystem(config));
         var database = HarmonyDb.Get(system, stall);
         var node = new HarmonyNode(

@@ -49,6 +49,18 @@ public sealed class ArchiveSecretTests : IDisposable
     }
 
     [Fact]
+    public async Task ArchiveVariable_ThatTheConfigurationIgnores_IsRefused()
+    {
+        var run = new CommandRun();
+        run.Environment["HARMONY_ARCHIVE_URL"] = _node.Url;
+
+        await run.RunAsync("config", "check");
+
+        Assert.Equal(ExitCode.Usage, run.ExitCode);
+        Assert.Contains("HARMONY_ARCHIVE_URL is set", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task KeyFile_MustHoldTheArchivesKey()
     {
         var objects = new ArchiveObjects(new ArchiveOptions { Url = _node.Url, Keys = [_node.Key] });

@@ -72,7 +72,7 @@ internal sealed class ConfigShowCommand(CommandHost host, GlobalOptions globals)
                where setting.Path.Split('.')[0] is "harmony" or "akka"
                let isSecret = setting.Path.Contains("password", StringComparison.OrdinalIgnoreCase)
                    || setting.Path.Contains("secret", StringComparison.OrdinalIgnoreCase)
-                   || setting.Path.Contains(".archive.keys", StringComparison.Ordinal)
+                   || (setting.Path.Contains(".archive.keys", StringComparison.Ordinal) && setting.Value != "[]")
                select $"{setting.Path} = {(isSecret ? "\"***\"" : setting.Value)}";
     }
 }
