@@ -235,7 +235,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
             default);
     }
 
-    /// <summary>Two clocks that stand still, except for one step of one of them. No timer fires.</summary>
+    /// <summary>Two clocks that are paused, except for one step of one of them. No timer fires.</summary>
     private sealed class SteppingClocks(bool isMonotonic, TimeSpan step) : FakeTimeProvider
     {
         public bool HasStepped { get; set; }
