@@ -33,6 +33,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private readonly SlowOperations _slow;
     private readonly NodeLog _log = NodeLog.Of(Context);
     private readonly Queue<ProposeBatch> _admitting = new();
+    private HeldReads? _heldReads;
     private LeaderKnown? _leader;
 
     // The leader's ClientActor, which is cheaper to reach than a name. It serves one batch, so a retry goes by name.
@@ -99,6 +100,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Receive<SubmitRead>(submit =>
         {
             (Sender as WaitingCall)?.Uncount();
+            _heldReads ??= (Sender as WaitingCall)?.Gateway.HeldReads;
             _reads.Add(Sender, _clock(), submit.Timeout);
             ScheduleSend();
         });
@@ -144,6 +146,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     protected override void PostStop()
     {
         _writes.Stop();
+        TakeHeldReads(_clock());
         _reads.Stop();
     }
 
@@ -193,10 +196,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
                 }
             }
 
-            if (_reads.TryAsk(_clock(), out ulong requestId))
-            {
-                _raft.Tell(new AskReadIndex(requestId));
-            }
+            RequestReadIndex(_clock());
         }
     }
 
@@ -259,9 +259,27 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             _slow.Confirmed(oldest.ArrivedAt, oldest.AskedAt, response.IndexKnownAt, now);
         }
 
+        TakeHeldReads(now);
+        RequestReadIndex(now);
+    }
+
+    // Reads are held until the response, or else until the next tick.
+    private void RequestReadIndex(TimeSpan now)
+    {
         if (_reads.TryAsk(now, out ulong requestId))
         {
+            _heldReads?.Hold();
+            KeepTime();
             _raft.Tell(new AskReadIndex(requestId));
+        }
+    }
+
+    private void TakeHeldReads(TimeSpan now)
+    {
+        while (_heldReads?.TryRelease() is { } call)
+        {
+            call.Uncount();
+            _reads.Add(call, now, call.Request.Timeout);
         }
     }
 
@@ -362,6 +380,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         TimeSpan now = _clock();
         _ticking = false;
         _writes.Expire(now);
+        TakeHeldReads(now);
         if (_reads.Expire(now) is { } arrivedAt)
         {
             _slow.Unconfirmed(arrivedAt, now);

@@ -52,6 +52,9 @@ internal sealed class RequestGateway
         _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>Where <c>ClientActor</c> lets reads wait for its next ReadIndex request.</summary>
+    public HeldReads HeldReads { get; } = new();
+
     /// <summary>How many admitted writes ended without a result: rejected, timed out, canceled or unknown.</summary>
     public long FailedWrites => Volatile.Read(ref _failedWrites);
 
@@ -219,7 +222,11 @@ internal sealed class RequestGateway
 
         SetTimer();
         call.CancelWith(cancellationToken);
-        client?.Tell(request, call);
+        if (client is not null && !(request is SubmitRead && HeldReads.TryAdd(call)))
+        {
+            client.Tell(request, call);
+        }
+
         return call.Outcome;
     }
 

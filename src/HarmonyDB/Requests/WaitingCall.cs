@@ -21,6 +21,9 @@ internal sealed class WaitingCall(
     /// <summary>No actor has this path: only the reference reaches the call.</summary>
     public override ActorPath Path => CallPath;
 
+    /// <summary>The gateway that the call came through.</summary>
+    public RequestGateway Gateway => gateway;
+
     /// <summary>The list that the call waits in.</summary>
     public WaitingCallList List => list;
 
