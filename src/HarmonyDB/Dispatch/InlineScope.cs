@@ -14,7 +14,8 @@ namespace HarmonyDB.Dispatch;
 internal readonly ref struct InlineScope
 {
     // After this time the dispatchers return to their own threads, so that a busy node uses several CPUs.
-    private static readonly TimeSpan Budget = TimeSpan.FromMilliseconds(1);
+    // It exceeds the OS's time slice, so that a thread that was merely preempted does not hand over its work.
+    private static readonly TimeSpan Budget = TimeSpan.FromMilliseconds(5);
 
     [ThreadStatic]
     private static Queue<PinnedThread>? _claimed;
