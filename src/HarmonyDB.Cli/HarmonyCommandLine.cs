@@ -20,6 +20,7 @@ using HarmonyDB.Cli.Commands.Members;
 using HarmonyDB.Cli.Commands.Projections;
 using HarmonyDB.Cli.Commands.Settings;
 using HarmonyDB.Cli.Commands.Snapshots;
+using HarmonyDB.Cli.Commands.Sql;
 using HarmonyDB.Cli.Commands.Status;
 using HarmonyDB.Cli.Commands.StoreTools;
 using HarmonyDB.Cli.Commands.Txn;
@@ -88,6 +89,7 @@ internal sealed class HarmonyCommandLine
         AddGroup(
             new Command("collections", "Look inside typed collections, queues and reminders."),
             CollectionsCommand.All(host, _globals));
+        Add(_root, new SqlCommand(host, _globals));
         Add(_root, new StatusCommand(host, _globals));
         var member = new Command("member", "Manage the members of the cluster.");
         _root.Add(member);
@@ -249,6 +251,7 @@ internal sealed class HarmonyCommandLine
     {
         var syntax = command.Describe();
         syntax.SetAction((arguments, cancellationToken) => RunAsync(command, arguments, cancellationToken));
+        _globals.CheckFormatIn(syntax, command.WritesCsv);
         parent.Add(syntax);
         _help[syntax] = (command.Notes, command.Examples);
     }

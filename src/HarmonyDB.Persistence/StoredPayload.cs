@@ -18,17 +18,15 @@ internal readonly record struct StoredPayload(
     private const int FixedBytes = 1 + sizeof(int);
     private const int GuidBytes = 16;
 
+    /// <summary>Whether data begins as this plugin's does.</summary>
+    public static bool HasKnownFormat(ReadOnlySpan<byte> data) => data is [WriterIsText or WriterIsGuid, ..];
+
     /// <summary>Decodes stored data. <see cref="Bytes"/> is a slice of it.</summary>
     /// <exception cref="InvalidDataException">It was not written by this plugin.</exception>
     public static StoredPayload Decode(ReadOnlyMemory<byte> data)
     {
         ReadOnlySpan<byte> rest = data.Span;
-        byte format = Take(ref rest, 1)[0];
-        if (format is not (WriterIsText or WriterIsGuid))
-        {
-            throw Invalid();
-        }
-
+        byte format = HasKnownFormat(rest) ? Take(ref rest, 1)[0] : throw Invalid();
         int serializer = BinaryPrimitives.ReadInt32LittleEndian(Take(ref rest, sizeof(int)));
         string serializerManifest = ReadText(ref rest);
         string manifest = ReadText(ref rest);

@@ -1,18 +1,14 @@
-using System.Diagnostics;
 using System.IO.Compression;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
-using HarmonyDB.Persistence;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-/// <summary>The commands under <c>harmony collections</c>, and the manual's recipe for SQL.</summary>
+/// <summary>The commands under <c>harmony collections</c>.</summary>
 public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     private const string Escape = "\u001b[2J";
@@ -138,39 +134,6 @@ public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<
         Assert.Equal(exitCode, (await RunAsync(arguments)).ExitCode);
     }
 
-    [SqliteFact]
-    public async Task SqlRecipe_OfTheManual_PrintsWhatTheManualShows()
-    {
-        await FillShopAsync();
-        await cluster.Database.Streams().AppendAsync(new("order-1", [Paid(1, 10), Paid(2, 2)]));
-        await cluster.Database.Streams().AppendAsync(new("order-3", [Paid(1, 7), new(2, new byte[] { 255 })]));
-        Match recipe = Regex.Match(
-            await File.ReadAllTextAsync(ManualPath()),
-            "## SQL.*?```sh\n(.*?)```.*?```\n(.*?)```",
-            RegexOptions.Singleline);
-        string harmony = $"harmony() {{ dotnet '{typeof(HarmonyCommandLine).Assembly.Location}' \"$@\" ; }}";
-        var start = new ProcessStartInfo("/bin/sh", ["-ec", $"{harmony}\n{recipe.Groups[1].Value}"])
-        {
-            WorkingDirectory = cluster.Root.CreateSubdirectory("sql").FullName,
-            RedirectStandardOutput = true,
-            Environment = { ["HARMONY_ENDPOINTS"] = cluster.Endpoint(0) },
-        };
-
-        using Process shell = Process.Start(start)!;
-        string output = await shell.StandardOutput.ReadToEndAsync().WaitAsync(RealCluster.Timeout);
-        await shell.WaitForExitAsync();
-
-        Assert.Equal(0, shell.ExitCode);
-        Assert.Equal(Lines(recipe.Groups[2].Value), Lines(output));
-        Assert.Equal(3, Lines(output).Count(line => line.Any(char.IsLetter)));
-
-        static StreamEvent Paid(long number, int amount) =>
-            new(number, new StoredPayload(1, "Paid", Encoding.UTF8.GetBytes($"{{\n\"Amount\": {amount}}}")).Encode());
-    }
-
-    private static string ManualPath([CallerFilePath] string source = "") =>
-        Path.Combine(Path.GetDirectoryName(source)!, "../../docs/collections.md");
-
     private static string[] Lines(string text) =>
         text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
@@ -198,9 +161,4 @@ public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<
     private sealed record Order(string Customer, int Total);
 
     private sealed record Customer(string City);
-
-    private sealed class SqliteFactAttribute : FactAttribute
-    {
-        public SqliteFactAttribute() => Skip = File.Exists("/usr/bin/sqlite3") ? null : "sqlite3 is not installed.";
-    }
 }

@@ -7,6 +7,9 @@ namespace HarmonyDB.Client;
 /// <summary>The keys of one version of a projection. docs/format.md describes them.</summary>
 internal sealed class ProjectionKeys
 {
+    /// <summary>The prefix of all read models.</summary>
+    public const string AllData = Root + "data/";
+
     private const string Root = "/harmony/projections/";
     private const int MaxNameLength = 128;
 

@@ -55,8 +55,10 @@ internal sealed class GlobalOptions
             Recursive = true,
             DefaultValueFactory = _ => "table",
         };
-        _writeOut.AcceptOnlyFromAmong("table", "json");
+        _writeOut.CompletionSources.Add("table", "json");
     }
+
+    private Option[] ClusterOptions => [_endpoints, _timeout, .. _tls.All, .. _login.All];
 
     /// <summary>Adds the options to the root command, from where every subcommand inherits them.</summary>
     public void AddTo(RootCommand root)
@@ -72,10 +74,30 @@ internal sealed class GlobalOptions
 
     /// <summary>Makes a command that talks to no cluster reject these options, rather than ignore them.</summary>
     public void RefuseIn(Command command) =>
-        Refuse(command, [_endpoints, _timeout, _writeOut, .. _tls.All, .. _login.All]);
+        Refuse(command, [_writeOut, .. ClusterOptions]);
 
     /// <summary>Makes a command that works on a file reject the options about a cluster.</summary>
-    public void RefuseClusterIn(Command command) => Refuse(command, [_endpoints, _timeout, .. _tls.All, .. _login.All]);
+    public void RefuseClusterIn(Command command) => Refuse(command, ClusterOptions);
+
+    /// <summary>Makes a command reject the options about a cluster if an option names a file instead.</summary>
+    public void RefuseClusterWith(Command command, Option file) => command.Validators.Add(result =>
+    {
+        if (result.GetResult(file) is not null
+            && ClusterOptions.FirstOrDefault(option => result.GetResult(option) is { Implicit: false }) is { } other)
+        {
+            result.AddError($"{file.Name} and {other.Name} exclude each other.");
+        }
+    });
+
+    /// <summary>Makes a command reject the output formats that it does not have.</summary>
+    public void CheckFormatIn(Command command, bool hasCsv) => command.Validators.Add(result =>
+    {
+        string[] formats = hasCsv ? ["table", "csv", "json"] : ["table", "json"];
+        if (result.GetResult(_writeOut)?.Tokens is [.., var given] && !formats.Contains(given.Value))
+        {
+            result.AddError($"{_writeOut.Name} is '{given.Value}'; it must be one of {string.Join(", ", formats)}.");
+        }
+    });
 
     /// <summary>The options that a command rejects.</summary>
     public IReadOnlyList<Option> RefusedBy(Command command) => _refused.GetValueOrDefault(command, []);
@@ -100,7 +122,7 @@ internal sealed class GlobalOptions
 
     /// <summary>How results are to be printed.</summary>
     public OutputFormat Format(ParseResult result) =>
-        result.GetValue(_writeOut) == "json" ? OutputFormat.Json : OutputFormat.Table;
+        Enum.Parse<OutputFormat>(result.GetRequiredValue(_writeOut), ignoreCase: true);
 
     /// <summary>A client for all endpoints.</summary>
     public HarmonyDbClient Connect(ParseResult result) => new(ConnectEtcd(result));

@@ -15,6 +15,9 @@ internal interface ICommand
     /// <summary>Whether it runs until it is interrupted. It then also ends when its output's reader is gone.</summary>
     bool Lasts => false;
 
+    /// <summary>Whether it accepts <c>-w csv</c>.</summary>
+    bool WritesCsv => false;
+
     /// <summary>What the user can do when the outcome is unknown.</summary>
     string UnknownOutcomeRemedy => "read the key to see whether it was written, then write it again if it was not";
 

@@ -33,6 +33,19 @@ internal static class ByteText
     public static string ForTerminal(ReadOnlySpan<byte> bytes) =>
         bytes.Count((byte)'\r') == bytes.Count("\r\n"u8) ? ForWhole(bytes) : Quote(bytes);
 
+    /// <summary>As <see cref="ForTerminal"/>, with an apostrophe before what a spreadsheet would compute.</summary>
+    public static string ForSpreadsheet(ReadOnlySpan<byte> bytes)
+    {
+        string text = ForTerminal(bytes);
+        bool isFormula = (text is ['\t' or '\r' or '\n', ..] || text.TrimStart() is ['=' or '+' or '-' or '@', ..])
+            && !decimal.TryParse(
+                text,
+                NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
+                CultureInfo.InvariantCulture,
+                out _);
+        return isFormula ? "'" + text : text;
+    }
+
     /// <summary>The beginning of a key or a name, for a message.</summary>
     public static string Excerpt(ReadOnlySpan<byte> bytes)
     {

@@ -23,18 +23,30 @@ public sealed record InspectionRange
 /// <remarks>
 /// All its calls read the revision of its first one, so create one for each task. For one caller at a time.
 /// </remarks>
-/// <param name="database">The database.</param>
-/// <param name="prefix">The key prefix of the collections, for those of a read model; null for all others.</param>
-public sealed class CollectionInspector(IHarmonyDb database, string? prefix = null)
+public sealed class CollectionInspector
 {
-    private readonly string _root = prefix is null ? CollectionKeys.Root : $"{prefix.TrimEnd('/')}/";
-    private readonly SnapshotReader _reader = new(database);
+    private readonly string _root;
+    private readonly ICollectionReader _reader;
+
+    /// <summary>Creates an inspector. It reads nothing yet.</summary>
+    /// <param name="database">The database.</param>
+    /// <param name="prefix">The key prefix of the collections, for those of a read model; null for all others.</param>
+    public CollectionInspector(IHarmonyDb database, string? prefix = null)
+        : this(new SnapshotReader(database), prefix is null ? CollectionKeys.Root : $"{prefix.TrimEnd('/')}/")
+    {
+    }
+
+    internal CollectionInspector(ICollectionReader reader, string root) => (_reader, _root) = (reader, root);
 
     /// <summary>Describes all collections in the order of their keys. It counts the entries of each.</summary>
     /// <param name="after">The name to continue after; null to start at the beginning.</param>
     /// <param name="cancellationToken">Ends the list.</param>
-    public async IAsyncEnumerable<CollectionSummary> ListAsync(
-        string? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<CollectionSummary> ListAsync(
+        string? after = null, CancellationToken cancellationToken = default) =>
+        ListAsync(after, counts: true, cancellationToken);
+
+    internal async IAsyncEnumerable<CollectionSummary> ListAsync(
+        string? after, bool counts, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var rest = KeyRange.Of(Encoding.UTF8.GetBytes(_root));
         int rootBytes = rest.Start.Length;
@@ -52,7 +64,7 @@ public sealed class CollectionInspector(IHarmonyDb database, string? prefix = nu
             byte[] passed = next.Key[..(slash < 0 ? next.Key.Length : rootBytes + slash + 1)].ToArray();
             rest = rest with { Start = slash < 0 ? [.. passed, 0] : KeyRange.Of(passed).End };
             string name = slash < 0 ? "" : Encoding.UTF8.GetString(passed, rootBytes, slash);
-            if (await DescribeAsync(name, cancellationToken).ConfigureAwait(false) is { } summary)
+            if (await DescribeAsync(name, counts, cancellationToken).ConfigureAwait(false) is { } summary)
             {
                 yield return summary;
             }
@@ -60,7 +72,10 @@ public sealed class CollectionInspector(IHarmonyDb database, string? prefix = nu
     }
 
     /// <summary>Describes one collection; null if it does not exist.</summary>
-    public async Task<CollectionSummary?> DescribeAsync(string name, CancellationToken cancellationToken = default)
+    public Task<CollectionSummary?> DescribeAsync(string name, CancellationToken cancellationToken = default) =>
+        DescribeAsync(name, counts: true, cancellationToken);
+
+    private async Task<CollectionSummary?> DescribeAsync(string name, bool counts, CancellationToken cancellationToken)
     {
         Transaction tx = BeginRead();
         var keys = new CollectionKeys(_root, name);
@@ -92,7 +107,7 @@ public sealed class CollectionInspector(IHarmonyDb database, string? prefix = nu
             return new CollectionSummary(name, "unknown") { Problem = e.Message };
         }
 
-        ValueTask<long> CountAsync(KeyRange range) => tx.CountAsync(range, cancellationToken);
+        ValueTask<long> CountAsync(KeyRange range) => counts ? tx.CountAsync(range, cancellationToken) : default;
     }
 
     /// <summary>Reads entries by key, or a queue's items by due time.</summary>

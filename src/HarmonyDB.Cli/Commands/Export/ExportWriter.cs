@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -95,14 +94,7 @@ internal sealed class ExportWriter
 
     private string Cell(ReadOnlySpan<byte> bytes)
     {
-        string text = ByteText.ForTerminal(bytes);
-        bool isFormula = (text is ['\t' or '\r' or '\n', ..] || text.TrimStart() is ['=' or '+' or '-' or '@', ..])
-            && !decimal.TryParse(
-                text,
-                NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
-                CultureInfo.InvariantCulture,
-                out _);
-        text = isFormula ? "'" + text : text;
+        string text = ByteText.ForSpreadsheet(bytes);
         EscapedCells += Encoding.UTF8.GetByteCount(text) == bytes.Length ? 0 : 1;
         return text;
     }

@@ -47,7 +47,19 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
         using HarmonyDbClient client = globals.Connect(arguments);
         string name = arguments.GetValue(_journal) ?? "";
         IEventStreams streams = client.Streams(name);
-        if (name.Length > 0 && !AcceptsNewJournal(arguments)
+        if (!AcceptsNewJournal(arguments))
+        {
+            await ThrowIfUnknownAsync(streams, name, cancellationToken);
+        }
+
+        return await RunAsync(streams, arguments, cancellationToken);
+    }
+
+    /// <summary>Rejects the name of a journal that was never written to, unless it is the default one.</summary>
+    public static async Task ThrowIfUnknownAsync(
+        IEventStreams streams, string name, CancellationToken cancellationToken)
+    {
+        if (name.Length > 0
             && await streams.StatisticsAsync(cancellationToken) is { Position: 0, Streams: 0, Snapshots: 0 })
         {
             throw new CommandException(
@@ -55,18 +67,16 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
                 $"nothing was ever written to a journal named {ByteText.Excerpt(name)}",
                 "the journal-name of the plugin, or no --journal for the default journal");
         }
-
-        return await RunAsync(streams, arguments, cancellationToken);
     }
 
-    protected static Option<string?> NameOption(string name, string helpName, string description)
+    public static Option<string?> NameOption(string name, string helpName, string description)
     {
         var option = new Option<string?>(name) { Description = description, HelpName = helpName };
         option.Refuse(KeyArguments.IsDamaged, $"{name} has bytes that are not UTF-8, or U+FFFD.");
         return option;
     }
 
-    protected static Option<long> NumberOption(string name, string description)
+    public static Option<long> NumberOption(string name, string description)
     {
         var option = new Option<long>(name) { Description = description, HelpName = "N" };
         option.Expect(number => number >= 0, $"{name} must be 0 or more.");

@@ -103,30 +103,15 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         return ExitCode.Success;
     }
 
-    // Null for an event that an application wrote without Akka.Persistence.
-    private static StoredPayload? Decode(StoredEvent e)
-    {
-        try
-        {
-            return StoredPayload.Decode(e.Data);
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
-
     private static string Line(StoredEvent e)
     {
-        StoredPayload? payload = Decode(e);
-        string time = e.Timestamp > 0 && e.Timestamp <= DateTime.MaxValue.Ticks
-            ? new DateTime(e.Timestamp, DateTimeKind.Utc)
-                .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
-            : $"{e.Timestamp}";
+        StoredPayload payload = e.Payload();
+        string time = e.Time()?.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
+            ?? $"{e.Timestamp}";
         return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{time}\t"
             + $"{ByteText.ForLine(string.Join(',', e.Tags))}"
-            + $"\t{ByteText.ForLine(payload?.SerializerManifest ?? "")}"
-            + $"\t{ByteText.ForLine((payload?.Bytes ?? e.Data).Span)}";
+            + $"\t{ByteText.ForLine(payload.SerializerManifest)}"
+            + $"\t{ByteText.ForLine(payload.Bytes.Span)}";
     }
 
     private static void Write(Utf8JsonWriter json, StoredEvent e)
@@ -142,7 +127,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         }
 
         json.WriteEndArray();
-        StoredPayload payload = Decode(e) ?? new StoredPayload(0, "", e.Data);
+        StoredPayload payload = e.Payload();
         json.WriteNumber("serializer_id", payload.SerializerId);
         json.WriteString("serializer_manifest", payload.SerializerManifest);
         json.WriteString("manifest", payload.Manifest);

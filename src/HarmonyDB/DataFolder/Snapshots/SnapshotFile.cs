@@ -184,6 +184,27 @@ public static class SnapshotFile
         return new RestoredMember(identity.ClusterId, identity.MemberId, content);
     }
 
+    /// <summary>Verifies a snapshot, unpacks it into a new store file, and opens that for reading.</summary>
+    internal static Store OpenCopy(
+        string path, string storePath, Action<double> progress, CancellationToken cancellationToken)
+    {
+        using FileStream file = Open(path);
+        RestoreStore(
+            file, storePath, new SystemDisk(), Guid.NewGuid(), skipHashCheck: false, progress, cancellationToken);
+        Store store = Store.Open(storePath, new StoreOptions { ReadOnly = true, IsLockedByCaller = true });
+        try
+        {
+            // Rejects a keyspace of an unknown format.
+            Describe(store, file.Length);
+            return store;
+        }
+        catch
+        {
+            store.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>Where the mark of an unfinished restore is.</summary>
     internal static string UnfinishedPath(string directory) => Path.Combine(directory, RestoreTarget.MarkName);
 

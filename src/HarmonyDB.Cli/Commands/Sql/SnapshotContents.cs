@@ -1,0 +1,65 @@
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Streams;
+
+namespace HarmonyDB.Cli.Commands.Sql;
+
+/// <summary>The keys and events of a backup file, in a temporary store. No node runs, so no lease expires.</summary>
+internal sealed class SnapshotContents : ICollectionReader, IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("harmony-sql-").FullName;
+    private readonly Store _store;
+
+    /// <summary>Unpacks and verifies the file.</summary>
+    public SnapshotContents(string path, Action<double> progress, CancellationToken cancellationToken)
+    {
+        try
+        {
+            _store = SnapshotFile.OpenCopy(path, Path.Combine(_directory, "store.hdb"), progress, cancellationToken);
+        }
+        finally
+        {
+            // Unix keeps an open file without its name, so that even SIGKILL leaves nothing behind.
+            if (_store is null || !OperatingSystem.IsWindows())
+            {
+                Directory.Delete(_directory, recursive: true);
+            }
+        }
+    }
+
+    public ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
+    {
+        using ReadTransaction read = _store.BeginRead();
+        return new(KeyspaceReader.Range(read, request, default));
+    }
+
+    public IEventStreams Streams(string journal) => new EventStreams(
+        new StreamTransport(
+            MaxRequestBytes: 0,
+            (_, _) => throw new InvalidOperationException("A backup is read-only."),
+            (query, _) => Pages(query).ToAsyncEnumerable()),
+        journal);
+
+    public void Dispose()
+    {
+        _store.Dispose();
+        if (OperatingSystem.IsWindows())
+        {
+            Directory.Delete(_directory, recursive: true);
+        }
+    }
+
+    private IEnumerable<StreamPage> Pages(StreamQuery query)
+    {
+        using ReadTransaction read = _store.BeginRead();
+        DeferredIndex? deferred = query.Name.IsEmpty ? null : new DeferredIndex(read);
+        for (StreamPage? page = null; page is not { IsLast: true }; query = query.Continue(page))
+        {
+            yield return page = StreamPageReader.Read(read, query, deferred);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using HarmonyDB.Cli.Commands.Sql;
+using Xunit;
+
+namespace HarmonyDB.Cli.Tests;
+
+public sealed class AkkaJsonTests
+{
+    private readonly AkkaJson _json = new();
+
+    [Fact]
+    public void WhatAkkaWrites_EqualsPlainJson_AndSurvivesCorruption()
+    {
+        using var system = ActorSystem.Create("json", "akka { loglevel = OFF, stdout-loglevel = OFF }");
+        List<int> shared = [1, -2];
+        var value = new Sold<int>(
+            42, long.MaxValue, 1.5f, 0.30m, "{\"$\":\"I1\"} é", [7], shared, shared, new() { ["$"] = "I5" }, [255]);
+        byte[] stored = system.Serialization.Serialize(value);
+
+        Assert.True(_json.TryRead(stored));
+        Assert.Equal(JsonSerializer.Serialize(value), JsonNode.Parse(_json.Plain)!.ToJsonString());
+        Assert.Equal($"{typeof(Sold<>).FullName}[[System.Int32]]", AkkaJson.WithoutAssemblies(_json.Type!));
+
+        var random = new Random(1);
+        for (int i = 0; i < 2000; i++)
+        {
+            byte[] corrupt = [.. stored];
+            corrupt[random.Next(corrupt.Length)] = (byte)random.Next(256);
+            Assert.True(!_json.TryRead(corrupt) || _json.Plain is [(byte)'{', .., (byte)'}']);
+        }
+    }
+
+    [Theory]
+    [InlineData("""{"$":"I42"}""", "42")]
+    [InlineData("""[{"$":"FNaN"},{"$":"Many"},{"$":"I1","b":{}}]""", """["NaN",{"$":"Many"},{"$":"I1","b":{}}]""")]
+    [InlineData("""{"$id":"1","Self":{"$ref":"1"}}""", """{"Self":{"$ref":"1"}}""")]
+    [InlineData("""{"Pay":{"$id":"2","$type":"Cash, App"}}""", """{"Pay":{"$type":"Cash, App"}}""")]
+    [InlineData("\"\\ud800\"", null)]
+    [InlineData("{} {}", null)]
+    [InlineData("", null)]
+    public void OtherValues_AreKeptOrRejected(string stored, string? plain) => Assert.Equal(
+        plain, _json.TryRead(Encoding.UTF8.GetBytes(stored)) ? Encoding.UTF8.GetString(_json.Plain) : null);
+
+    private sealed record Sold<T>(
+        T Count, long Id, float Weight, decimal Price, string Note, int[] Array, List<int> First, List<int> Again,
+        Dictionary<string, string> Map, byte[] Bytes);
+}
