@@ -60,6 +60,24 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         ? invalid.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations
         : e is TooManyRequestsException { IsTransient: false };
 
+    // Returns a lease for each time to live in a buffer; null if nothing in it expires.
+    private async ValueTask<Dictionary<TimeSpan, long>?> LeasesForAsync(
+        WriteBuffer buffer, CancellationToken cancellationToken)
+    {
+        Dictionary<TimeSpan, long>? leases = null;
+        foreach (BufferedWrite write in buffer.Writes)
+        {
+            if (write.TimeToLive is { } timeToLive && !(leases ??= []).ContainsKey(timeToLive))
+            {
+                LeaseResult lease =
+                    await _leases.GrantAsync(timeToLive).WaitAsync(cancellationToken).ConfigureAwait(false);
+                leases[timeToLive] = lease.Id;
+            }
+        }
+
+        return leases;
+    }
+
     private async ValueTask<bool> TryCommitAsync(
         Transaction transaction, long revision, CancellationToken cancellationToken)
     {
@@ -68,7 +86,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         {
             transaction.ThrowIfTooLarge();
             TxnOperation[] writes = transaction.Writes.ToOperations(
-                await _leases.ForAsync(transaction.Writes, cancellationToken).ConfigureAwait(false));
+                await LeasesForAsync(transaction.Writes, cancellationToken).ConfigureAwait(false));
             bool isCommitted = await CommitRequest
                 .SendAsync(database, transaction.Reads.ToGuards(revision), writes, cancellationToken)
                 .ConfigureAwait(false);

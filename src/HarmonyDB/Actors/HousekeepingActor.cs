@@ -103,6 +103,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         {
             (applied, state, alarms) = (read.Mark, KeyspaceReader.State(read), AlarmSet.Read(read));
             streamCommands = _streams.Due(now, read);
+            _upkeep.DetectCache(read);
             CheckSpace(now, read, alarms);
         }
 

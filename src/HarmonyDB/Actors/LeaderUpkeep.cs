@@ -1,5 +1,7 @@
 using Akka.Actor;
 using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -15,8 +17,9 @@ namespace HarmonyDB.Actors;
 /// </summary>
 internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef client, NodeLog log)
 {
-    private readonly AutoCompaction _compaction = new(settings.Compaction);
     private readonly SessionExpiry _sessions = new(settings.SessionsExpireAfter);
+    private AutoCompaction _compaction = new(settings.Compaction);
+    private TimeSpan? _cacheRetention = settings.Compaction.CacheRetention;
     private ulong _lastProposal;
     private bool _isProposing;
     private TimeSpan _checkedAt = settings.Clock();
@@ -33,6 +36,16 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
     {
         _isProposing &= leader.IsSelf && leader.Term == Leader?.Term;
         Leader = leader;
+    }
+
+    /// <summary>With <c>mode = auto</c>, turns on periodic compaction once the cache has an entry.</summary>
+    public void DetectCache(ReadTransaction read)
+    {
+        if (_cacheRetention is { } retention && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
+        {
+            _compaction = new(settings.Compaction with { Mode = CompactionMode.Periodic, Retention = retention });
+            _cacheRetention = null;
+        }
     }
 
     /// <summary>Notes the progress of the store. Every member does, so that a new leader knows what is old.</summary>

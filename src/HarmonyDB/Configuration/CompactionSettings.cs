@@ -21,6 +21,9 @@ public sealed record CompactionSettings
     /// </summary>
     public required long RetentionRevisions { get; init; }
 
+    /// <summary>With <c>mode = auto</c>: the retention once the cache is in use. Null otherwise.</summary>
+    internal TimeSpan? CacheRetention { get; init; }
+
     internal static CompactionSettings From(SettingsReader reader)
     {
         const string ModePath = "harmony.compaction.mode";
@@ -32,9 +35,9 @@ public sealed record CompactionSettings
             "revision" => CompactionMode.Revision,
             _ => CompactionMode.Off,
         };
-        if (mode == CompactionMode.Off && !reader.IsOff(ModePath))
+        if (mode == CompactionMode.Off && text != "auto" && !reader.IsOff(ModePath))
         {
-            reader.Problems.Add($"{ModePath} is \"{text}\"; it must be off, periodic or revision.");
+            reader.Problems.Add($"{ModePath} is \"{text}\"; it must be auto, off, periodic or revision.");
         }
 
         // Validated even while compaction is off, so that a mistake does not surface only when it is turned on.
@@ -50,7 +53,7 @@ public sealed record CompactionSettings
 
         // A number meant as minutes, hours or revisions would be read as milliseconds and discard all history.
         string given = reader.Text(RetentionPath);
-        TimeSpan retention = TimeSpan.Zero;
+        var retention = TimeSpan.FromHours(1);
         if (mode == CompactionMode.Periodic && SettingValues.IsBareNumber(given)
             && SettingValues.ParseTicks(given) < TimeSpan.TicksPerMinute)
         {
@@ -68,6 +71,7 @@ public sealed record CompactionSettings
             Mode = mode,
             Retention = mode == CompactionMode.Periodic ? retention : TimeSpan.Zero,
             RetentionRevisions = mode == CompactionMode.Revision ? revisions : 0,
+            CacheRetention = text == "auto" ? retention : null,
         };
     }
 }
@@ -75,7 +79,7 @@ public sealed record CompactionSettings
 /// <summary>How automatic compaction chooses the history to discard.</summary>
 public enum CompactionMode
 {
-    /// <summary>Only on request.</summary>
+    /// <summary>Only on request. It also stands for <c>auto</c>, which compacts once the cache is in use.</summary>
     Off,
 
     /// <summary>History older than the retention time.</summary>

@@ -61,6 +61,10 @@ internal static class EtcdTuning
             to.Set("harmony.compaction.mode", "auto-compaction-mode", mode);
             to.Set("harmony.compaction.retention", "auto-compaction-retention", isHours ? $"{retention}h" : retention);
         }
+        else if (to.Flags["auto-compaction-retention"] is not null)
+        {
+            to.Set("harmony.compaction.mode", "auto-compaction-retention", "off");
+        }
     }
 
     private static void TranslateLogLevel(EtcdTranslation to)

@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using HarmonyDB.Client;
 
-namespace HarmonyDB.Collections;
+namespace HarmonyDB.Client;
 
 /// <summary>
 /// The leases of expiring entries. Entries with the same time to live share one for a short while; it is granted for
@@ -13,23 +12,6 @@ internal sealed class ExpiryLeases(IHarmonyDb database)
 
     private readonly Dictionary<TimeSpan, (Task<LeaseResult> Grant, long Started)> _leases = [];
 
-    /// <summary>Returns a lease for each time to live in a buffer; null if nothing in it expires.</summary>
-    public async ValueTask<Dictionary<TimeSpan, long>?> ForAsync(
-        WriteBuffer buffer, CancellationToken cancellationToken)
-    {
-        Dictionary<TimeSpan, long>? leases = null;
-        foreach (BufferedWrite write in buffer.Writes)
-        {
-            if (write.TimeToLive is { } timeToLive && !(leases ??= []).ContainsKey(timeToLive))
-            {
-                LeaseResult lease = await GrantAsync(timeToLive).WaitAsync(cancellationToken).ConfigureAwait(false);
-                leases[timeToLive] = lease.Id;
-            }
-        }
-
-        return leases;
-    }
-
     /// <summary>Forgets all leases, since one of them was revoked.</summary>
     public void Clear()
     {
@@ -39,7 +21,8 @@ internal sealed class ExpiryLeases(IHarmonyDb database)
         }
     }
 
-    private Task<LeaseResult> GrantAsync(TimeSpan timeToLive)
+    /// <summary>Returns a lease that lasts at least for a time.</summary>
+    public Task<LeaseResult> GrantAsync(TimeSpan timeToLive)
     {
         var seconds = TimeSpan.FromSeconds(Math.Ceiling(timeToLive.TotalSeconds));
         var shared = TimeSpan.FromSeconds(Math.Clamp(Math.Floor(seconds.TotalSeconds / 100), 1, 3600));
@@ -71,7 +54,7 @@ internal sealed class ExpiryLeases(IHarmonyDb database)
         }
         catch (OutcomeUnknownException e)
         {
-            // Only the lease is in doubt. The transaction was not sent.
+            // Only the lease is in doubt. The write was not sent.
             throw new RequestTimeoutException("An expiring entry got no lease in time. Nothing was written.", e);
         }
     }

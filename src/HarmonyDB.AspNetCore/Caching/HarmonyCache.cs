@@ -1,0 +1,167 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using System.Text;
+using HarmonyDB.Client;
+using Microsoft.Extensions.Caching.Distributed;
+
+namespace HarmonyDB.AspNetCore;
+
+/// <summary>A distributed cache with one key for each entry.</summary>
+internal sealed class HarmonyCache(
+    Lazy<IHarmonyDb> database, string prefix, ReadConsistency consistency, TimeProvider time) : IBufferDistributedCache
+{
+    private const long MaxLeaseTicks = 100 * 365 * TimeSpan.TicksPerDay;
+
+    // Replacing invalid text would give different keys the same entry.
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
+
+    private readonly ConcurrentDictionary<long, bool> _extendingRevisions = [];
+
+    private ExpiryLeases Leases => field ??= new ExpiryLeases(database.Value);
+
+    private long Now => time.GetUtcNow().UtcTicks;
+
+    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>
+        (await ReadAsync(key, destination: null, isRefresh: false, token).ConfigureAwait(false))?.Value;
+
+    public async ValueTask<bool> TryGetAsync(
+        string key, IBufferWriter<byte> destination, CancellationToken token = default)
+    {
+        ArgumentNullException.ThrowIfNull(destination);
+        return await ReadAsync(key, destination, isRefresh: false, token).ConfigureAwait(false) is not null;
+    }
+
+    public Task RefreshAsync(string key, CancellationToken token = default) =>
+        ReadAsync(key, destination: null, isRefresh: true, token).AsTask();
+
+    public Task RemoveAsync(string key, CancellationToken token = default) =>
+        database.Value.DeleteRangeAsync(new DeleteRangeRequest(KeyOf(key)), token);
+
+    public Task SetAsync(
+        string key, byte[] value, DistributedCacheEntryOptions options, CancellationToken token = default)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        return SetAsync(key, new ReadOnlySequence<byte>(value), options, token).AsTask();
+    }
+
+    public ValueTask SetAsync(
+        string key,
+        ReadOnlySequence<byte> value,
+        DistributedCacheEntryOptions options,
+        CancellationToken token = default)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        return new(WriteAsync(KeyOf(key), value, Expiry.Of(options, Now), ifRevision: null, token));
+    }
+
+    public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
+
+    public bool TryGet(string key, IBufferWriter<byte> destination) =>
+        TryGetAsync(key, destination).AsTask().GetAwaiter().GetResult();
+
+    public void Refresh(string key) => RefreshAsync(key).GetAwaiter().GetResult();
+
+    public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
+
+    public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
+        SetAsync(key, value, options).GetAwaiter().GetResult();
+
+    public void Set(string key, ReadOnlySequence<byte> value, DistributedCacheEntryOptions options) =>
+        SetAsync(key, value, options).AsTask().GetAwaiter().GetResult();
+
+    // Runs on the store's own memory, and copies the value only where it is needed.
+    private static Hit? Read(KeyEntry entry, (long Now, IBufferWriter<byte>? Destination, bool IsRefresh) call)
+    {
+        var expiry = Expiry.Read(entry.Value);
+        if (expiry.Deadline <= call.Now)
+        {
+            return null;
+        }
+
+        ReadOnlySpan<byte> value = entry.Value[Expiry.Bytes..];
+        call.Destination?.Write(value);
+        bool needsCopy = call is { Destination: null, IsRefresh: false } || expiry.NeedsExtension(call.Now);
+        return new Hit(needsCopy ? value.ToArray() : [], expiry, entry.ModRevision);
+    }
+
+    private async ValueTask<Hit?> ReadAsync(
+        string name, IBufferWriter<byte>? destination, bool isRefresh, CancellationToken token)
+    {
+        (byte[] key, long now) = (KeyOf(name), Now);
+        Hit? found = await database.Value.ReadAsync(key, (now, destination, isRefresh), Read, consistency, token)
+            .ConfigureAwait(false);
+
+        // One of this process's readers extends an entry, and the others do not wait for it.
+        if (found is { } hit && hit.Expiry.NeedsExtension(now) && _extendingRevisions.TryAdd(hit.Revision, true))
+        {
+            try
+            {
+                await WriteAsync(key, new(hit.Value), hit.Expiry.ExtendedAt(now), hit.Revision, token)
+                    .ConfigureAwait(false);
+            }
+            catch (HarmonyException e) when (!isRefresh && e is not AuthException)
+            {
+                // The value is valid even if the disk is full. The next read tries again.
+            }
+            finally
+            {
+                _extendingRevisions.TryRemove(hit.Revision, out _);
+            }
+        }
+
+        return found;
+    }
+
+    private async Task WriteAsync(
+        byte[] key, ReadOnlySequence<byte> value, Expiry expiry, long? ifRevision, CancellationToken token)
+    {
+        // A set compares too, so that a value that fits into its request also fits into that of an extension.
+        TxnCompare guard = TxnCompare.ModRevision(
+            key, ifRevision is null ? TxnCompareResult.Less : TxnCompareResult.Equal, ifRevision ?? long.MaxValue);
+        var put = new PutRequest(key, expiry.Encode(value));
+        for (bool isRetry = false; ; isRetry = true)
+        {
+            try
+            {
+                put = put with { Lease = await LeaseAsync(expiry.Deadline - Now, token).ConfigureAwait(false) };
+                await database.Value.TxnAsync(new() { Compares = [guard], Success = [put] }, token)
+                    .ConfigureAwait(false);
+                return;
+            }
+            catch (LeaseException e) when (e.Reason == LeaseRefusal.NotFound && !isRetry)
+            {
+                Leases.Clear();
+            }
+            catch (HarmonyException e) when (e is TooManyRequestsException { IsTooLarge: true }
+                or InvalidRequestException { Reason: InvalidRequestReason.RequestTooLarge })
+            {
+                throw new InvalidRequestException(
+                    InvalidRequestReason.RequestTooLarge,
+                    $"The cache entry {StrictUtf8.GetString(key)} has {value.Length} bytes, and was not stored. "
+                    + $"Cache a smaller value, or raise harmony.limits.max-request-bytes. {e.Message}");
+            }
+        }
+    }
+
+    // The lifetime is rounded up by at most a quarter, so that entries with similar ones share a lease.
+    private async ValueTask<long> LeaseAsync(long ticks, CancellationToken token)
+    {
+        if (ticks > MaxLeaseTicks)
+        {
+            return 0;
+        }
+
+        long seconds = Math.Max(0, ticks / TimeSpan.TicksPerSecond) + 1;
+        long step = 1L << Math.Max(0, (int)long.Log2(seconds) - 2);
+        var timeToLive = TimeSpan.FromSeconds(((seconds / step) + 1) * step);
+        return (await Leases.GrantAsync(timeToLive).WaitAsync(token).ConfigureAwait(false)).Id;
+    }
+
+    private byte[] KeyOf(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return StrictUtf8.GetBytes(prefix + key);
+    }
+
+    private readonly record struct Hit(byte[] Value, Expiry Expiry, long Revision);
+}

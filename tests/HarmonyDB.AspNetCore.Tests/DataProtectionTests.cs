@@ -1,0 +1,59 @@
+using System.Security.Cryptography;
+using HarmonyDB.Client;
+using HarmonyDB.Tests;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+
+namespace HarmonyDB.AspNetCore.Tests;
+
+public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<SharedCluster>
+{
+    private readonly string _name = $"{Guid.NewGuid()}";
+
+    [Fact]
+    public async Task Revocation_OnOneNode_ReachesTheOther()
+    {
+        using IHost first = await StartAsync(() => cluster.Member);
+        using IHost second = await StartAsync(() => cluster.WithoutData);
+        var keys = (IDeletableKeyManager)first.Services.GetRequiredService<IKeyManager>();
+        string cookie = Protector(first).Protect("ada");
+        Assert.Equal("ada", Protector(second).Unprotect(cookie));
+
+        keys.RevokeAllKeys(DateTimeOffset.UtcNow);
+
+        await Poll.UntilAsync(
+            "the cookie is rejected",
+            () => Record.Exception(() => Protector(second).Unprotect(cookie)) is CryptographicException);
+        Assert.True(keys.DeleteKeys(key => key.IsRevoked));
+        Assert.DoesNotContain(keys.GetAllKeys(), key => key.IsRevoked);
+    }
+
+    [Fact]
+    public async Task Host_ThatStartsBeforeItsDatabase_CreatesNoKeyOfItsOwn()
+    {
+        using IHost first = await StartAsync(() => cluster.Member);
+        IHarmonyDb? database = null;
+        using IHost early = await StartAsync(() => database ?? throw new InvalidOperationException("Not started."));
+        Assert.Throws<CryptographicException>(() => Protector(early).Protect("ada"));
+
+        database = cluster.WithoutData;
+
+        Assert.Equal("ada", Protector(early).Unprotect(Protector(first).Protect("ada")));
+        Assert.Single(early.Services.GetRequiredService<IKeyManager>().GetAllKeys());
+    }
+
+    private static IDataProtector Protector(IHost host) => host.Services.GetDataProtector("test");
+
+    private async Task<IHost> StartAsync(Func<IHarmonyDb> database)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddDataProtection().PersistKeysToHarmonyDb(_name, "web");
+        builder.Services.AddKeyedSingleton("web", (_, _) => database().WithTimeout(TimeSpan.FromMinutes(1)));
+        IHost host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+}
