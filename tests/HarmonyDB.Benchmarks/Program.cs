@@ -1,4 +1,5 @@
 using HarmonyDB.Benchmarks;
+using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Archive;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
@@ -53,6 +54,9 @@ const string Usage = """
       reads     a dictionary's reads on three members against PostgreSQL and Redis (as for collections)
                 --seconds N (1) per measurement  --rounds N (9)  --warm-up N (75) seconds at most
                 --only local-1,follower-1,leader-1,follower-100,leader-changes  --dir DIR (temporary)  --check
+      adapters  harmony sql against an export and sqlite3, and the cache against Microsoft's (redis-server, sqlite3)
+                --events N (1000000)  --rounds N (3, and 9 for the cache)  --seconds N (1)  --warm-up N (75)
+                --only sql-rate,sql-memory,cache  --dir DIR (temporary)  --check
       journal   persistent actors on HarmonyDB against Akka.Persistence.Sql on PostgreSQL (Debian's postgresql)
                 --seconds N (3) per measurement  --rounds N (9)  --events N (100000) for recovery and bytes
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
@@ -177,6 +181,9 @@ try
         case ReadsBenchmark.Verb:
             StopGracefully();
             return await new ReadsBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));
+        case AdaptersBenchmark.Verb:
+            StopGracefully();
+            return await new AdaptersBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));
         case "journal":
             StopGracefully();
             return await new JournalBenchmark(arguments, only, network, stopping.Token)

@@ -22,9 +22,10 @@ internal sealed class RedisServer : IDisposable
 
         _directory = Directory.CreateDirectory(Path.Combine(parent, $"harmony-redis-{Guid.NewGuid():N}")).FullName;
         int port = FreePorts.Take(1)[0];
+        Address = $"127.0.0.1:{port}";
 
         // The client pipelines the commands of all callers, and holds them until the server listens.
-        var client = ConfigurationOptions.Parse($"127.0.0.1:{port},abortConnect=false,asyncTimeout=30000");
+        var client = ConfigurationOptions.Parse($"{Address},abortConnect=false,asyncTimeout=30000");
         string[] listen = ["--port", $"{port}"];
         if (network?.Tls is { } tls)
         {
@@ -46,6 +47,8 @@ internal sealed class RedisServer : IDisposable
             new() { LogFile = Path.Combine(_directory, "server.log"), IsGuarded = true });
         _connection = ConnectionMultiplexer.Connect(client);
     }
+
+    public string Address { get; }
 
     public IDatabase Database => _connection.GetDatabase();
 

@@ -60,20 +60,12 @@ internal sealed class JournalBenchmark(
         return check && missed.Length > 0 ? 1 : 0;
     }
 
-    // Spreads a load evenly over the hosts, beginning with another one in each round, and adds up their rates.
-    private static async Task<double> SpreadAsync(LoadHost[] hosts, int round, Func<Func<int, int>, string> line)
-    {
-        double[][] rates = await Task.WhenAll(hosts.Select((_, i) =>
-            hosts[(i + round) % hosts.Length](line(total => (total + hosts.Length - 1 - i) / hosts.Length))));
-        return rates.Sum(rate => rate[0]);
-    }
-
     private bool Wants(params string[] groups) => All.Any(figure =>
         groups.Any(group => ClusterFigure.Selects(group, figure.Name))
         && (only.Length == 0 || only.Any(part => ClusterFigure.Selects(part, figure.Name))));
 
     private RateLoad Rate(int actors, string? tag = null) => (hosts, round) =>
-        SpreadAsync(hosts, round, share => $"rate {share(actors)} {_milliseconds} {tag}".TrimEnd());
+        RateComparison.SpreadAsync(hosts, round, share => $"rate {share(actors)} {_milliseconds} {tag}".TrimEnd());
 
     private async Task MeasureThreeNodesAsync(bool hasPeer, SqlJournal? lone)
     {
@@ -105,7 +97,8 @@ internal sealed class JournalBenchmark(
         // Last, because its actors stay.
         await CompareAsync(
             "journal-replicated-100k",
-            (hosts, _) => SpreadAsync(hosts, 0, share => $"random {share(100_000)} {share(1000)} {_milliseconds}"),
+            (hosts, _) => RateComparison.SpreadAsync(
+                hosts, 0, share => $"random {share(100_000)} {share(1000)} {_milliseconds}"),
             cluster,
             peers[..1]);
     }

@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Actor;
+using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Reads;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
@@ -37,12 +39,15 @@ internal static class JournalNode
         var streams = new StreamLoads(HarmonyDb.Connect(system).WithTimeout(TimeSpan.FromMinutes(1)));
         var linearizable = new HarmonyReads(HarmonyDb.Connect(system), ReadConsistency.Linearizable);
         var local = new HarmonyReads(HarmonyDb.Connect(system), ReadConsistency.Local);
+        var caches = new ConcurrentDictionary<string, CacheReads>();
         while (await LineProcess.ReadCommandAsync() is { } line)
         {
             double[] figures = line.Split(' ', 2) switch
             {
                 ["linearizable", var command] => await linearizable.RunAsync(command),
                 ["local", var command] => await local.RunAsync(command),
+                ["cache", var rest] when rest.Split(' ', 2) is [var kind, var command] =>
+                    await caches.GetOrAdd(kind, CacheReads.Of, HarmonyDb.Connect(system)).RunAsync(command),
                 _ => await streams.TryRunAsync(line) ?? await actors.RunAsync(line),
             };
             Console.WriteLine($"@{string.Join(' ', figures.Select(f => f.ToString(CultureInfo.CurrentCulture)))}");

@@ -17,6 +17,14 @@ internal sealed class RateComparison(Arguments arguments, string unit, int defau
 
     public int Rounds { get; } = arguments.Number("--rounds", defaultRounds, 1, 1_000);
 
+    /// <summary>Spreads a load over the hosts, beginning with another one in each round, and adds the rates.</summary>
+    public static async Task<double> SpreadAsync(LoadHost[] hosts, int round, Func<Func<int, int>, string> line)
+    {
+        double[][] rates = await Task.WhenAll(hosts.Select((_, i) =>
+            hosts[(i + round) % hosts.Length](line(total => (total + hosts.Length - 1 - i) / hosts.Length))));
+        return rates.Sum(rate => rate[0]);
+    }
+
     /// <summary>Adds a ratio for each peer that has hosts. Its name ends in the peer's suffix.</summary>
     public async Task RunAsync(
         Figures figures, string figure, RateLoad load, LoadHost[] ours, (string Suffix, LoadHost[]? Hosts)[] peers)
