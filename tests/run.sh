@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds everything and runs all tests.
+# Builds everything and runs all tests. On two CPUs the build takes about 6 minutes, and the tests about 12.
 #
 #   tests/run.sh                      the build and the tests
 #   tests/run.sh --no-build           the tests of an earlier build
@@ -14,6 +14,7 @@ configuration=${CONFIGURATION:-Release}
 if [ "${1:-}" = --no-build ]; then
   shift
 else
+  echo "Building. From a fresh clone this takes about 6 minutes on two CPUs."
   dotnet build HarmonyDB.sln -c "$configuration" --nologo -v minimal -p:UseSharedCompilation=true
 fi
 
@@ -27,19 +28,44 @@ projects() {
 }
 
 logs=$(mktemp -d)
-trap 'rm -rf "$logs"' EXIT
+mkdir "$logs/running"
+: >"$logs/done"
+total=$(projects | grep -c .)
 
-# test_project NAME OPTIONS...: prints its output in one piece, so that two projects' lines do not mix.
-test_project() {
-  local status=0
-  dotnet test "tests/$1/bin/$configuration/net10.0/$1.dll" --nologo "${@:2}" </dev/null >"$logs/$1" 2>&1 || status=1
-  until mkdir "$logs/printing" 2>/dev/null; do sleep 0.1; done
-  cat "$logs/$1"
+# exclusively COMMAND...: prints its output in one piece, so that the lines of two jobs do not mix.
+exclusively() {
+  until mkdir "$logs/printing" 2>/dev/null; do
+    [ -d "$logs" ] || return
+    sleep 0.1
+  done
+  "$@"
   rmdir "$logs/printing"
-  [ $status -eq 0 ] || echo "$1" >>"$logs/failed"
 }
-export -f test_project
+
+# test_project NAME OPTIONS...
+test_project() {
+  touch "$logs/running/$1"
+  exclusively echo "Starting $1"
+  dotnet test "tests/$1/bin/$configuration/net10.0/$1.dll" --nologo "${@:2}" </dev/null >"$logs/$1" 2>&1 ||
+    echo "$1" >>"$logs/failed"
+  rm "$logs/running/$1"
+  echo "$1" >>"$logs/done"
+  exclusively cat "$logs/$1"
+}
+export -f exclusively test_project
 export configuration logs
+
+report_progress() {
+  # The last sleep outlives the script, and must not keep its output open.
+  while sleep 20 >/dev/null 2>&1; do
+    exclusively echo "$SECONDS s: $(grep -c . "$logs/done") of $total done; running $(ls "$logs/running" | xargs)"
+  done
+}
+
+echo "Running $total test projects. All their tests take about 12 minutes on two CPUs."
+report_progress &
+progress_job=$!
+trap 'kill $progress_job 2>/dev/null || true; rm -rf "$logs"' EXIT
 
 projects | xargs -P "${JOBS:-2}" -I PROJECT bash -c 'test_project "$@"' - PROJECT "$@"
 
