@@ -12,6 +12,11 @@ out=$PWD/artifacts/platforms
 work=$(mktemp -d)
 declare -A pids=()
 
+# Wine 8 can crash the .NET runtime while it dispatches an exception. Only such a run is repeated.
+wine_crash='Internal CLR error|^wine: Unhandled (page fault|stack overflow)|^wine client error'
+wine_crash_status=75
+check_failed=
+
 cleanup() {
   local status=$?
   [ ${#pids[@]} -eq 0 ] || kill -KILL "${pids[@]}" 2>/dev/null || true
@@ -19,13 +24,21 @@ cleanup() {
   # Only the processes of this run's own Wine prefix.
   [ ! -d "$work/wine" ] || { wineserver -k; wineserver -w; } 2>/dev/null || true
   [ "$status" -eq 0 ] || tail -n 8 "$work"/*.log 2>/dev/null | cut -c 1-300 || true
+  if [ "$status" -ne 0 ] && [ -d "$work/wine" ]; then
+    status=1
+    if [ -z "$check_failed" ] && grep -saE "$wine_crash" "$work"/*.log; then status=$wine_crash_status; fi
+  fi
   rm -rf "$work"
+  exit "$status"
 }
 trap cleanup EXIT
 
 need() { command -v "$1" >/dev/null || { echo "skipped: $1 is not installed"; exit 77; }; }
-fail() { echo "FAILED: $*"; exit 1; }
 say() { echo "$* ($SECONDS s)"; }
+
+# died: a process has ended, perhaps through Wine. fail: a result is wrong, whatever the logs say about Wine.
+died() { echo "FAILED: $*"; exit 1; }
+fail() { check_failed=1; died "$@"; }
 
 # publish PROJECT RUNTIME: with its runtime, to artifacts/platforms/RUNTIME/NAME.
 publish() {
@@ -47,8 +60,8 @@ start_wine() {
 eventually() {
   local pid end=$((SECONDS + 120))
   until "${@:2}" >"$work/last.log" 2>&1; do
+    for pid in "${pids[@]}"; do kill -0 "$pid" 2>/dev/null || died "a node has ended during the wait for $1"; done
     [ "$SECONDS" -lt "$end" ] || fail "waited in vain for $1"
-    for pid in "${pids[@]}"; do kill -0 "$pid" 2>/dev/null || fail "a node has ended during the wait for $1"; done
     sleep 0.3
   done
 }
@@ -104,7 +117,7 @@ EOF
   kill_node 3
   eventually "a put without n3" call 1 kv/put '{"key":"YQ==","value":"Mg=="}'
   awk 'BEGIN { for (i = 0; i < 1000; i++) printf "big/%d;%010000d\n", i, i }' >data.csv
-  harmony import data.csv --endpoints "$(url 1)" --timeout 60s
+  harmony import data.csv --endpoints "$(url 1)" --timeout 60s | tee import.log
   for n in 1 2; do eventually "n$n to delete log segments" has_compacted_log $n; done
   start_node 3
   eventually "n3 to catch up" has_keys 3 1001
@@ -142,10 +155,15 @@ EOF
   kill_node "$survivor"
   say "a backup, a restore, an offline compaction and a recovery"
 
+  harmony sql --snapshot saved.snapshot -w json "SELECT count(*) AS n FROM keys" >sql.log
+  grep -qxF '{"n":2}' sql.log || fail "SQL did not count two keys in the backup"
+  say "an SQL query"
+
   for n in 150 300; do
     timeout 120 wine "$out/win-x64/HarmonyDB.Platforms/HarmonyDB.Platforms.exe" journal embedded \
       </dev/null >journal.log 2>&1 || true
-    grep -q "^count $n" journal.log || fail "the embedded journal did not count to $n"
+    grep -q '^count ' journal.log || died "the embedded journal ended without a count"
+    grep -qw "^count $n" journal.log || fail "the embedded journal did not count to $n"
   done
   say "an embedded journal has recovered after a kill"
 }
@@ -157,8 +175,11 @@ case ${1:-} in
     publish tests/HarmonyDB.Platforms win-x64
     say "published"
 
-    # Wine 8 can crash or hang the .NET runtime while it dispatches an exception. A fault of ours fails twice.
-    bash tests/platforms.sh windows-once || { echo "Once more."; bash tests/platforms.sh windows-once; }
+    bash tests/platforms.sh windows-once || {
+      [ $? -eq $wine_crash_status ] || exit 1
+      echo "Wine has crashed, so the run is repeated once."
+      bash tests/platforms.sh windows-once
+    }
     ;;
   windows-once) windows ;;
   arm64-storage)
@@ -173,6 +194,7 @@ case ${1:-} in
     for runtime in osx-arm64 linux-arm64 linux-musl-x64; do
       publish src/HarmonyDB.Cli $runtime
       [ -s "$out/$runtime/HarmonyDB.Cli/harmony" ] || fail "there is no program for $runtime"
+      compgen -G "$out/$runtime/HarmonyDB.Cli/libe_sqlite3.*" >/dev/null || fail "there is no SQLite for $runtime"
       say "published for $runtime"
     done
     ;;
