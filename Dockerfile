@@ -3,7 +3,8 @@
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
-RUN dotnet publish src/HarmonyDB.Cli -c Release -o /app --nologo
+# harmony sql needs SQLite's native library, which is published for the platform of this stage.
+RUN dotnet publish src/HarmonyDB.Cli -c Release -o /app --nologo && test -s /app/libe_sqlite3.so
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /app /opt/harmony

@@ -12,10 +12,15 @@ output=bin/${CONFIGURATION:-Release}/net10.0
 frameworks=$(dotnet --list-runtimes | sed -nE 's/^(Microsoft\.[A-Za-z.]+) (10\.[^ ]+) \[(.*)\]$/\3\/\2/p' | paste -sd,)
 dotnet tool restore >/dev/null
 
+# Libraries that no release has yet, so there is nothing to compare them with.
+unreleased=(HarmonyDB.{Archive.Azure,Archive.S3,AspNetCore})
+compared=()
+
 # compare RELEASE ASSEMBLY...
 compare() {
   local released name assemblies=()
   released=$(bash tests/build-release.sh "$1")
+  compared+=("${@:2}")
   for name in "${@:2}"; do
     assemblies+=(--left "$released/$name.dll" --right "src/$name/$output/$name.dll")
   done
@@ -30,3 +35,12 @@ compare 0.1.0 HarmonyDB HarmonyDB.{Hosting,Raft,Server,Storage}
 compare 0.2.0 HarmonyDB HarmonyDB.{Abstractions,Client,Hosting,Persistence,Raft,Server,Server.Hosting,Storage,TestKit}
 compare 0.3.0 HarmonyDB HarmonyDB.{Abstractions,Client,Collections,Hosting,Persistence,Raft,Server,Server.Hosting} \
   HarmonyDB.{Storage,TestKit}
+
+for project in src/*/*.csproj; do
+  name=$(basename "$project" .csproj)
+  if ! grep -q '<OutputType>Exe' "$project" && [[ " ${compared[*]} ${unreleased[*]} " != *" $name "* ]]; then
+    echo "FAILED: tests/api-compat.sh neither compares $name with a release nor lists it as unreleased"
+    exit 1
+  fi
+done
+echo "not released yet: ${unreleased[*]}"

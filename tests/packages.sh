@@ -81,10 +81,12 @@ for name in "${libraries[@]}"; do
   ! grep -qF '<description>Package Description' "$package"/*.nuspec || fail "the project $name has no Description"
   grep -qF "lib/net10.0/$name.pdb" "$feed/$name.$version.snupkg" || fail "the package $name has no symbols"
 done
-for name in HarmonyDB.Archive.{S3,Azure}; do
+for name in HarmonyDB.{Archive.S3,Archive.Azure,AspNetCore}; do
   [ "$(grep -o 'id="HarmonyDB[^"]*' "$work/cache/${name,,}/$version"/*.nuspec)" = 'id="HarmonyDB.Abstractions' ] ||
     fail "the package $name needs more of HarmonyDB than its abstractions"
 done
+grep -qF '"Microsoft.AspNetCore.App"' "$work/cache/harmonydb.aspnetcore/$version"/*.nuspec ||
+  fail "the package HarmonyDB.AspNetCore does not reference ASP.NET Core"
 echo "${#libraries[@]} packages of version $version: ${libraries[*]}"
 
 (cd "$work" && dotnet out/Counter.dll) | tee "$work/output" || fail "the sample failed against the packages"
@@ -108,3 +110,12 @@ for url in s3://bucket 'azblob://container?endpoint=https://127.0.0.1'; do
     fail "the tool has no store for $url"
 done
 "$work/tool/harmony" completion bash | bash -n || fail "the tool's completion script is invalid"
+
+# harmony sql needs SQLite's native library.
+for runtime in linux-x64 linux-arm64 linux-musl-x64 osx-arm64 win-x64; do
+  [ -n "$(find "$work/tool" -path "*/runtimes/$runtime/native/*e_sqlite3.*")" ] ||
+    fail "the tool lacks SQLite for $runtime"
+done
+tar -xzf tests/Fixtures/0.2.0/files.tar.gz -C "$work" snapshot.db
+row=$("$work/tool/harmony" sql --snapshot "$work/snapshot.db" -w json "SELECT value FROM keys WHERE key = '/app/key'")
+[ "$row" = '{"value":"second"}' ] || fail "the installed tool's SQL query returned: $row"
