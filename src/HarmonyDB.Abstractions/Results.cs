@@ -116,7 +116,11 @@ public sealed record KeyspaceHashResult(ResponseHeader Header, ulong Hash, long 
 /// <param name="Header">Where and when.</param>
 /// <param name="MovedPages">Pages that changed their place.</param>
 /// <param name="StoreBytes">Length of the file now, in bytes.</param>
-public sealed record DefragmentResult(ResponseHeader Header, long MovedPages, long StoreBytes);
+public sealed record DefragmentResult(ResponseHeader Header, long MovedPages, long StoreBytes)
+{
+    /// <summary>Why compacted data or free space may remain in the file, and what to do; null if nothing does.</summary>
+    public string? Warning { get; init; }
+}
 
 /// <summary>A member of the cluster, as the replicated configuration has it.</summary>
 /// <param name="Id">Assigned by the cluster, never used twice.</param>

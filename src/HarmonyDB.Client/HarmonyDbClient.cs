@@ -302,10 +302,13 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
     {
         var endpoint = _etcd.Current;
-        await CallAsync(_etcd.DefragmentAsync(endpoint, cancellationToken), RemoteFailures.OfOwnStore)
+        var response = await CallAsync(_etcd.DefragmentAsync(endpoint, cancellationToken), RemoteFailures.OfOwnStore)
             .ConfigureAwait(false);
         var status = await CallAsync(_etcd.StatusAsync(endpoint, cancellationToken)).ConfigureAwait(false);
-        return new DefragmentResult(status.Header.ToHeader(), 0, status.DbSize);
+        return new DefragmentResult(status.Header.ToHeader(), 0, status.DbSize)
+        {
+            Warning = response.Warning is "" ? null : response.Warning,
+        };
     }
 
     /// <inheritdoc/>

@@ -115,7 +115,7 @@ internal sealed class MaintenanceService
         DefragmentRequest request, CancellationToken cancellationToken)
     {
         var result = await _database.DefragmentAsync(cancellationToken);
-        return new DefragmentResponse { Header = result.Header.ToWire() };
+        return new DefragmentResponse { Header = result.Header.ToWire(), Warning = result.Warning ?? "" };
     }
 
     /// <summary>

@@ -1,11 +1,8 @@
 using System.Runtime.CompilerServices;
-using Akka.Actor;
-using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Tree;
-using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Node;
 
@@ -14,19 +11,6 @@ internal sealed class NodeMaintenance
 {
     // Each holds a state of the store, and a thread while it reads.
     private const int ScansMax = 8;
-
-    // Applying waits for each step's flush. This many pages are 4 MiB.
-    private const int PagesPerStep = 1024;
-
-    // The most steps that move nothing, not counting those within a pass over the store. The store needs some to
-    // settle, perhaps again after its space map moved, and readers may pin the end of the file.
-    private const int IdleStepsMax = 16;
-
-    private const string IncompleteMessage = "The defragmentation is incomplete, and deleted data may remain: a reader "
-        + "such as a backup was open, or the disk is full. Run it again later.";
-
-    private static readonly TimeSpan ReaderPause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(1);
 
     private readonly LocalNode _node;
     private readonly Func<long, ResponseHeader> _header;
@@ -132,57 +116,8 @@ internal sealed class NodeMaintenance
     }
 
     /// <inheritdoc cref="IHarmonyDb.DefragmentAsync"/>
-    public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken)
-    {
-        NodeIncarnation incarnation = _node.Incarnation;
-        PartRefs parts = (await incarnation.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false)).Parts;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
-        try
-        {
-            return await DefragmentAsync(parts, either.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw incarnation.IsOver();
-        }
-        catch (AskTimeoutException e)
-        {
-            throw new NodeTimeoutException($"The node's disk did not respond in time: {e.Message}", e);
-        }
-    }
-
-    // The log comes first, so that the steps bring both checkpoints beyond the entries that it releases.
-    private async Task<DefragmentResult> DefragmentAsync(PartRefs parts, CancellationToken token)
-    {
-        bool isLogReleased = await parts.Log.Ask<bool>(new ReleaseLog(), StepTimeout, token).ConfigureAwait(false);
-        long moved = 0;
-        int idle = 0;
-        for (bool isFirst = true; ; isFirst = false)
-        {
-            StoreDefragmented step = await parts.Storage
-                .Ask<StoreDefragmented>(new DefragmentStore(PagesPerStep, isFirst), StepTimeout, token)
-                .ConfigureAwait(false);
-            parts.Raft.Tell(new StoreCheckpointed(step.OlderDurable, IsLogReleased: true));
-            CompactionProgress progress = step.Progress
-                ?? throw new DiskSpaceException("The disk is full, and defragmenting needs some free space.");
-            moved += progress.MovedPages;
-            idle = progress.MovedPages > 0 ? 0 : progress.IsInPass ? idle : idle + 1;
-            if (progress.IsFinished || idle >= IdleStepsMax)
-            {
-                if (!progress.IsFinished || !isLogReleased)
-                {
-                    _node.Log.DiskSpace(LogLevel.Warning, IncompleteMessage);
-                }
-
-                return new DefragmentResult(_header(_node.Files.Keyspace.Revision), moved, progress.FileBytes);
-            }
-
-            if (!progress.IsInPass && idle > IdleStepsMax / 2)
-            {
-                await Task.Delay(ReaderPause, token).ConfigureAwait(false);
-            }
-        }
-    }
+    public Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken) =>
+        new Defragmentation(_node, _header).RunAsync(cancellationToken);
 
     private async Task<(byte[] Data, bool IsEnd)> ReadAsync(
         SnapshotSource source,

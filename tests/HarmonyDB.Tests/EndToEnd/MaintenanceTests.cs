@@ -187,7 +187,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
         await using (IAsyncEnumerator<SnapshotPart> snapshot = node.Database.SnapshotAsync().GetAsyncEnumerator())
         {
             Assert.True(await snapshot.MoveNextAsync());
-            await node.Database.DefragmentAsync();
+            Assert.Contains("a reader", (await node.Database.DefragmentAsync()).Warning, StringComparison.Ordinal);
         }
 
         await FillAndDeleteAsync("b", kept: 350);

@@ -30,7 +30,7 @@ internal sealed class DefragCommand(CommandHost host, GlobalOptions globals) : I
         var sizes = await _nodes.VisitAsync(await _nodes.ListAsync(client, arguments, cancellationToken), async node =>
         {
             long before = (await client.StatusAsync(node, cancellationToken)).DbSize;
-            await ProgressDisplay.SpinAsync(
+            var response = await ProgressDisplay.SpinAsync(
                 host.Terminal, $"defragmenting {node.Authority}",
                 () => client.DefragmentAsync(node, cancellationToken));
             long after = (await client.StatusAsync(node, cancellationToken)).DbSize;
@@ -38,6 +38,11 @@ internal sealed class DefragCommand(CommandHost host, GlobalOptions globals) : I
             {
                 host.Terminal.WriteLine(
                     $"{node.Authority} defragmented: {ByteText.Size(before)} to {ByteText.Size(after)}");
+            }
+
+            if (response.Warning.Length > 0)
+            {
+                host.Terminal.WriteRemark($"warning: {node.Authority}: {ByteText.ForLine(response.Warning)}");
             }
 
             return (Before: before, After: after);

@@ -30,8 +30,10 @@ async function compact() {
 
 async function defragment() {
   const warning = el('p', {}, 'Writes on this node are slower until it is done.');
-  if (await dialog('Defragment this node?', warning, 'Defragment', () => call('maintenance/defragment'))) {
-    toast(`The store now has ${size((await call('maintenance/status')).dbSize)}.`);
+  let response;
+  const run = async () => { response = await call('maintenance/defragment'); };
+  if (await dialog('Defragment this node?', warning, 'Defragment', run)) {
+    toast(response.warning || `The store now has ${size((await call('maintenance/status')).dbSize)}.`);
   }
 }
 
