@@ -68,7 +68,8 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
         ConnectionProblem.NodeCertificateRejected =>
             "--cacert with the CA of the node's certificate, and an endpoint whose host is in that certificate",
         ConnectionProblem.Refused =>
-            "harmony start to run a node; --endpoints or HARMONY_ENDPOINTS to name a running one",
+            "again if the node is still starting; --endpoints or HARMONY_ENDPOINTS with its address, which an "
+            + "application sets in WithEtcdApi; harmony start only for a new, separate database",
         ConnectionProblem.UnknownHost =>
             "a host name that resolves on this machine, in --endpoints or HARMONY_ENDPOINTS",
         _ => null,

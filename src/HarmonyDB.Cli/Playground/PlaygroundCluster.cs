@@ -89,7 +89,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
     {
         var exitCode = await node.Exited;
         var lines = node.LastLines.Count == 0 ? "" : "; its last lines:\n    " + string.Join("\n    ", node.LastLines);
-        return $"{node.Layout.Name} (process {node.ProcessId}) ended by itself with exit code {exitCode}{lines}";
+        return $"{node.Layout.Name} (process {node.ProcessId}) exited with code {exitCode}{lines}";
     }
 
     /// <summary>Stops all nodes at once: gracefully, or by force if one does not stop.</summary>

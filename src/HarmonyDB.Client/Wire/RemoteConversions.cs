@@ -109,7 +109,7 @@ internal static class RemoteConversions
         ArgumentNullException.ThrowIfNull(alarm);
         return Enum.IsDefined(alarm.Kind)
             ? new Etcd.AlarmRequest { Action = action, MemberID = alarm.MemberId, Alarm = (Etcd.AlarmType)alarm.Kind }
-            : throw new InvalidRequestException(InvalidRequestReason.Malformed, $"{alarm.Kind} is no alarm.");
+            : throw new InvalidRequestException(InvalidRequestReason.Malformed, $"Unknown alarm: {alarm.Kind}.");
     }
 
     public static NodeStatus ToStatus(this Etcd.StatusResponse status, IReadOnlyList<Etcd.Member> members) => new()

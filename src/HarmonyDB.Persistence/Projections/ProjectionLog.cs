@@ -34,7 +34,7 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
     public void Parked(ProjectionFailure failure) =>
         log.Error("The projection {0} has parked {1}", projection, failure);
 
-    public void Stalled() => log.Error("This node gives up the projection {0} until its handler returns.", projection);
+    public void Stalled() => log.Error("This node releases the projection {0} until its handler returns.", projection);
 
     public void NotDisposed(Exception error) => log.Error(error, "Disposing the projection {0} failed.", projection);
 

@@ -222,7 +222,7 @@ public readonly struct TreeReader
         if (values < keys)
         {
             throw new ArgumentException(
-                $"There is room for {values} values, and there are {keys} keys.", nameof(values));
+                $"The buffer holds {values} values, but there are {keys} keys.", nameof(values));
         }
     }
 }

@@ -51,7 +51,7 @@ internal sealed class AlarmAdministration
     {
         if (!Enum.IsDefined(alarm.Kind))
         {
-            throw new InvalidRequestException(InvalidRequestReason.Malformed, $"{alarm.Kind} is no alarm.");
+            throw new InvalidRequestException(InvalidRequestReason.Malformed, $"Unknown alarm: {alarm.Kind}.");
         }
 
         var command = new Command

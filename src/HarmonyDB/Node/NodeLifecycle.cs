@@ -68,7 +68,10 @@ internal sealed class NodeLifecycle
             ReplicaRestore restore = files.Restore(settings.Self);
             return peerProblem is null || restore.Configuration is not { Members.Count: > 1 }
                 ? (files, restore)
-                : throw new ConfigurationProblemException(peerProblem);
+                : throw new ConfigurationProblemException(
+                    $"The data directory '{Path.GetFullPath(settings.DataDirectory)}' belongs to a cluster of "
+                    + $"{restore.Configuration.Members.Count} members. Start it with that cluster's settings, or use "
+                    + $"another directory. {peerProblem}");
         }
         catch
         {

@@ -129,8 +129,8 @@ internal sealed partial class Replica
             && frame.Message.From == node.Leader && ReportFullDisk() is { MaxSnapshotBytes: > 0 })
         {
             _retirement.Decide(RetirementStep.Evict, State.OwnQuorum, State, _snapshotLackedSpaceAt == node.LastIndex
-                ? "The disk has no room for the leader's snapshot"
-                : "The disk has no room to apply the log");
+                ? "The disk has no space for the leader's snapshot"
+                : "The disk has no space to apply the log");
         }
     }
 

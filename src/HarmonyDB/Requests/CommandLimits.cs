@@ -75,7 +75,7 @@ internal static class CommandLimits
             Command.OperationOneofCase.Compact or Command.OperationOneofCase.SessionRegister
                 or Command.OperationOneofCase.HashReport or Command.OperationOneofCase.Mark => null,
             Command.OperationOneofCase.Alarm => Enum.IsDefined((AlarmKind)command.Alarm.Kind) ? null
-                : new InvalidRequestException(InvalidRequestReason.Malformed, $"{command.Alarm.Kind} is no alarm."),
+                : new InvalidRequestException(InvalidRequestReason.Malformed, $"Unknown alarm: {command.Alarm.Kind}."),
             Command.OperationOneofCase.Put =>
                 KeyProblem(command.Put.Key, isPut: true, limits) ?? RuleProblem(TxnRules.Problem(command.Put)),
             Command.OperationOneofCase.DeleteRange => KeyProblem(command.DeleteRange.Key, isPut: false, limits),

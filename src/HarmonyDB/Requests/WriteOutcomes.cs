@@ -36,7 +36,7 @@ internal static class WriteOutcomes
     public static HarmonyException Failure(BatchOutcome outcome, Command command) => outcome switch
     {
         BatchOutcome.DiskFull when !CommandSpace.AddsData(command) => new DiskSpaceException(
-            "The leader or its majority has a full disk, without room for the history of this delete. Nothing was "
+            "The leader or its majority has a full disk, without space for the history of this delete. Nothing was "
             + "written. Compact first, or delete fewer keys at a time and compact in between."),
         BatchOutcome.Overloaded => new TooManyRequestsException(
             "The leader has too many uncommitted or unapplied entries. Nothing was written; try again in a moment."),

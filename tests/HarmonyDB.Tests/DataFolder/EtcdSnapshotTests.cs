@@ -184,7 +184,7 @@ public sealed class EtcdSnapshotTests : IDisposable
         AssertRejected("has 32769 bytes", Put(2, new string('k', KeyspaceLayout.KeyBytesMax + 1), []));
         AssertRejected("out of order", Put(3, "a", []), Put(2, "b", []));
         AssertRejected("create revision 3", Put(2, "a", [], createRevision: 3));
-        AssertRejected("no valid protobuf", (Revision(2), [0x0a, 0x7f]));
+        AssertRejected("invalid protobuf", (Revision(2), [0x0a, 0x7f]));
         AssertRejected("does not exist", ([.. Revision(2), (byte)'t'], Put(2, "a", []).Value));
     }
 

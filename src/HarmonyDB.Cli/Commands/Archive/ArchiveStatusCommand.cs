@@ -13,7 +13,7 @@ internal sealed class ArchiveStatusCommand(CommandHost host, GlobalOptions globa
     public override string[] Examples => ["harmony archive status s3://backups/shop --key-file archive.key"];
 
     public override string Notes =>
-        "The exit code is 1 for a fork or a damaged object, and 3 if nothing is restorable. It reads few objects; "
+        "The exit code is 1 for a fork or a corrupt object, and 3 if nothing is restorable. It reads few objects; "
         + "harmony archive verify reads all that a restore needs.";
 
     protected override Command DescribeOwn() => new("status", "List the restorable ranges and the marks.");

@@ -21,7 +21,7 @@ internal sealed class CollectionsGetCommand(CommandHost host, GlobalOptions glob
     private readonly Option<bool> _dead = new("--dead") { Description = "Print a queue's dead letters." };
     private readonly Option<long> _limit = new("--limit")
     {
-        Description = "Print at most so many; 0 for all.",
+        Description = "Print at most N entries; 0 for all.",
         HelpName = "N",
     };
 

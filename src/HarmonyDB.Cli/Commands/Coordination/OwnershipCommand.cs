@@ -32,7 +32,7 @@ internal abstract class OwnershipCommand(CommandHost host, GlobalOptions globals
     public abstract string Notes { get; }
 
     /// <inheritdoc/>
-    public string UnknownOutcomeRemedy => "run the command again; a lease that was granted expires by itself";
+    public string UnknownOutcomeRemedy => "run the command again; a lease that was granted will expire";
 
     protected CommandHost Host => host;
 

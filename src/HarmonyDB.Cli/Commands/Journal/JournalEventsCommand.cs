@@ -24,8 +24,8 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     private readonly Option<long> _after = NumberOption(
         "--after", "Start after this offset; with an ID, this sequence number.");
     private readonly Option<long> _through = NumberOption("--through", "End with this offset or sequence number.");
-    private readonly Option<long> _last = NumberOption("--last", "Start with the last so many events.");
-    private readonly Option<long> _limit = NumberOption("--limit", "Print at most so many; 0 for all.");
+    private readonly Option<long> _last = NumberOption("--last", "Start with the last N events.");
+    private readonly Option<long> _limit = NumberOption("--limit", "Print at most N events; 0 for all.");
     private readonly Option<bool> _follow = new("--follow") { Description = "Wait for new events until interrupted." };
 
     /// <inheritdoc/>

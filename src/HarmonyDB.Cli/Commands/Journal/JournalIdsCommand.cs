@@ -11,7 +11,7 @@ internal sealed class JournalIdsCommand(CommandHost host, GlobalOptions globals)
 {
     private readonly Option<string?> _prefix = NameOption(
         "--prefix", "TEXT", "List only the ids that begin with this text.");
-    private readonly Option<long> _limit = NumberOption("--limit", "List at most so many; 0 for all.");
+    private readonly Option<long> _limit = NumberOption("--limit", "List at most N ids; 0 for all.");
     private readonly Option<bool> _follow = new("--follow") { Description = "Wait for new ids until interrupted." };
 
     /// <inheritdoc/>

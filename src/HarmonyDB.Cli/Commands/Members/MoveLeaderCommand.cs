@@ -22,7 +22,7 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
     public override string[] Examples => ["harmony move-leader 2", "harmony move-leader"];
 
     /// <inheritdoc/>
-    public override string Notes => "A leader that stops gracefully transfers leadership by itself.";
+    public override string Notes => "A leader that stops gracefully transfers leadership automatically.";
 
     /// <inheritdoc/>
     public override string UnknownOutcomeRemedy => "harmony status, to see which member leads";

@@ -35,7 +35,7 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
 
     /// <inheritdoc/>
     public string Notes =>
-        "Only for a cluster that has lost its majority for good. Stop all its nodes first. "
+        "Only for a cluster that has permanently lost its majority. Stop all its nodes first. "
         + "The member keeps its whole log, and its\n"
         + "name and addresses unless others are given. If the command is interrupted, run it again. "
         + "Then start the member, and have\n"

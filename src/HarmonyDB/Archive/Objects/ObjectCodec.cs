@@ -44,7 +44,7 @@ internal sealed class ObjectCodec(ArchiveOptions options)
         RandomNumberGenerator.Fill(stored[Salt]);
         if (!BrotliEncoder.TryCompress(content, stored[HeaderBytes..^TagBytes], out int length, 1, window: 20))
         {
-            throw new ArgumentException("There is too little room for the object.", nameof(stored));
+            throw new ArgumentException("The buffer is too small for the object.", nameof(stored));
         }
 
         stored = stored[..(HeaderBytes + length + TagBytes)];

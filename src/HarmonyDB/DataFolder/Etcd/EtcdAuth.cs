@@ -33,7 +33,7 @@ internal sealed class EtcdAuth
         {
             _revision = value is [< 0x80, _, _, _, _, _, _, _]
                 ? BinaryPrimitives.ReadUInt64BigEndian(value)
-                : throw new InvalidDataException("authRevision is no revision");
+                : throw new InvalidDataException("authRevision is not a revision");
         }
     }
 

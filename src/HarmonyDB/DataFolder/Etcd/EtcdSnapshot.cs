@@ -73,7 +73,7 @@ internal sealed class EtcdSnapshot
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new InvalidDataException($"the record {Hex(key)} of the bucket \"{bucket}\" is no valid protobuf", e);
+            throw new InvalidDataException($"the record {Hex(key)} of the bucket \"{bucket}\" is invalid protobuf", e);
         }
     }
 

@@ -55,7 +55,7 @@ internal sealed class StartupRecovery
 
         if (identity.IsRemoved)
         {
-            _tell($"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} is no member any more. Its files "
+            _tell($"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} is no longer a member. Its files "
                 + $"are set aside in '{Path.Combine(Folder, "quarantine")}', and this node joins as a new member. "
                 + "They can be deleted once it has caught up.");
             identity = Quarantine.TakeRemoved(_disk, Folder, identity, _newBirthId);

@@ -197,7 +197,7 @@ internal sealed class LogUploader(ArchiveSource source, TimelineKeeper timelines
     }
 
     private Task ForkAsync(AppliedState state, string name, CancellationToken token) => timelines.BeginAsync(
-        state, isFork: true, $"The archive's object {name} is missing, damaged, or has another history.", token);
+        state, isFork: true, $"The archive's object {name} is missing, corrupt, or has another history.", token);
 
     private async Task<ChunkObject?> FindAsync(TimelineRecord timeline, ulong number, CancellationToken token)
     {

@@ -73,7 +73,7 @@ internal static class Rivals
         return finding + (contest.Outcome == ContestOutcome.Undecided
             ? $"Neither serves, because {contest.Reason}. To choose, stop the nodes of one and move their data "
                 + $"directories away{pin}."
-            : $"The first goes on, because {contest.Reason}. The nodes of {other} stop, and their files are kept. To "
+            : $"The first remains, because {contest.Reason}. The nodes of {other} stop, and their files are kept. To "
                 + $"keep {kept}, start those nodes with empty data directories. To keep {other}, stop all nodes of "
                 + $"{kept}, move their data directories away, delete the file 'refused' in the others, and start all "
                 + "nodes.");
