@@ -118,7 +118,7 @@ public sealed record KeyspaceHashResult(ResponseHeader Header, ulong Hash, long 
 /// <param name="StoreBytes">Length of the file now, in bytes.</param>
 public sealed record DefragmentResult(ResponseHeader Header, long MovedPages, long StoreBytes)
 {
-    /// <summary>Why compacted data or free space may remain in the file, and what to do; null if nothing does.</summary>
+    /// <summary>Why compacted data or free space may remain in the file, and what to do; null for neither.</summary>
     public string? Warning { get; init; }
 }
 

@@ -99,7 +99,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         options.ThrowIfOutOfRange();
-        var listeners = await ResolveListenersAsync(options, cancellationToken);
+        var listeners = await ResolveListenersAsync(options, cancellationToken).ConfigureAwait(false);
         var open = Array.FindAll(listeners, l =>
             !options.Insecure && !(l.IsForMetrics && options.InsecureMetrics)
             && !IPAddress.IsLoopback(l.Endpoint.Address));
@@ -131,7 +131,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         try
         {
             await kestrel.StartAsync(
-                CreateApplication(database, methods, options, pacer, loggers, stopping.Token), cancellationToken);
+                CreateApplication(database, methods, options, pacer, loggers, stopping.Token), cancellationToken)
+                .ConfigureAwait(false);
             Listener[] bound = [.. listeners.Zip(BoundEndpoints(kestrel), (l, real) => l with { Endpoint = real })];
             return new HarmonyServer(services, kestrel, pacer, certificates, stopping, bound, options.StopTimeout);
         }
@@ -139,8 +140,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         {
             // Kestrel binds them in order.
             var failed = listeners[Math.Min(BoundEndpoints(kestrel).Count(), listeners.Length - 1)];
-            await stopping.CancelAsync();
-            await services.DisposeAsync();
+            await stopping.CancelAsync().ConfigureAwait(false);
+            await services.DisposeAsync().ConfigureAwait(false);
             stopping.Dispose();
             pacer.Dispose();
             certificates?.Dispose();
@@ -163,15 +164,15 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(_stopTimeout);
-        await _stopping.CancelAsync();
-        await _kestrel.StopAsync(deadline.Token);
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _kestrel.StopAsync(deadline.Token).ConfigureAwait(false);
     }
 
     /// <summary>Stops as <see cref="StopAsync"/> does, and releases everything.</summary>
     public async ValueTask DisposeAsync()
     {
-        await StopAsync();
-        await _services.DisposeAsync();
+        await StopAsync().ConfigureAwait(false);
+        await _services.DisposeAsync().ConfigureAwait(false);
         _pacer.Dispose();
         _certificates?.Dispose();
     }
@@ -191,12 +192,14 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         var listeners = new List<Listener>();
         if (options.ListenUrls.Count == 0)
         {
-            listeners.AddRange(ListenersAt(await ResolveAsync(options.Host, cancellationToken), options));
+            var address = await ResolveAsync(options.Host, cancellationToken).ConfigureAwait(false);
+            listeners.AddRange(ListenersAt(address, options));
         }
 
         foreach (var (index, url) in options.ListenUrls.Concat(options.MetricsUrls).Index())
         {
-            var endpoint = new IPEndPoint(await ResolveAsync(url.DnsSafeHost, cancellationToken), url.Port);
+            var endpoint = new IPEndPoint(
+                await ResolveAsync(url.DnsSafeHost, cancellationToken).ConfigureAwait(false), url.Port);
             var listener = new Listener(endpoint, url.Scheme == Uri.UriSchemeHttps, index >= options.ListenUrls.Count);
 
             // Deployments name localhost beside 127.0.0.1.
@@ -250,7 +253,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
 
         try
         {
-            return (await Dns.GetHostAddressesAsync(host, cancellationToken))[0];
+            return (await Dns.GetHostAddressesAsync(host, cancellationToken).ConfigureAwait(false))[0];
         }
         catch (SocketException exception)
         {

@@ -143,8 +143,8 @@ public sealed partial class EtcdClient : IDisposable
             {
                 using var stream = await _transport.OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
                     endpoint, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, deadline.Remaining,
-                    deadline.Token, request, needsLeader: true);
-                return await stream.ReadAsync(deadline.Token)
+                    deadline.Token, request, needsLeader: true).ConfigureAwait(false);
+                return await stream.ReadAsync(deadline.Token).ConfigureAwait(false)
                     ?? throw new EtcdException(GrpcStatusCode.Internal,
                         "the node responded without a message", endpoint, mayHaveHappened: false);
             }
@@ -283,7 +283,8 @@ public sealed partial class EtcdClient : IDisposable
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
         return await _transport.CallAsync(
-            leader, EtcdMethods.MoveLeader, request, MoveLeaderResponse.Parser, isWrite: true, deadline);
+            leader, EtcdMethods.MoveLeader, request, MoveLeaderResponse.Parser, isWrite: true, deadline)
+            .ConfigureAwait(false);
     }
 
     /// <summary>The status of one node, without failover.</summary>
@@ -292,7 +293,8 @@ public sealed partial class EtcdClient : IDisposable
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
         return await _transport.CallAsync(
-            endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, deadline);
+            endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, deadline)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Gets the status of the node that responded last, or of the next one that responds.</summary>
@@ -321,7 +323,7 @@ public sealed partial class EtcdClient : IDisposable
             request,
             AlarmResponse.Parser,
             isWrite: request.Action != AlarmRequest.Types.AlarmAction.Get,
-            deadline);
+            deadline).ConfigureAwait(false);
     }
 
     /// <summary>Lists, raises or clears alarms, through any node.</summary>
@@ -345,7 +347,7 @@ public sealed partial class EtcdClient : IDisposable
             new DefragmentRequest(),
             DefragmentResponse.Parser,
             isWrite: false,
-            deadline);
+            deadline).ConfigureAwait(false);
     }
 
     /// <summary>The hash of one node's replicated state, without failover.</summary>
@@ -354,7 +356,8 @@ public sealed partial class EtcdClient : IDisposable
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
         return await _transport.CallAsync(
-            endpoint, EtcdMethods.Hash, new HashRequest(), HashResponse.Parser, isWrite: false, deadline);
+            endpoint, EtcdMethods.Hash, new HashRequest(), HashResponse.Parser, isWrite: false, deadline)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -368,7 +371,8 @@ public sealed partial class EtcdClient : IDisposable
         ArgumentNullException.ThrowIfNull(request);
         using var deadline = new CallDeadline(MaintenanceTimeout, cancellationToken);
         return await _transport.CallAsync(
-            endpoint, EtcdMethods.HashKV, request, HashKVResponse.Parser, isWrite: false, deadline);
+            endpoint, EtcdMethods.HashKV, request, HashKVResponse.Parser, isWrite: false, deadline)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -383,8 +387,8 @@ public sealed partial class EtcdClient : IDisposable
     {
         using var stream = await _transport.OpenAsync<SnapshotRequest, SnapshotResponse>(
             endpoint, EtcdMethods.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken,
-            new SnapshotRequest());
-        while (await stream.ReadAsync(cancellationToken) is { } part)
+            new SnapshotRequest()).ConfigureAwait(false);
+        while (await stream.ReadAsync(cancellationToken).ConfigureAwait(false) is { } part)
         {
             yield return part;
         }
@@ -400,8 +404,9 @@ public sealed partial class EtcdClient : IDisposable
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(endpoint, "/health"));
             using var response = await _http.SendAsync(
-                request, HttpCompletionOption.ResponseContentRead, deadline.Token);
-            using var body = JsonDocument.Parse(await response.Content.ReadAsStringAsync(deadline.Token));
+                request, HttpCompletionOption.ResponseContentRead, deadline.Token).ConfigureAwait(false);
+            using var body = JsonDocument.Parse(await response.Content.ReadAsStringAsync(deadline.Token)
+                .ConfigureAwait(false));
             var reason = body.RootElement.TryGetProperty("reason", out var text) ? text.GetString() ?? "" : "";
             var isHealthy = response.StatusCode == HttpStatusCode.OK
                 && body.RootElement.TryGetProperty("health", out var health) && health.GetString() == "true";
@@ -488,7 +493,7 @@ public sealed partial class EtcdClient : IDisposable
             var index = (first + attempt) % Endpoints.Count;
             try
             {
-                var response = await call(Endpoints[index], deadline);
+                var response = await call(Endpoints[index], deadline).ConfigureAwait(false);
                 Volatile.Write(ref _current.Value, index);
                 return response;
             }
@@ -513,7 +518,7 @@ public sealed partial class EtcdClient : IDisposable
                     isWithoutLeader = false;
                     TimeSpan pause = HarmonyDB.Client.Backoff.After(1 + (attempt / Endpoints.Count));
                     long ticks = Math.Clamp(deadline.Remaining.Ticks / 2, 0, pause.Ticks);
-                    await Task.Delay(TimeSpan.FromTicks(ticks), cancellationToken);
+                    await Task.Delay(TimeSpan.FromTicks(ticks), cancellationToken).ConfigureAwait(false);
                 }
             }
             catch (ObjectDisposedException exception) when (attempt > 0)

@@ -49,7 +49,7 @@ internal sealed class TlsConnector
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
             var stream = new NetworkStream(socket, ownsSocket: true);
             var request = context.InitialRequestMessage;
             if (request.RequestUri!.Scheme != Uri.UriSchemeHttps)
@@ -62,7 +62,7 @@ internal sealed class TlsConnector
                 ? SslApplicationProtocol.Http2
                 : SslApplicationProtocol.Http11;
             await secured.AuthenticateAsClientAsync(
-                CreateOptions(context.DnsEndPoint.Host, protocol), cancellationToken);
+                CreateOptions(context.DnsEndPoint.Host, protocol), cancellationToken).ConfigureAwait(false);
             return secured;
         }
         catch

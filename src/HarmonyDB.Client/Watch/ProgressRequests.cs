@@ -77,7 +77,8 @@ internal sealed class ProgressRequests : IDisposable
         {
             try
             {
-                await stream.WriteAsync(new Etcd.WatchRequest { ProgressRequest = new Etcd.WatchProgressRequest() });
+                await stream.WriteAsync(new Etcd.WatchRequest { ProgressRequest = new Etcd.WatchProgressRequest() })
+                    .ConfigureAwait(false);
             }
             catch (EtcdException)
             {

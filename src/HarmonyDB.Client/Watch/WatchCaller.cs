@@ -51,8 +51,8 @@ internal sealed class WatchCaller
                     Etcd.WatchResponse? response;
                     try
                     {
-                        stream ??= await OpenAsync(endpoint, wanted, asked, cancellationToken);
-                        response = await stream.ReadAsync(cancellationToken)
+                        stream ??= await OpenAsync(endpoint, wanted, asked, cancellationToken).ConfigureAwait(false);
+                        response = await stream.ReadAsync(cancellationToken).ConfigureAwait(false)
                             ?? throw new EtcdException(
                                 GrpcStatusCode.Unavailable, "the node ended the watch", endpoint,
                                 mayHaveHappened: false);
@@ -108,7 +108,8 @@ internal sealed class WatchCaller
             }
 
             failures++;
-            await _caller.PauseAsync(Backoff.After(1 + (failures / _endpoints.Count)), cancellationToken);
+            await _caller.PauseAsync(Backoff.After(1 + (failures / _endpoints.Count)), cancellationToken)
+                .ConfigureAwait(false);
         }
     }
 
@@ -171,7 +172,7 @@ internal sealed class WatchCaller
         var request = new Etcd.WatchRequest { CreateRequest = wanted };
         var stream = await _caller.OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
             endpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, _timeout, cancellationToken, request,
-            needsLeader: true, goesOn: true);
+            needsLeader: true, goesOn: true).ConfigureAwait(false);
         asked.ContinueOn(stream);
         return stream;
     }

@@ -1,0 +1,52 @@
+using HarmonyDB.Client;
+using Xunit;
+
+namespace HarmonyDB.Server.Tests;
+
+public abstract partial class ClientContractTests
+{
+    // A UI thread that blocks on a call would never run a continuation that is posted to it.
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Calls_PostNothingToTheCallersContext()
+    {
+        var context = new CountingContext();
+
+        await context.Start(() => Database.PutAsync(Bytes("k"), Bytes("v")));
+        await context.Start(() => Database.GetAsync(Bytes("k")));
+        await context.Start(() => Database.StatusAsync());
+        await context.Start(() => Database.GrantLeaseAsync(new(TimeSpan.FromMinutes(1)) { Id = 7 }));
+        await context.Start(() => Database.KeepAliveAsync(7));
+        await using IAsyncEnumerator<WatchResponse> watch = Database.WatchAsync(new(Bytes("k"))).GetAsyncEnumerator();
+        await context.Start(() => watch.MoveNextAsync().AsTask());
+        await context.Start(() => Database.Streams().StatisticsAsync());
+
+        Assert.Equal(0, context.Posts);
+    }
+
+    private sealed class CountingContext : SynchronizationContext
+    {
+        private int _posts;
+
+        public int Posts => _posts;
+
+        public Task Start(Func<Task> call)
+        {
+            SynchronizationContext? before = Current;
+            SetSynchronizationContext(this);
+            try
+            {
+                return call();
+            }
+            finally
+            {
+                SetSynchronizationContext(before);
+            }
+        }
+
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+            Interlocked.Increment(ref _posts);
+            base.Post(d, state);
+        }
+    }
+}
