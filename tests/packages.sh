@@ -80,6 +80,9 @@ for name in "${libraries[@]}"; do
   done
   ! grep -qF '<description>Package Description' "$package"/*.nuspec || fail "the project $name has no Description"
   grep -qF "lib/net10.0/$name.pdb" "$feed/$name.$version.snupkg" || fail "the package $name has no symbols"
+  ! grep '<dependency id="HarmonyDB' "$package"/*.nuspec | grep -vF "version=\"[$version]\"" ||
+    fail "the package $name accepts other versions of our packages"
+  ! grep '<dependency id="Akka' "$package"/*.nuspec | grep -vF '1.6.0)' || fail "the package $name accepts Akka.NET 1.6"
 done
 for name in HarmonyDB.{Archive.S3,Archive.Azure,AspNetCore}; do
   [ "$(grep -o 'id="HarmonyDB[^"]*' "$work/cache/${name,,}/$version"/*.nuspec)" = 'id="HarmonyDB.Abstractions' ] ||

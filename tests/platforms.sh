@@ -91,7 +91,7 @@ has_no_replaced_store() { ! compgen -G "n$1/store.replaced.*"; }
 is_leader() { local s; s=$(call "$1" maintenance/status); [ "$(field leader <<<"$s")" = "$(field member_id <<<"$s")" ]; }
 find_leader() { for leader in "${!pids[@]}"; do is_leader "$leader" && return; done; return 1; }
 compacts() { curl -sS -m 60 "$(url "$1")/v3/kv/compaction" -d "{\"revision\":$2}" | grep 'header\|has been compacted'; }
-shrinks_below() { call "$1" maintenance/defragment && [ "$(stat -c %s "n$1/store.hdb")" -lt "$2" ]; }
+defragments() { call "$1" maintenance/defragment | grep -v '"warning"'; }
 
 windows() {
   start_wine
@@ -131,7 +131,8 @@ EOF
   eventually "a put" call 3 kv/put '{"key":"YQ==","value":"Mw=="}'
   revision=$(field revision <last.log)
   eventually "a compaction" compacts 3 "$revision"
-  eventually "n3's store to shrink" shrinks_below 3 $((size / 2))
+  eventually "a defragmentation without a warning" defragments 3
+  [ "$(stat -c %s n3/store.hdb)" -lt $((size / 2)) ] || fail "n3's store has not shrunk, and there was no warning"
   say "defragmented from $size to $(stat -c %s n3/store.hdb) bytes"
 
   eventually "a leader" find_leader

@@ -92,7 +92,7 @@ public static class HarmonyConfig
     /// <c>harmony start</c> uses sockets by default.
     /// </summary>
     /// <param name="config">A configuration without Akka.NET's defaults.</param>
-    public static bool SupportsSockets(Config config)
+    internal static bool SupportsSockets(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
         return TransportSettings.FindUnsupported(new SettingsReader(config)) is null;
