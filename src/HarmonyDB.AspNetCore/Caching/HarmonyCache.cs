@@ -54,20 +54,20 @@ internal sealed class HarmonyCache(
         return new(WriteAsync(KeyOf(key), value, Expiry.Of(options, Now), ifRevision: null, token));
     }
 
-    public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
+    public byte[]? Get(string key) => Blocking.Wait(GetAsync(key));
 
     public bool TryGet(string key, IBufferWriter<byte> destination) =>
-        TryGetAsync(key, destination).AsTask().GetAwaiter().GetResult();
+        Blocking.Wait(TryGetAsync(key, destination).AsTask());
 
-    public void Refresh(string key) => RefreshAsync(key).GetAwaiter().GetResult();
+    public void Refresh(string key) => Blocking.Wait(RefreshAsync(key));
 
-    public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
+    public void Remove(string key) => Blocking.Wait(RemoveAsync(key));
 
     public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
-        SetAsync(key, value, options).GetAwaiter().GetResult();
+        Blocking.Wait(SetAsync(key, value, options));
 
     public void Set(string key, ReadOnlySequence<byte> value, DistributedCacheEntryOptions options) =>
-        SetAsync(key, value, options).AsTask().GetAwaiter().GetResult();
+        Blocking.Wait(SetAsync(key, value, options).AsTask());
 
     // Runs on the store's own memory, and copies the value only where it is needed.
     private static Hit? Read(KeyEntry entry, (long Now, IBufferWriter<byte>? Destination, bool IsRefresh) call)

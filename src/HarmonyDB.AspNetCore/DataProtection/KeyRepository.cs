@@ -42,7 +42,7 @@ internal sealed class KeyRepository(Lazy<IHarmonyDb> database, string prefix) : 
             .Where((response, index) => index == 0 || response.Events.Count > 0);
 
     // The interface is synchronous. Every request here is safe to repeat.
-    private static T Run<T>(Func<Task<T>> request) => Task.Run(async () =>
+    private static T Run<T>(Func<Task<T>> request) => Blocking.Wait(Task.Run(async () =>
     {
         var limit = new WaitLimit(RetryTime);
         while (true)
@@ -56,7 +56,7 @@ internal sealed class KeyRepository(Lazy<IHarmonyDb> database, string prefix) : 
                 await Task.Delay(limit.NextPause()).ConfigureAwait(false);
             }
         }
-    }).GetAwaiter().GetResult();
+    }));
 
     private static StoredElement Parse(KeyValue stored)
     {
