@@ -39,6 +39,7 @@ public sealed class AkkaJsonTests
     [InlineData("""{"$id":"1","Self":{"$ref":"1"}}""", """{"Self":{"$ref":"1"}}""")]
     [InlineData("""{"Pay":{"$id":"2","$type":"Cash, App"}}""", """{"Pay":{"$type":"Cash, App"}}""")]
     [InlineData("\"\\ud800\"", null)]
+    [InlineData("""[{"$":"M7"},{"$":"F1E+20"}]""", "[7.0,1E+20]")]
     [InlineData("{} {}", null)]
     [InlineData("", null)]
     public void OtherValues_AreKeptOrRejected(string stored, string? plain) => Assert.Equal(

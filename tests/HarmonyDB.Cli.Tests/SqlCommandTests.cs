@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
@@ -134,6 +135,42 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         using var names = new SqliteCommand("SELECT group_concat(name) FROM sqlite_master, orders", saved);
         Assert.Equal("orders,orders,orders", names.ExecuteScalar());
         Assert.True(OperatingSystem.IsWindows() || !File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead));
+    }
+
+    [SkippableFact]
+    public async Task Prompt_InATerminal_RunsOnEnter_AndOutlivesAnError()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux() && File.Exists("/usr/bin/script"), "It needs util-linux's script.");
+        DirectoryInfo temporary = cluster.Root.CreateSubdirectory("tmp");
+        await File.WriteAllTextAsync(Path.Combine(temporary.CreateSubdirectory("harmony-sql-0").FullName, "lock"), "");
+        string command = $"dotnet '{typeof(HarmonyCommandLine).Assembly.Location}' sql --snapshot '{Backup}' -w json";
+        var start = new ProcessStartInfo("timeout", ["60", "script", "-qec", $"stty cols 80; {command}", "/dev/null"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            Environment = { ["TERM"] = "dumb", ["TMPDIR"] = temporary.FullName },
+        };
+        using Process terminal = Process.Start(start)!;
+
+        foreach ((string prompt, string keys) in new[]
+        {
+            ("sql> ", "SELECT wrong FROM orders;\r"), ("sql> ", "SELECT count(*) AS n\r"),
+            ("...> ", "FROM orders;\r"), ("{\"n\":3}", ".quit\r"),
+        })
+        {
+            for (string shown = ""; !shown.EndsWith(prompt, StringComparison.Ordinal);)
+            {
+                int next = terminal.StandardOutput.Read();
+                Assert.True(next >= 0, shown);
+                shown += (char)next;
+            }
+
+            await terminal.StandardInput.WriteAsync(keys);
+        }
+
+        await terminal.WaitForExitAsync();
+        Assert.Equal(ExitCode.Success, terminal.ExitCode);
+        Assert.Empty(temporary.GetFileSystemInfos("harmony-*"));
     }
 
     [Fact]

@@ -152,7 +152,10 @@ internal sealed partial class AkkaJson
             && double.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out double number))
         {
             ReadOnlySpan<byte> quote = double.IsFinite(number) ? [] : "\""u8;
-            Write(quote, digits, quote);
+
+            // SQLite would divide a whole decimal as an integer.
+            bool lacksPoint = quote.IsEmpty && reader.ValueSpan[0] != 'I' && !digits.ContainsAny(".eE"u8);
+            Write(quote, digits, lacksPoint ? ".0"u8 : quote);
         }
 
         return _plain.WrittenCount > start;

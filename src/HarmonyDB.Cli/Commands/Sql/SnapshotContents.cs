@@ -11,7 +11,9 @@ namespace HarmonyDB.Cli.Commands.Sql;
 /// <summary>The keys and events of a backup file, in a temporary store. No node runs, so no lease expires.</summary>
 internal sealed class SnapshotContents : ICollectionReader, IDisposable
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("harmony-sql-").FullName;
+    private const string Prefix = "harmony-sql-";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory(Prefix).FullName;
     private readonly Store _store;
 
     /// <summary>Unpacks and verifies the file.</summary>
@@ -19,6 +21,8 @@ internal sealed class SnapshotContents : ICollectionReader, IDisposable
     {
         try
         {
+            using FileStream held = Lock(_directory, FileMode.CreateNew);
+            DeleteAbandoned();
             _store = SnapshotFile.OpenCopy(path, Path.Combine(_directory, "store.hdb"), progress, cancellationToken);
         }
         finally
@@ -50,6 +54,26 @@ internal sealed class SnapshotContents : ICollectionReader, IDisposable
         if (OperatingSystem.IsWindows())
         {
             Directory.Delete(_directory, recursive: true);
+        }
+    }
+
+    private static FileStream Lock(string directory, FileMode mode) =>
+        new(Path.Combine(directory, "lock"), mode, FileAccess.ReadWrite, FileShare.None, 0, FileOptions.DeleteOnClose);
+
+    // What a process has left that was killed while it unpacked a backup.
+    private void DeleteAbandoned()
+    {
+        foreach (string other in Directory.GetDirectories(Path.GetTempPath(), $"{Prefix}*").Except([_directory]))
+        {
+            try
+            {
+                Lock(other, FileMode.Open).Dispose();
+                Directory.Delete(other, recursive: true);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // It is in use, or another user's.
+            }
         }
     }
 

@@ -42,7 +42,15 @@ internal sealed class SqlCatalog
         foreach (StoredProjection projection in projections)
         {
             string owner = $"{projection.Keys.Name}/{projection.Keys.Version}/";
-            await catalog.IfPermittedAsync(() => catalog.AddAsync(owner, WarningOf(projection), cancellationToken));
+            byte[] parked = projection.Keys.Parked;
+            string? warning = WarningOf(projection);
+            await catalog.IfPermittedAsync(async () =>
+            {
+                var count = new RangeRequest(parked, RangeEnd.OfPrefix(parked)) { CountOnly = true };
+                bool hasParked = (await source.Keys.RangeAsync(count, cancellationToken)).Count > 0;
+                warning ??= hasParked ? "It lacks the events that its projection has parked." : null;
+                await catalog.AddAsync(owner, warning, cancellationToken);
+            });
         }
 
         // Full names that differ only in case get a number.

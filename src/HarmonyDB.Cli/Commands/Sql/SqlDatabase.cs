@@ -152,7 +152,7 @@ internal sealed class SqlDatabase : IDisposable
     private static CommandException NotQuery() => new(
         ExitCode.Usage,
         "harmony sql only reads the data; this statement was refused",
-        "SELECT; .tables to list the tables; --save FILE for a copy that other tools can change");
+        "SELECT; .tables and .schema for the names; --save FILE for a copy that other tools can change");
 
     private async Task<SqlTable?> FindAsync(string name)
     {
@@ -237,6 +237,7 @@ internal sealed class SqlDatabase : IDisposable
 
     private string RemedyFor(string message) => message.Contains("malformed JSON")
         ? "WHERE json_valid(value), which leaves out the values that are not JSON"
+        : message.Contains("syntax error") ? "single quotes for text, and double quotes for a name with - or ."
         : "the tables are " + string.Join(", ", Catalog.Tables.Select(table => SqlCatalog.Quote(table.Name)))
             + (Catalog.IsComplete ? "" : ", and those that this user may not list");
 }

@@ -12,6 +12,7 @@ internal sealed class SqlInput(CommandHost host) : IDisposable
 
     // With the byte order mark in its encoding, the reader stays strict in a file that has one.
     private readonly StreamReader _reader = new(host.OpenInput(), new UTF8Encoding(true, throwOnInvalidBytes: true));
+    private TextReader _line = TextReader.Null;
 
     private bool IsTyped => host.Terminal.IsInputInteractive;
 
@@ -55,10 +56,17 @@ internal sealed class SqlInput(CommandHost host) : IDisposable
     // A lone CR becomes a line feed: it would not end a comment for SQLite.
     private int ReadCharacter()
     {
+        if (IsTyped)
+        {
+            // Only ReadLine handles Enter and Backspace.
+            _line = _line.Peek() < 0 && Console.ReadLine() is { } typed ? new StringReader(typed + '\n') : _line;
+            return _line.Read();
+        }
+
         try
         {
-            int next = IsTyped ? Console.In.Read() : _reader.Read();
-            return next == '\r' && !IsTyped && _reader.Peek() != '\n' ? '\n' : next;
+            int next = _reader.Read();
+            return next == '\r' && _reader.Peek() != '\n' ? '\n' : next;
         }
         catch (DecoderFallbackException)
         {

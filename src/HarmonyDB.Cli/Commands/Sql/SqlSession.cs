@@ -12,7 +12,7 @@ internal sealed class SqlSession(
           .tables         List the tables
           .schema [TABLE] List their columns
           .refresh        Read the newest data from now on
-          .quit           End; so does Ctrl+D
+          .quit           End; so do Ctrl+D and Ctrl+C
         """;
 
     public SqlDatabase Database { get; private set; } = first;
