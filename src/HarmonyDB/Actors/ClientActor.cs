@@ -15,6 +15,8 @@ namespace HarmonyDB.Actors;
 /// </summary>
 internal sealed class ClientActor : ReceiveActor, IWithTimers
 {
+    private const int FewReads = 4;
+
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(20);
 
     // RaftActor responds to every local proposal, whatever the outcome. Timing one out earlier would report an unknown
@@ -109,6 +111,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Receive<CompleteBatchEffect>(
             response => Complete(response.BatchId, response.Outcome, response.Results, response.Times));
         Receive<CompleteReadEffect>(CompleteReads);
+        Receive<HeldReads>(_ => ReleaseReads(_clock()));
         Receive<ForwardedBatch>(TakeForwarded);
         Receive<ProposeInTerm>(TakeOwn);
         Receive<ForwardedBatchResponse>(response =>
@@ -254,16 +257,30 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private void CompleteReads(CompleteReadEffect response)
     {
         TimeSpan now = _clock();
+        bool isBusy = _reads.Count > FewReads;
         if (_reads.Complete(response.RequestId, response.Confirmed) is { } oldest)
         {
             _slow.Confirmed(oldest.ArrivedAt, oldest.AskedAt, response.IndexKnownAt, now);
         }
 
+        if (isBusy && _heldReads is not null)
+        {
+            // Callers often read again at once. They then share one request with the held reads, instead of two.
+            _heldReads.NotifyAfterCallers(Self);
+        }
+        else
+        {
+            ReleaseReads(now);
+        }
+    }
+
+    private void ReleaseReads(TimeSpan now)
+    {
         TakeHeldReads(now);
         RequestReadIndex(now);
     }
 
-    // Reads are held until the response, or else until the next tick.
+    // Reads are held until after the response, and at most until the next tick.
     private void RequestReadIndex(TimeSpan now)
     {
         if (_reads.TryAsk(now, out ulong requestId))

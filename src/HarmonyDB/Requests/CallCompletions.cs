@@ -2,6 +2,12 @@ using System.Collections.Concurrent;
 
 namespace HarmonyDB.Requests;
 
+/// <summary>What <see cref="CallCompletions"/> runs.</summary>
+internal interface IContinuation
+{
+    void Resume(object? outcome);
+}
+
 /// <summary>
 /// Resumes callers on the thread pool, in the order of their responses and many with one work item. A caller that
 /// blocks delays only itself, because another work item is queued for the rest before it runs.
@@ -11,11 +17,11 @@ internal sealed class CallCompletions : IThreadPoolWorkItem
 {
     private const int MinCallsPerWorkItem = 64;
 
-    private readonly ConcurrentQueue<(WaitingCall Call, object? Outcome)> _completed = new();
+    private readonly ConcurrentQueue<(IContinuation Call, object? Outcome)> _completed = new();
     private int _isQueued;
 
     /// <summary>Resumes a caller soon.</summary>
-    public void Add(WaitingCall call, object? outcome)
+    public void Add(IContinuation call, object? outcome)
     {
         _completed.Enqueue((call, outcome));
         QueueWorkItem();
@@ -30,7 +36,7 @@ internal sealed class CallCompletions : IThreadPoolWorkItem
         // Take all that is there: under load the next work item waits behind everything else in the pool.
         for (int left = Math.Max(MinCallsPerWorkItem, _completed.Count); left > 0; left--)
         {
-            if (!_completed.TryDequeue(out (WaitingCall Call, object? Outcome) next))
+            if (!_completed.TryDequeue(out (IContinuation Call, object? Outcome) next))
             {
                 return;
             }

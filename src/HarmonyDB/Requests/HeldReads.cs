@@ -1,3 +1,5 @@
+using Akka.Actor;
+
 namespace HarmonyDB.Requests;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace HarmonyDB.Requests;
 /// the next one, and do not each wake the thread of <c>ClientActor</c>.
 /// </summary>
 /// <remarks>Thread-safe. Held reads still count against their <see cref="AdmissionLimit"/>.</remarks>
-internal sealed class HeldReads
+internal sealed class HeldReads(CallCompletions completions) : IContinuation, INoSerializationVerificationNeeded
 {
     private readonly Lock _gate = new();
     private readonly Queue<WaitingCall> _calls = new();
@@ -19,6 +21,11 @@ internal sealed class HeldReads
             _isHolding = true;
         }
     }
+
+    /// <summary>Sends this object to an actor once the callers that have a response have been resumed.</summary>
+    public void NotifyAfterCallers(IActorRef actor) => completions.Add(this, actor);
+
+    void IContinuation.Resume(object? outcome) => ((IActorRef)outcome!).Tell(this, ActorRefs.NoSender);
 
     /// <returns>False if the caller must send the read itself.</returns>
     public bool TryAdd(WaitingCall call)

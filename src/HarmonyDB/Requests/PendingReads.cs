@@ -33,6 +33,9 @@ internal sealed class PendingReads
     /// <summary>Whether nothing waits.</summary>
     public bool IsEmpty => _waiting.Count == 0;
 
+    /// <summary>How many reads wait.</summary>
+    public int Count => _waiting.Count;
+
     /// <summary>Queues a read, or rejects it if there are too many.</summary>
     public void Add(IActorRef requester, TimeSpan now, TimeSpan timeout)
     {

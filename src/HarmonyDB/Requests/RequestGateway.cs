@@ -47,13 +47,14 @@ internal sealed class RequestGateway
         _versions = versions;
         _limits = limits;
         _time = time;
+        HeldReads = new HeldReads(_completions);
         _writes = new AdmissionLimit(limits.PendingRequestsMaximum, limits.PendingBytesMaximum);
         _reads = new AdmissionLimit(limits.PendingRequestsMaximum);
         _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Where <c>ClientActor</c> lets reads wait for its next ReadIndex request.</summary>
-    public HeldReads HeldReads { get; } = new();
+    public HeldReads HeldReads { get; }
 
     /// <summary>How many admitted writes ended without a result: rejected, timed out, canceled or unknown.</summary>
     public long FailedWrites => Volatile.Read(ref _failedWrites);

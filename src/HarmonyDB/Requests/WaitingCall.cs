@@ -10,7 +10,7 @@ namespace HarmonyDB.Requests;
 /// <remarks>The first response counts. The settable properties belong to the lock of <see cref="List"/>.</remarks>
 internal sealed class WaitingCall(
     RequestGateway gateway, WaitingCallList list, AdmissionLimit limit, ClientRequest request, long startedAt)
-    : ActorRefBase, IValueTaskSource<object?>
+    : ActorRefBase, IValueTaskSource<object?>, IContinuation
 {
     private static readonly ActorPath CallPath = new RootActorPath(Address.AllSystems) / "harmony-call";
 
