@@ -3,7 +3,7 @@ import { call, collect, stream } from './api.js';
 import { address, badge, button, card, delay, el, fill, form, reveal, table } from './dom.js';
 import { count, fromBase64, ticks, visible } from './format.js';
 import { unwrap } from './journal-payload.js';
-import { valueView } from './value.js';
+import { messageView, shortType } from './message.js';
 
 const PAGE_EVENTS = 20;
 
@@ -79,8 +79,7 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
   const tagLink = name => [el('a', { href: address('journal', { journal, tag: name }) }, badge(visible(name))), ' '];
   const details = event => event === opened && [
     el('p.muted', {}, `Offset ${count(event.position)}, ${ticks(event.timestamp)} UTC `, (event.tags ?? []).map(tagLink)),
-    el('p.mono', {}, visible(unwrap(fromBase64(event.data)).manifest)),
-    valueView(unwrap(fromBase64(event.data)).payload),
+    messageView(unwrap(fromBase64(event.data))),
   ];
 
   function draw() {
@@ -90,7 +89,7 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
       [id ? '#.number' : 'Offset.number']: event => count(numberOf(event)),
       ...!id && { 'Persistence id.mono': idLink },
       'Time (UTC).number.minor': event => ticks(event.timestamp),
-      [id ? 'Type.mono' : 'Type.mono.minor']: event => typeName(unwrap(fromBase64(event.data)).manifest),
+      [id ? 'Type.mono' : 'Type.mono.minor']: event => shortType(unwrap(fromBase64(event.data))) || '–',
       'Tags.minor': event => (event.tags ?? []).map(tagLink),
       '.number': event => button(event === opened ? 'Hide' : 'View', () => toggle(event), {
         'aria-label': `View event ${numberOf(event)}`,
@@ -117,7 +116,3 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
     list,
     state?.deleted_through && el('p.muted', {}, `The events through ${count(state.deleted_through)} are deleted.`));
 }
-
-// A .NET type's name without its namespace and assembly.
-const typeName = manifest => visible(/^[\w.+]+, /.test(manifest) ? manifest.split(',')[0].split(/[.+]/).at(-1) : manifest)
-  || '–';

@@ -1,9 +1,9 @@
 // The snapshots of a persistence id, newest first.
 import { collect, stream } from './api.js';
 import { button, card, el, fill, pager, reveal, table } from './dom.js';
-import { count, fromBase64, size, ticks, visible } from './format.js';
+import { count, fromBase64, size, ticks } from './format.js';
 import { unwrap } from './journal-payload.js';
-import { valueView } from './value.js';
+import { messageView } from './message.js';
 
 const PAGE_SNAPSHOTS = 10;
 
@@ -35,8 +35,7 @@ export async function snapshotList(journal, id, signal) {
       'aria-label': `View snapshot ${snapshot.sequence_number}`,
       'data-focus': `snapshot ${snapshot.sequence_number}`,
     }),
-  }, snapshots, 'This id has no snapshots.', snapshot =>
-    opened?.snapshot === snapshot && [el('p.mono', {}, visible(opened.manifest)), valueView(opened.payload)]));
+  }, snapshots, 'This id has no snapshots.', snapshot => opened?.snapshot === snapshot && messageView(opened)));
 
   const pages = pager(async newest => {
     const filter = { max_sequence_number: newest };

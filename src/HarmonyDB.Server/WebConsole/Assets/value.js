@@ -4,12 +4,13 @@ import { count, size, toHex, toText } from './format.js';
 
 const MAX_SHOWN_BYTES = 256 * 1024;
 
-export function valueView(bytes) {
+/** @param simplify Rewrites the text for the JSON view. The other views show the stored bytes. */
+export function valueView(bytes, simplify = json => json) {
   const shown = bytes.subarray(0, MAX_SHOWN_BYTES);
   const text = toText(bytes);
   const views = {
     Text: () => new TextDecoder().decode(shown),
-    JSON: isJson(text) && bytes.length === shown.length && (() => indent(text)),
+    JSON: isJson(text) && bytes.length === shown.length && (() => indent(simplify(text))),
     Hex: () => toHex(shown),
   };
   const element = el('div.stack');
