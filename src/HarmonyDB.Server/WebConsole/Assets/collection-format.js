@@ -1,9 +1,9 @@
 // Decodes the keys of collections and the items of queues, as docs/format.md describes them.
 // Bytes are strings with one character for each byte.
 
-const SIGN = 1n << 63n;
-const TICKS_OF_1970 = 621355968000000000n;
-const TICKS_PER_DAY = 864000000000n;
+export const SIGN = 1n << 63n;
+export const TICKS_OF_1970 = 621355968000000000n;
+export const TICKS_PER_DAY = 864000000000n;
 
 export const toBytes = text => Uint8Array.from(text, character => character.charCodeAt(0));
 

@@ -13,7 +13,7 @@ const UNIX_EPOCH_TICKS = 621355968000000000n;
 export default async function projectionsPage(signal) {
   const [list, parked] = [el('div'), el('div')];
   const refresh = async () => fill(list, table({
-    'Projection.mono.id': ({ name, version }) => [name, el('span.muted', {}, ` v${version}`)],
+    'Projection.mono.id': nameOf,
     'State': projection => badge(...stateOf(projection)),
     'Lag.number': ({ lag }) => (lag ? duration(lag) : '0'),
     'Owner.mono.minor': ({ owner }) => (owner === undefined ? '–' : visible(owner)),
@@ -63,6 +63,14 @@ export default async function projectionsPage(signal) {
   await refresh();
   follow();
   return [card('Projections', list), parked];
+}
+
+function nameOf({ name, version, path, checkpoint }) {
+  const label = [name, el('span.muted', {}, ` v${version}`)];
+  const href = address('collections', { model: path });
+  return /^read-model/.test(checkpoint.definition?.kind)
+    ? el('a', { href, title: 'Open its read model', 'data-focus': href }, label)
+    : label;
 }
 
 function stateOf({ checkpoint, owner, paused, dropping, failure }) {

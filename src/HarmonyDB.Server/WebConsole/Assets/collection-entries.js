@@ -1,0 +1,110 @@
+// The entries of a collection, with decoded keys and values, and a search by key.
+import { only, prefixOf } from './collection-catalog.js';
+import { keyText, queueItem, toBytes } from './collection-format.js';
+import { exampleKey, searchRange } from './collection-search.js';
+import { address, button, el, fill, form, notice, pager, reveal, table } from './dom.js';
+import { size, toText, visible } from './format.js';
+import { withPrefix } from './key-ranges.js';
+import { shortType } from './message.js';
+import { holdsReminders, readReminder, reminderView } from './reminder.js';
+import { valueView } from './value.js';
+
+const PAGE_ROWS = 25;
+const PREVIEW_BYTES = 4096;
+const PREVIEW_CHARACTERS = 120;
+const DUE_KEY_BYTES = 9;
+
+export async function entryList(read, collection, isDead, search) {
+  const { model, name, kind } = collection;
+  const label = kind === 'queue' ? 'Search by id' : 'Search by key';
+  const placeholder = `${label}, such as ${exampleKey(collection.key)}`;
+  const input = el('input.grow.mono', { placeholder, 'aria-label': label, value: search });
+  const results = el('div.stack', {}, await matches(read, collection, isDead, search));
+  const submit = async () => {
+    const key = search = input.value || undefined;
+    history.replaceState(null, '', address('collections', { model, name, dead: isDead ? '' : undefined, key }));
+    const found = await matches(read, collection, isDead, key);
+    if (key === search) {
+      fill(results, found);
+    }
+  };
+  return [form('row', submit, input, el('button', {}, 'Search')), results];
+}
+
+async function matches(read, collection, isDead, search) {
+  const keys = search && searchRange(collection.key, search);
+  if (search && !keys) {
+    return notice(visible(`Enter a key of type ${collection.key}, such as ${exampleKey(collection.key)}.`), 'warn');
+  }
+  const list = el('div');
+  const empty = search ? 'Nothing matches.' : isDead ? 'There are no dead letters.' : 'The collection is empty.';
+  const pages = pager(async start => {
+    const { rows, next } = await readPage(read, collection, isDead, keys, start);
+    fill(list, entryTable(collection, isDead, rows, empty));
+    return next;
+  });
+  await pages.reload();
+  return [list, pages.element];
+}
+
+async function readPage(read, collection, isDead, keys, start) {
+  const prefix = prefixOf(collection);
+  const isQueue = collection.kind === 'queue';
+  const isByDueTime = isQueue && !isDead && !keys;
+  const folder = `${prefix}${isDead ? 'x' : isByDueTime ? 'q' : 'e'}/`;
+  const range = keys ? { start: folder + keys.start, end: folder + keys.end } : withPrefix(folder);
+  const { entries, more, header } = await read({ ...range, start: start ?? range.start }, { limit: PAGE_ROWS });
+
+  // The key of an id holds a receipt, which begins with the due time that the item is stored under.
+  const itemOf = async (id, receipt) => {
+    const key = `${prefix}q/${receipt.slice(0, DUE_KEY_BYTES)}${id}`;
+    return (await read(only(key), { revision: header.revision })).entries[0]?.value ?? '';
+  };
+  const rows = await Promise.all(entries.map(async ({ key, value }) => {
+    const id = key.slice(folder.length + (isByDueTime ? DUE_KEY_BYTES : 0));
+    const item = isQueue ? queueItem(isDead || isByDueTime ? value : await itemOf(id, value)) : { payload: value };
+    return { ...item, key: keyText(id), reminder: holdsReminders(collection) && readReminder(item.payload) };
+  }));
+  return { rows, next: more ? `${entries.at(-1).key}\0` : undefined };
+}
+
+function entryTable(collection, isDead, rows, empty) {
+  const { kind, value: codec } = collection;
+  const isQueue = kind === 'queue';
+  const list = el('div');
+  let opened;
+
+  const toggle = row => {
+    opened = opened === row ? undefined : row;
+    draw();
+    reveal(list.querySelector('.details'));
+  };
+  const draw = () => fill(list, table({
+    [isQueue ? 'Id.mono' : 'Key.mono']: row => shorten(row.key),
+    ...codec && {
+      [`${holdsReminders(collection) ? 'Message' : 'Value'}.mono.minor`]: row =>
+        (row.reminder ? messagePreview(row.reminder.message) : preview(toBytes(row.payload))),
+    },
+    ...isQueue && {
+      [isDead ? 'Since (UTC).number.minor' : 'Due (UTC).number.minor']: row => row.due?.slice(0, 19).replace('T', ' '),
+      'Attempts.number': row => row.attempts,
+    },
+    ...codec && {
+      '.number': row => button(opened === row ? 'Hide' : 'View', () => toggle(row),
+        { 'aria-label': `View ${shorten(row.key)}`, 'data-focus': `entry ${rows.indexOf(row)}` }),
+    },
+  }, rows, empty, row => opened === row && [
+    row.error && notice(visible(row.error), 'warn'),
+    row.reminder ? reminderView(row.reminder) : valueView(toBytes(row.payload)),
+  ]));
+  return draw();
+}
+
+const shorten = text => visible(text.length > PREVIEW_CHARACTERS ? `${text.slice(0, PREVIEW_CHARACTERS)}…` : text);
+
+const messagePreview = message => shorten(shortType(message)) || preview(message.payload);
+
+function preview(bytes) {
+  const text = bytes.length > PREVIEW_BYTES ? null : toText(bytes);
+  return text === null ? size(bytes.length) : shorten(text);
+}
