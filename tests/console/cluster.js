@@ -9,8 +9,12 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-const BUILD = `../../src/HarmonyDB.Cli/bin/${process.env.CONFIGURATION ?? 'Release'}/net10.0`;
-const HARMONY = fileURLToPath(new URL(`${BUILD}/harmony.dll`, import.meta.url));
+const BUILD = `bin/${process.env.CONFIGURATION ?? 'Release'}/net10.0`;
+
+/** The path of a file that a project has built. */
+export const built = (project, file) => fileURLToPath(new URL(`../../${project}/${BUILD}/${file}`, import.meta.url));
+
+const HARMONY = built('src/HarmonyDB.Cli', 'harmony.dll');
 
 export const base64 = text => Buffer.from(text).toString('base64');
 
@@ -26,7 +30,7 @@ export async function until(check) {
   throw new Error(`Timed out: ${check}`, { cause: failure });
 }
 
-class Node {
+export class Node {
   constructor(name, clientPort, peerPort) {
     Object.assign(this, { name, url: `http://127.0.0.1:${clientPort}`, peer: `127.0.0.1:${peerPort}` });
   }
@@ -98,7 +102,7 @@ export class Cluster {
   }
 }
 
-async function freePorts(count) {
+export async function freePorts(count) {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
   await Promise.all(servers.map(server => once(server, 'listening')));
   const ports = servers.map(server => server.address().port);

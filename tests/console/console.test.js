@@ -5,6 +5,7 @@ import { readFile, rename } from 'node:fs/promises';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { Cluster, base64, until } from './cluster.js';
+import { Samples } from './samples.js';
 
 const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
 const DESKTOP = { width: 1280, height: 900 };
@@ -320,7 +321,7 @@ describe('web console', () => {
     }
     await put('ids/state', '1');
     await put('broken/definition', '{"format":1,"kind":7}');
-    await press('Refresh');
+    await press('Refresh', page.locator('.card').first());
     await link('users').waitFor();
     assert.deepEqual(await cells(), [
       'broken|unreadable||||', 'feed|list||2||', 'flags|set||1||', 'hits|counter||5||', 'ids|sequence||3||',
@@ -333,7 +334,7 @@ describe('web console', () => {
     assert.match(await page.getByLabel('Value').textContent(), /"City": "London"/);
     await put(`jobs/x/s${MARKUP}\0\x01`, `${'\0'.repeat(13)}${String.fromCharCode(MARKUP.length)}${MARKUP}${MARKUP}`);
     await open('collections?name=jobs');
-    await see('Items, by due time');
+    await see('Show dead letters');
     assert.deepEqual(await cells(), ['"b"|2|2026-01-02 03:04:05|0|View']);
     await link('Show dead letters').click();
     await press(`View ${JSON.stringify(MARKUP)}`);
@@ -357,6 +358,126 @@ describe('web console', () => {
     await press('Next');
     await see('"z9"');
     assert.deepEqual([...first, ...await cells()], keys.sort().map(([, text]) => text));
+  });
+
+  const search = async (text, expected) => {
+    await page.getByLabel('Search by').fill(text);
+    const previous = await page.locator('main form + .stack > *').first().elementHandle();
+    await page.keyboard.press('Enter');
+    await page.waitForFunction(element => !element.isConnected, previous);
+    assert.deepEqual(await page.locator('main td:first-child').allTextContents(), expected, text);
+  };
+
+  test('a search reads only the range of a key, of any type', async () => {
+    const types = {
+      s: 'string', b: 'bytes', o: 'bool', i: 'int', u: 'uint', f: 'float', m: 'decimal', g: 'guid', t: 'time',
+      d: 'date', c: 'time-of-day', p: 'duration',
+    };
+    const keys = (await golden('keys.txt')).map(line => line.split(/ (.*)/, 2));
+    keys.push(['69ffffffffffffffff', '9223372036854775807'], ['69fffffffffffffffe', '9223372036854775806']);
+    const typeOf = ([hex, text]) => (text[0] === '[' ? 'string,int,int' : types[unescape(`%${hex.slice(0, 2)}`)]);
+
+    // For each type: other ways to find its first key, and texts that are not keys.
+    for (const [type, spellings, invalid] of [
+      ['string', [], []], ['bytes', ['AA=='], ['!']], ['bool', ['True'], ['1']],
+      ['int', [' -1 '], ['9223372036854775808', '1.5']], ['uint', [], ['-1']], ['float', ['-15e-1'], [MARKUP]],
+      ['decimal', ['1.50'], ['1,5']], ['guid', ['00112'], ['xyz']], ['time', ['2026-01-02', '2026-01-02 03:04'], []],
+      ['date', [], ['2026-02-30']], ['time-of-day', ['3:04'], ['25:00']], ['duration', [], ['1']],
+      ['string,int,int', ['a', 'a, null'], ['a, 1, 2, 3']],
+    ]) {
+      const name = `by-${type.replaceAll(',', '-')}`;
+      const prefix = `/harmony/collections/${name}/`;
+      const own = keys.filter(key => typeOf(key) === type);
+      await node.put(`${prefix}definition`,
+        JSON.stringify({ format: 1, kind: 'set', key: type, value: '', indexes: [] }));
+      await Promise.all([['01'], ...own, ['fe']].map(([hex]) =>
+        node.put(Buffer.concat([Buffer.from(`${prefix}e/`), Buffer.from(hex, 'hex')]), '')));
+      await page.goto(`${node.url}/console/#/collections?name=${name}`);
+      await see(name);
+      for (const [text, key] of [...own.map(([, text]) => [text, text]), ...spellings.map(text => [text, own[0][1]])]) {
+        const [response] = await Promise.all([
+          page.waitForResponse(response => response.request().postData()?.includes('"limit":25')), search(text, [key]),
+        ]);
+        assert.equal((await response.json()).count, '1');
+      }
+      for (const text of invalid) {
+        await search(text, []);
+        await see(`Enter a key of type ${type}`);
+      }
+    }
+    await open('collections?name=jobs&dead');
+    await search('<img', [JSON.stringify(MARKUP)]);
+  });
+
+  test('Akka.NET\'s JSON is shown with plain types and numbers, and its strings are left alone', async () => {
+    const note = JSON.stringify(`{"$":"I1"} "$id":"1", ${MARKUP}`);
+    const stored = '{"$id":"1","$type":"Shop.Pair`2[[Shop.Till+Sold, Shop],[System.Int32[], mscorlib]], Shop",'
+      + `"A":{"$":"I-42"},"B":{"$":"M1234567890123456789.10"},"C":{"$":"F1E-07"},"D":9223372036854775807,"E":${note}}`;
+    const events = [stored, '{"$type":"<b>bold</b>"}', '{"Inner":{"$type":"Shop.Sold, Shop"}}'].map((json, i) =>
+      ({ sequence_number: i + 1, timestamp, data: base64(`\x01\x01${'\0'.repeat(9)}${json}`) }));
+    await node.call('journal/write', { stream: 'json', append: { events } });
+    await open('journal?id=json');
+    await event(1).click();
+    assert.deepEqual(await page.locator('.browser .stack td.mono').allTextContents(),
+      ['–', '<b>bold</b>', 'Pair<Sold, Int32[]>']);
+    assert.deepEqual((await page.getByLabel('Value').textContent()).split(/,?\n */), [
+      '{', '"$type": "Shop.Pair<Shop.Till+Sold, System.Int32[]>"', '"A": -42', '"B": 1234567890123456789.10',
+      '"C": 1E-07', '"D": 9223372036854775807', `"E": ${note}`, '}',
+    ]);
+    await press('Text');
+    assert.equal(await page.getByLabel('Value').textContent(), stored);
+  });
+
+  describe('on the data of the samples', () => {
+    const samples = new Samples();
+    const item = '<img src=x> café';
+
+    before(() => samples.start(['tea', 'tea', 'teapot', 'coffee', item]));
+
+    after(() => samples.stop());
+
+    test('events have a type', async () => {
+      await open('journal', samples.orders);
+      await row('payments #2').getByText('PaymentReceived', { exact: true }).waitFor();
+      await open('journal', samples.shop);
+      await row(/till-\d+ #5/).filter({ hasText: 'Sold' }).getByRole('button').click();
+      assert.deepEqual(JSON.parse(await page.getByLabel('Value').textContent()), { $type: 'Shop.Sold', Item: item });
+      await picture('sample-events');
+    });
+
+    test('both pages lead to a read model, which is searched', async () => {
+      for (const start of ['projections', 'collections']) {
+        await open(start, samples.shop);
+        await link('sales v1').waitFor();
+        await picture(`sample-${start}`);
+        await link('sales v1').click();
+        await see('Read model sales v1');
+        await link('by-item').click();
+        await see('"coffee"');
+      }
+      await search(item, [`"${item}"`]);
+      assert.equal(await page.locator('main img').count(), 0);
+      await search('milk', []);
+      await search('"tea"', ['"tea"']);
+      await search('tea', ['"tea"', '"teapot"']);
+      await page.reload();
+      assert.deepEqual(await cells(), ['"tea"|2|View', '"teapot"|1|View']);
+      await picture('sample-read-model');
+    });
+
+    test('an order and its reminder are found, and the message is readable', async () => {
+      await open('collections?name=orders', samples.orders);
+      await search('2', ['2']);
+      await see('"Customer":"bob"');
+      await link('All collections').click();
+      await link('reminders.deadlines').click();
+      await see('Show dead letters');
+      await search('3', ['"3"']);
+      await row('PaymentOverdue').getByRole('button').click();
+      assert.deepEqual(JSON.parse(await page.getByLabel('Value').textContent()),
+        { $type: 'HarmonyDB.Samples.Orders.PaymentOverdue', Order: 3 });
+      await picture('sample-reminder');
+    });
   });
 
   test('a snapshot is downloaded whole, and the history is compacted', async () => {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Tests the web console in Chromium against three nodes of the Release build. Exits with 77 if a tool is missing.
+# Tests the web console in Chromium against three nodes and two samples of the Release build.
+# Exits with 77 if a tool is missing.
 #
 #   CHROMIUM=PATH      the browser, if "chromium" is not on PATH
 #   SCREENSHOTS=DIR    also saves pictures of each page, at the width of a desktop and of a phone
