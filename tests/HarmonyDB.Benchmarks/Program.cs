@@ -3,7 +3,6 @@ using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Archive;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
-using HarmonyDB.Benchmarks.Cluster.Bare;
 using HarmonyDB.Benchmarks.Collections;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
@@ -30,8 +29,7 @@ const string Usage = """
                 --seconds N (5) per measurement  --rounds N (3)  --value-bytes N (256)
                 --only LOAD,...  --peer etcd|none (etcd)  --check
       builds    compares builds with the first one, under the loads of requests. A build is a directory with a
-                harmony.dll, or this, dotnetty (this on DotNetty), auth (this with a login), etcd, or bare (Kestrel,
-                Akka.Remote and flushes only)
+                harmony.dll, or this, dotnetty (this on DotNetty), auth (this with a login) or etcd
                 --of BUILD,BUILD,...  --seconds N (2)  --rounds N (15)  --value-bytes N (256)  --only LOAD,...
       watch-fanout
                 puts at the leader, with watchers of every key on all three nodes
@@ -235,11 +233,6 @@ try
                 Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath())),
                 arguments.Number("--mib", 1024, 1, 1 << 20),
                 args.Contains(Check));
-        case BareNode.Verb:
-            return await BareNode.RunAsync(
-                arguments.Number("--member", 0, 0, 2),
-                [.. arguments.Text("--ports", "").Split(',').Select(int.Parse)],
-                arguments.Text("--dir", Path.GetTempPath()));
         case KilledWriter.Verb:
             return KilledWriter.Write(
                 arguments.Text("--file", ""), (long)arguments.Number("--mib", 1024, 1, 1 << 20) << 20);

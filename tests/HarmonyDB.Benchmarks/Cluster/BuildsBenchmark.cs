@@ -1,5 +1,4 @@
 using System.Globalization;
-using HarmonyDB.Benchmarks.Cluster.Bare;
 using HarmonyDB.Benchmarks.Cluster.Load;
 using HarmonyDB.Testing;
 
@@ -26,7 +25,7 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
 
     /// <summary>Runs it.</summary>
     /// <param name="builds">
-    /// Each a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.
+    /// Each a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c> or <c>etcd</c>.
     /// </param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <returns>The exit code: 1 if calls failed.</returns>
@@ -36,11 +35,6 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
         if (builds.Count < 2)
         {
             throw new FormatException("--of takes two builds or more.");
-        }
-
-        if (builds.Contains("bare") && !loads.ArePuts)
-        {
-            throw new FormatException("bare takes nothing but puts: --only put-1000,put-1.");
         }
 
         var clusters = new List<IServerCluster>();
@@ -76,8 +70,8 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
     }
 
     /// <summary>
-    /// The cluster of a build: a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>dotnetty</c>, <c>auth</c>,
-    /// <c>etcd</c> or <c>bare</c>.
+    /// The cluster of a build: a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>dotnetty</c>, <c>auth</c>
+    /// or <c>etcd</c>.
     /// </summary>
     /// <exception cref="FormatException">There is no such build.</exception>
     public static IServerCluster ClusterOf(string build, Network? network = null) => build switch
@@ -90,7 +84,6 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
             EtcdServers.TryVersion() is null
                 ? throw new FormatException("etcd is not installed (Debian: etcd-server).")
                 : new EtcdServers(network),
-        "bare" => new BareServers(),
         _ => File.Exists(Path.Combine(build, NodeProcess.ProgramName))
             ? new HarmonyServers(new ClusterProcessesOptions
             {

@@ -42,9 +42,6 @@ internal sealed class StandardLoads
     /// <summary>Those that were asked for.</summary>
     public IReadOnlyDictionary<string, Workload> Wanted { get; }
 
-    /// <summary>Whether those are nothing but puts.</summary>
-    public bool ArePuts => Wanted.Values.All(load => load.Templates.SequenceEqual(Puts.Templates));
-
     private static Workload Load(int inFlight, params RequestTemplate[] templates) =>
         new() { Templates = templates, Keys = Keys, InFlight = inFlight };
 }
