@@ -155,23 +155,36 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         }
 
         _disks.Add(disk);
-        await _cluster.InitializeAsync();
+
+        // A full leader rejects writes, so n1 leads. The long timeouts prevent an election on a busy machine.
+        const string SlowElections = "harmony.raft { election-timeout-min = 3s, election-timeout-max = 4s }";
+        foreach (string name in (string[])["n1", "n2", "n3"])
+        {
+            await _cluster.StartAsync(name, settings: SlowElections);
+        }
+
+        await _cluster.EqualContentAsync();
         EmbeddedNode writer = _cluster["n1"];
+        if ((await _cluster.LeaderAsync()).Name != writer.Name)
+        {
+            await _cluster.MoveLeaderAsync((await writer.Database.StatusAsync()).Header.MemberId);
+        }
+
         ulong before = (await _cluster["n3"].Database.StatusAsync()).Header.MemberId;
 
         // The history does not fit on its disk. The leader has room, and keeps all of its log: n3 needs no snapshot.
         for (int i = 0; i < 600; i++)
         {
-            await Poll.UntilAsync("a leader with space takes the write", () => TryPutAsync(writer, "status"));
+            await writer.PutAsync("status", Value);
         }
 
-        await Poll.UntilAsync("it takes the last one", () => TryPutAsync(writer, "last"));
+        await writer.PutAsync("status", "last");
         await CompactAsync();
 
         await Poll.UntilAsync("it votes under a new id", async () =>
             (await writer.Database.StatusAsync()).Members is { Count: 3 } members
             && members.All(member => member.Id != before && !member.IsLearner));
-        Assert.Equal(Value, await _cluster["n3"].GetAsync("last"));
+        Assert.Equal("last", await _cluster["n3"].GetAsync("status"));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
