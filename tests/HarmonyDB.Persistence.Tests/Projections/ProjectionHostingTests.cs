@@ -41,7 +41,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         // Each round stands for one period of the compaction. The events are deleted as the manual advises.
         List<long> sizes = [];
         List<int> backups = [];
-        for (int round = 0; round < (TestNodes.IsFullSize ? 48 : 8); round++)
+        for (int round = 0; round < 48; round++)
         {
             await new Plugins(system).WriteAsync("a", (1000 * round) + 1, Texts(0, 1000));
             await projections.WaitForAsync(nameof(Latest));
@@ -60,10 +60,8 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
             backups[^1] <= 1.1 * backups[..(backups.Count / 2)].Max(),
             $"The store's content grew: {string.Join(' ', backups)}");
 
-        // The slack settles within 24 rounds, which only the full size has time for.
-        Assert.True(
-            !TestNodes.IsFullSize || sizes[^1] <= 1.1 * sizes[20..28].Max(),
-            $"The store grew: {string.Join(' ', sizes)}");
+        // The slack settles within 24 rounds.
+        Assert.True(sizes[^1] <= 1.1 * sizes[20..28].Max(), $"The store grew: {string.Join(' ', sizes)}");
         Assert.Equal(HealthStatus.Healthy, (await HealthAsync(system)).Status);
     }
 
