@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using HarmonyDB.Client;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Caching.Memory;

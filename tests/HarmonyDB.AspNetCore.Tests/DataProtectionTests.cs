@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using HarmonyDB.Client;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;

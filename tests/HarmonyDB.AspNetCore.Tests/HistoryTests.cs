@@ -1,6 +1,5 @@
 using HarmonyDB.Client;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

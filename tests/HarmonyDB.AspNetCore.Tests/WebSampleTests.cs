@@ -1,5 +1,4 @@
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Xunit;
 
 namespace HarmonyDB.AspNetCore.Tests;

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using HarmonyDB.Server;
 using HarmonyDB.Server.Client;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Mono.Cecil;
 using Xunit;
 

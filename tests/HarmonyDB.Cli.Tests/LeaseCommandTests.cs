@@ -2,6 +2,7 @@ using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;

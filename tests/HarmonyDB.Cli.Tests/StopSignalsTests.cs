@@ -1,4 +1,5 @@
 using HarmonyDB.Cli.CommandLine;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -8,32 +9,23 @@ public sealed class StopSignalsTests
     [Fact]
     public void Take_SecondSignalOfOneRequest_LetsTheCommandStopInGoodOrder()
     {
-        var time = new SetTime();
+        var time = new FakeTimeProvider();
         using var signals = new StopSignals(time);
 
         Assert.True(signals.Take());
         Assert.True(signals.Stopping.IsCancellationRequested);
-        time.Now += StopSignals.SameRequest - TimeSpan.FromTicks(1);
+        time.Advance(StopSignals.SameRequest - TimeSpan.FromTicks(1));
         Assert.True(signals.Take());
     }
 
     [Fact]
     public void Take_SignalLaterOn_EndsTheProcess()
     {
-        var time = new SetTime();
+        var time = new FakeTimeProvider();
         using var signals = new StopSignals(time);
 
         Assert.True(signals.Take());
-        time.Now += StopSignals.SameRequest;
+        time.Advance(StopSignals.SameRequest);
         Assert.False(signals.Take());
-    }
-
-    private sealed class SetTime : TimeProvider
-    {
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using HarmonyDB.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
 
 namespace HarmonyDB.Collections.Tests;

@@ -7,7 +7,7 @@ using Akka.Hosting;
 using Akka.Remote.Hosting;
 using HarmonyDB.Configuration;
 using HarmonyDB.Hosting;
-using HarmonyDB.Hosting.Tests;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -20,7 +20,7 @@ public sealed class HostingTests : IDisposable
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     private readonly TemporaryFolder _folder = new();
-    private readonly RecordingLoggerProvider _logs = new();
+    private readonly RecordingLogger _logs = new();
     private readonly FakeTimeProvider _time = new();
     private readonly ConcurrentQueue<string> _received = new();
 

@@ -1,3 +1,4 @@
+using HarmonyDB.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
 
 namespace HarmonyDB.Collections.Tests;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Time.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
 

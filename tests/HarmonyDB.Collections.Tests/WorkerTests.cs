@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using HarmonyDB.Hosting;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;

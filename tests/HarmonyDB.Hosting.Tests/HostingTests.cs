@@ -6,7 +6,6 @@ using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -135,7 +134,7 @@ public sealed class HostingTests : IDisposable
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Host_HasLoggers_GetsTheNodesEventsWithTheirFields()
     {
-        using var log = new RecordingLoggerProvider();
+        using var log = new RecordingLogger();
         using var host = Build(Configuration(), log);
         await host.StartAsync();
         await host.Services.GetRequiredService<IHarmonyDb>().PutAsync("a"u8.ToArray(), "1"u8.ToArray());

@@ -1,6 +1,7 @@
 using Akka.Cluster.Hosting;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -19,7 +20,7 @@ internal sealed class TestHosts : IAsyncDisposable
 
     public string Root { get; } = Directory.CreateTempSubdirectory("harmony-host-").FullName;
 
-    public RecordingLoggerProvider Log { get; } = new();
+    public RecordingLogger Log { get; } = new();
 
     /// <summary>Remoting at a port, in a cluster that forms quickly.</summary>
     public static AkkaConfigurationBuilder InCluster(AkkaConfigurationBuilder akka, int port, int seed, string role) =>

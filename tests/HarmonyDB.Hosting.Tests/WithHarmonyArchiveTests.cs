@@ -4,7 +4,6 @@ using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;

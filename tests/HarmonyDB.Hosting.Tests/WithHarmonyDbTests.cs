@@ -12,7 +12,6 @@ using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Server;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;

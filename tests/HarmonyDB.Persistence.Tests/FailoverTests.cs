@@ -3,7 +3,7 @@ using Akka.Persistence;
 using Akka.Persistence.Query;
 using Akka.Streams.Dsl;
 using HarmonyDB.Client;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.Plugins;
 

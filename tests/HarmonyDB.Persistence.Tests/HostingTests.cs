@@ -11,7 +11,6 @@ using Akka.Remote.Hosting;
 using HarmonyDB.Configuration;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Xunit;

@@ -4,7 +4,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
 using HarmonyDB.Streams;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.Plugins;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using HarmonyDB.Fixtures;
 using HarmonyDB.Hosting;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;

@@ -6,7 +6,6 @@ using HarmonyDB.DataFolder;
 using HarmonyDB.Fixtures;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 using static HarmonyDB.Fixtures.ReleasedShop;

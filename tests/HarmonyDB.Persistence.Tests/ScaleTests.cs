@@ -6,7 +6,7 @@ using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using HarmonyDB.Client;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Xunit;
 using Xunit.Abstractions;
 using static HarmonyDB.Persistence.Tests.Plugins;

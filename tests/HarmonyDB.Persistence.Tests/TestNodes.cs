@@ -4,7 +4,6 @@ using Akka.Remote.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;

@@ -7,7 +7,6 @@ using Akka.Remote.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;

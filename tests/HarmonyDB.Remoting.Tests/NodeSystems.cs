@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Akka.TestKit;
 using HarmonyDB.Configuration;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 
 namespace HarmonyDB.Remoting.Tests;
 

@@ -4,6 +4,7 @@ using Akka.Remote;
 using Akka.TestKit;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Telemetry;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -15,7 +16,7 @@ public sealed class RetryGateGuardTests() : NodeSystems("sockets")
     [Fact]
     public async Task ClockStepsBack_WhileAPeerIsGated_PeerIsReachedAgain()
     {
-        var time = new SteppedTime();
+        var time = new ShiftedTime();
         string address = $"127.0.0.1:{FreePort()}";
         ActorSystem local =
             Create(NodeConfig($"akka.remote.retry-gate-closed-for = 1h\n{NodeDispatchers.Definitions}"));
@@ -32,14 +33,5 @@ public sealed class RetryGateGuardTests() : NodeSystems("sockets")
         time.StepBack(TimeSpan.FromHours(1));
 
         await AssertReachesAsync(local, peer);
-    }
-
-    private sealed class SteppedTime : TimeProvider
-    {
-        private long _backTicks;
-
-        public void StepBack(TimeSpan step) => Interlocked.Add(ref _backTicks, step.Ticks);
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddTicks(-Interlocked.Read(ref _backTicks));
     }
 }

@@ -34,7 +34,7 @@ public sealed class AuthNode : IAsyncLifetime
 
     public EtcdClient Root { get; private set; } = null!;
 
-    internal RecordingLoggerFactory Log { get; } = new();
+    internal RecordingLogger Log { get; } = new();
 
     private string Member =>
         $$"""{ name = n{{_ports[0]}}, raft-address = "{{RaftAddress}}", client-urls = ["{{Url}}"] }""";

@@ -4,7 +4,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;

@@ -6,6 +6,7 @@ using Google.Protobuf;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
@@ -276,7 +277,7 @@ public sealed class HarmonyServerTests : ServerFixture
     [Fact]
     public async Task Log_RequestsServed_IsSilentAndOfAFaultItTells()
     {
-        using var log = new RecordingLoggerFactory();
+        using var log = new RecordingLogger();
         await using var server = await HarmonyServer.StartAsync(
             Database, new HarmonyServerOptions { Port = 0, LoggerFactory = log });
         using var client = new EtcdClient(new EtcdClientOptions

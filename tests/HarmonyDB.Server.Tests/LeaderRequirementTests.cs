@@ -5,6 +5,7 @@ using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
 using HarmonyDB.Server.Services;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
@@ -41,14 +42,14 @@ public sealed class LeaderRequirementTests : ServerFixture
     [Fact]
     public async Task Leader_ThatWasThereAMomentAgo_IsNotLookedForAgain()
     {
-        var clock = new Clock();
+        var clock = new FakeTimeProvider();
         var requirement = new LeaderRequirement(Database, WaitLimit, clock);
         await requirement.ThrowIfUnmetAsync(isLongLived: false, default);
         Database.Leader = 0;
-        clock.Milliseconds = 9;
+        clock.Advance(TimeSpan.FromMilliseconds(9));
         await requirement.ThrowIfUnmetAsync(isLongLived: false, default);
         Assert.Equal(1, Database.Looks);
-        clock.Milliseconds = 10;
+        clock.Advance(TimeSpan.FromMilliseconds(1));
         await Assert.ThrowsAsync<GrpcStatusException>(() => requirement.ThrowIfUnmetAsync(isLongLived: false, default));
         await Assert.ThrowsAsync<GrpcStatusException>(() => requirement.ThrowIfUnmetAsync(isLongLived: false, default));
         Assert.Equal(3, Database.Looks);
@@ -136,14 +137,5 @@ public sealed class LeaderRequirementTests : ServerFixture
         }
 
         return await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-    }
-
-    private sealed class Clock : TimeProvider
-    {
-        public long Milliseconds { get; set; }
-
-        public override long TimestampFrequency => 1000;
-
-        public override long GetTimestamp() => Milliseconds;
     }
 }

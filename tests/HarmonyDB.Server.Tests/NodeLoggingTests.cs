@@ -34,7 +34,7 @@ public sealed class NodeLoggingTests : IDisposable
             }
             akka { loglevel = OFF, stdout-loglevel = OFF }
             """);
-        using var log = new RecordingLoggerFactory();
+        using var log = new RecordingLogger();
         using var system = ActorSystem.Create("harmony", HarmonyConfig.ForActorSystem(config));
         var node = HarmonyDb.Get(system, log);
         Assert.Same(log, node.LoggerFactory);

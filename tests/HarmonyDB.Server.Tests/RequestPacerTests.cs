@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using Google.Protobuf;
 using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Tests.Actors;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;

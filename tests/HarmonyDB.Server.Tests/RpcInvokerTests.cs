@@ -3,6 +3,7 @@ using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
+using HarmonyDB.Testing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -89,7 +90,7 @@ public sealed class RpcInvokerTests
     [Fact]
     public async Task CallerGoes_BodyFailsBeforeTheRequestIsCancelled_IsNoFault()
     {
-        using var log = new RecordingLoggerFactory();
+        using var log = new RecordingLogger();
         var method = new StreamingMethod<WatchRequest, WatchResponse>(
             Path, WatchRequest.Parser, async stream => await stream.ReadAsync());
         var invoker = new RpcInvoker(

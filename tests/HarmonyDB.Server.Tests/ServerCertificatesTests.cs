@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using HarmonyDB.Configuration;
-using HarmonyDB.Tests.Actors;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
@@ -11,7 +11,7 @@ public sealed class ServerCertificatesTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
     private readonly ManualTimers _time = new();
-    private readonly RecordingLoggerFactory _log = new();
+    private readonly RecordingLogger _log = new();
 
     public void Dispose()
     {

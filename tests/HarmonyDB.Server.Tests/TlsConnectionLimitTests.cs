@@ -1,4 +1,5 @@
 using HarmonyDB.Server.Connections;
+using HarmonyDB.Testing;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 
@@ -7,7 +8,7 @@ namespace HarmonyDB.Server.Tests;
 /// <summary>Connection slots on a port with TLS, and their release.</summary>
 public sealed class TlsConnectionLimitTests : IDisposable
 {
-    private readonly RecordingLoggerFactory _log = new();
+    private readonly RecordingLogger _log = new();
     private readonly TlsConnectionLimit _limit;
 
     public TlsConnectionLimitTests()

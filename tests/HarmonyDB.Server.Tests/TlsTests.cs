@@ -7,7 +7,7 @@ using Google.Protobuf;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Tests.Actors;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
@@ -21,7 +21,7 @@ public sealed class TlsTests : IAsyncLifetime
 
     private readonly TestAuthority _authority = new();
     private readonly FakeDatabase _database = new();
-    private readonly RecordingLoggerFactory _log = new();
+    private readonly RecordingLogger _log = new();
     private HarmonyServer? _server;
 
     public async Task InitializeAsync()

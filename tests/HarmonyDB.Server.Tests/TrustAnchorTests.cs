@@ -36,7 +36,7 @@ public sealed class TrustAnchorTests : IDisposable
     };
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("harmony-trust-");
-    private readonly RecordingLoggerFactory _log = new();
+    private readonly RecordingLogger _log = new();
 
     public static TheoryData<string> CaseNames => [.. Cases.Keys];
 

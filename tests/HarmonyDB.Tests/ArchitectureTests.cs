@@ -1,6 +1,6 @@
 using Mono.Cecil;
 using Xunit;
-using static HarmonyDB.Tests.TypeUsage;
+using static HarmonyDB.Testing.TypeUsage;
 
 namespace HarmonyDB.Tests;
 

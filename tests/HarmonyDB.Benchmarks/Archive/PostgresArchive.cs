@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using HarmonyDB.Benchmarks.Journal;
+using HarmonyDB.Testing;
 using Npgsql;
 
 namespace HarmonyDB.Benchmarks.Archive;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Collections;
 using HarmonyDB.Testing;
 using Npgsql;

@@ -1,5 +1,4 @@
 using HarmonyDB.Benchmarks.Cluster;
-using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Collections;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Testing;

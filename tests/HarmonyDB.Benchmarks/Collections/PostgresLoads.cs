@@ -1,5 +1,5 @@
 using System.Text.Json;
-using HarmonyDB.Benchmarks.Journal;
+using HarmonyDB.Testing;
 using Npgsql;
 
 namespace HarmonyDB.Benchmarks.Collections;

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence.Sql;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Journal;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using HarmonyDB.Benchmarks.Cluster;
-using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Projections;

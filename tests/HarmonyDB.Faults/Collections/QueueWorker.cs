@@ -2,6 +2,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Faults.Journal;
 using HarmonyDB.Server.Client;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Collections;
 
@@ -26,7 +27,7 @@ internal static class QueueWorker
     {
         using var client = new HarmonyDbClient(new() { Endpoints = endpoints, RequestTimeout = 2 * ClaimFor });
         var collections = new HarmonyCollections(
-            client, new CollectionOptions { TimeProvider = new Clock(clockAhead) });
+            client, new CollectionOptions { TimeProvider = new ShiftedTime(clockAhead) });
         await await Task.WhenAny([
             Task.Run(Console.In.ReadToEnd),
             .. Enumerable.Range(0, Consumers).Select(i => ConsumeAsync(collections, new Random(seed ^ i))),
@@ -59,10 +60,5 @@ internal static class QueueWorker
                 // The item comes back, unless the commit happened.
             }
         }
-    }
-
-    private sealed class Clock(TimeSpan ahead) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + ahead;
     }
 }

@@ -7,6 +7,7 @@ using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Faults.CrashImages;

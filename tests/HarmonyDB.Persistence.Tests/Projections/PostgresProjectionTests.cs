@@ -1,6 +1,6 @@
 using Akka.Actor;
-using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Samples.Postgres;
+using HarmonyDB.Testing;
 using Npgsql;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Reflection;
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;

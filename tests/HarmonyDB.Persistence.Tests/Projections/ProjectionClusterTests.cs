@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using HarmonyDB.Client;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 

@@ -6,7 +6,7 @@ using Akka.Persistence.Query;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 using HarmonyDB.Samples.EntityFramework;
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;

@@ -2,6 +2,7 @@ using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tests.Tree;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tools;
@@ -65,27 +66,28 @@ public sealed class ScrubberTests
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using Store store = StoreFixture.Open(disk);
         Fill(store);
-        var clock = new ManualTime();
+        var clock = new FakeTimeProvider();
         var scrubber = new Scrubber(store);
         Task<ScrubReport> run = scrubber.RunAsync(100_000, clock);
-        int waits = 0;
-        while (!run.IsCompleted)
+        HashSet<long> waitedAt = [];
+
+        // Without xunit's synchronization context, the scrubber continues inside Advance.
+        await Task.Run(() =>
         {
-            if (clock.TryRunNextTimer())
+            while (!run.IsCompleted)
             {
-                waits++;
+                waitedAt.Add(scrubber.Report.VerifiedBytes);
+                clock.Advance(TimeSpan.FromMilliseconds(1));
             }
-            else
-            {
-                await Task.Yield();
-            }
-        }
+        });
 
         ScrubReport report = await run;
         Assert.Equal(1, report.PassCount);
-        Assert.True(waits > 3);
+        Assert.True(waitedAt.Count > 3);
         Assert.InRange(
-            clock.Elapsed.TotalSeconds, (report.VerifiedBytes - 100_000) / 100_000.0, report.VerifiedBytes / 100_000.0);
+            (clock.GetUtcNow() - clock.Start).TotalSeconds,
+            (report.VerifiedBytes - 100_000) / 100_000.0,
+            report.VerifiedBytes / 100_000.0);
     }
 
     [Fact]
@@ -95,7 +97,7 @@ public sealed class ScrubberTests
         using Store store = StoreFixture.Open(disk);
         Fill(store);
         using var cancellation = new CancellationTokenSource();
-        var clock = new ManualTime();
+        var clock = new FakeTimeProvider();
         var scrubber = new Scrubber(store);
         Task<ScrubReport> run = scrubber.RunAsync(100_000, clock, cancellation.Token);
         await cancellation.CancelAsync();

@@ -1,5 +1,6 @@
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
@@ -9,7 +10,7 @@ public sealed class StoreReaderTests
     [Fact]
     public void Statistics_OpenReaders_ShowIdAgeNameAndTheOldest()
     {
-        var time = new ManualTime();
+        var time = new FakeTimeProvider();
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using Store store = Open(disk, new StoreOptions { Disk = disk, TimeProvider = time });
         StoreFixture.Put(store, Durability.Flushed, ([1], [1]));
@@ -88,7 +89,7 @@ public sealed class StoreReaderTests
     [Fact]
     public void B21_ReaderBeyondItsAge_IsOustedWhenTheWriterBegins()
     {
-        var time = new ManualTime();
+        var time = new FakeTimeProvider();
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using Store store = Open(
             disk, new StoreOptions { Disk = disk, TimeProvider = time, MaximumReaderAge = TimeSpan.FromMinutes(1) });
@@ -159,15 +160,4 @@ public sealed class StoreReaderTests
     }
 
     private static void Read(TreeReader tree) => tree.TryGet(StoreFixture.Key(7), out _);
-
-    private sealed class ManualTime : TimeProvider
-    {
-        private long _ticks;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks;
-
-        internal void Advance(TimeSpan time) => _ticks += time.Ticks;
-    }
 }

@@ -5,6 +5,7 @@ using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Telemetry;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.Actors;

@@ -9,6 +9,7 @@ using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
+using HarmonyDB.Testing;
 using HarmonyDB.Tests.DataFolder;
 using Xunit;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.Configuration;

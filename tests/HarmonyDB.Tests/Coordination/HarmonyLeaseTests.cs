@@ -105,7 +105,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     [Fact]
     public async Task Holder_WasPaused_KnowsAtOnce_AndAcquiresWithANewToken()
     {
-        var time = new PausingTime();
+        var time = new ShiftedTime();
         HarmonyLease lease = LeaseWith(Database, time, Timeout);
         Assert.True(await lease.Acquire(_lost.SetResult));
         long before = lease.Token!.Value;
@@ -124,7 +124,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     [Fact]
     public async Task Renewal_CountsFromWhenItWasSent()
     {
-        var time = new PausingTime();
+        var time = new ShiftedTime();
         var response = new TaskCompletionSource<LeaseResult>();
         var sent = new TaskCompletionSource();
         IHarmonyDb slow = Intercepted.Create(Database, nameof(IHarmonyDb.KeepAliveAsync), _ =>
@@ -262,16 +262,5 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
         }
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => _invoke(targetMethod!, args!);
-    }
-
-    /// <summary>A clock that jumps while no timer fires, as a paused process sees it.</summary>
-    private sealed class PausingTime : TimeProvider
-    {
-        private long _skipped;
-
-        public void Skip(TimeSpan time) =>
-            Interlocked.Add(ref _skipped, (long)(time.TotalSeconds * TimestampFrequency));
-
-        public override long GetTimestamp() => base.GetTimestamp() + Volatile.Read(ref _skipped);
     }
 }

@@ -6,6 +6,7 @@ using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
 using HarmonyDB.Storage.Tree;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
@@ -361,13 +362,13 @@ public sealed class DamageTests
     public void RecoveryProgress_OpeningTakesLong_IsALineASecond()
     {
         var told = new List<string>();
-        var time = new ManualTime();
+        var time = new FakeTimeProvider();
         var progress = new RecoveryProgress(told.Add, time);
         progress.Report(10, 100 << 20);
-        time.Ticks += TimeSpan.TicksPerSecond;
+        time.Advance(TimeSpan.FromSeconds(1));
         progress.Report(25 << 20, 100 << 20);
         progress.Report(30 << 20, 100 << 20);
-        time.Ticks += TimeSpan.TicksPerSecond;
+        time.Advance(TimeSpan.FromSeconds(1));
         progress.Report(75 << 20, 100 << 20);
         Assert.Equal(["Verifying the log: 25 % of 100 MiB.", "Verifying the log: 75 % of 100 MiB."], told);
     }
@@ -376,13 +377,13 @@ public sealed class DamageTests
     public void RecoveryProgress_ReplayTakesLong_IsALineASecondAndOneAtItsEnd()
     {
         var told = new List<string>();
-        var time = new ManualTime();
+        var time = new FakeTimeProvider();
         var progress = new RecoveryProgress(told.Add, time);
         progress.ReportApplied(110, first: 101, last: 200);
-        time.Ticks += TimeSpan.TicksPerSecond;
+        time.Advance(TimeSpan.FromSeconds(1));
         progress.ReportApplied(150, first: 101, last: 200);
         progress.ReportApplied(160, first: 101, last: 200);
-        time.Ticks += TimeSpan.TicksPerSecond / 2;
+        time.Advance(TimeSpan.FromSeconds(0.5));
         progress.ReportApplied(200, first: 101, last: 200);
         Assert.Equal(
             [
@@ -510,14 +511,5 @@ public sealed class DamageTests
         Assert.True(files.Log.FirstIndex > 1);
         files.Close();
         return disk;
-    }
-
-    private sealed class ManualTime : TimeProvider
-    {
-        public long Ticks { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Ticks;
     }
 }

@@ -6,6 +6,7 @@ using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Testing;
 using HarmonyDB.Tests.Keyspace;
 using Xunit;
 

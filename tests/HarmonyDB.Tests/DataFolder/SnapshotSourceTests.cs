@@ -1,6 +1,7 @@
 using HarmonyDB.DataFolder;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.DataFolder.FolderFixture;
 

@@ -1,5 +1,6 @@
 using HarmonyDB.DataFolder;
 using HarmonyDB.Storage.Files;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.DataFolder;

@@ -3,7 +3,7 @@ using Akka.Dispatch;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Telemetry;
-using HarmonyDB.Tests.Telemetry;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Logging;
 using Xunit;
 

@@ -1,4 +1,5 @@
 using HarmonyDB.Dispatch;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.Dispatch;
@@ -7,7 +8,7 @@ public sealed class RunningTimeFailureDetectorTests
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private readonly SetTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly RunningTimeFailureDetector _detector;
 
     public RunningTimeFailureDetectorTests() =>
@@ -35,7 +36,7 @@ public sealed class RunningTimeFailureDetectorTests
     public void Process_ThatStoodStill_GivesThePeerTimeToBeHeard()
     {
         _detector.HeartBeat();
-        _time.Now += TimeSpan.FromMinutes(1);
+        _time.Advance(TimeSpan.FromMinutes(1));
         Assert.True(_detector.IsAvailable);
 
         // And if it is gone indeed, that is noticed nevertheless.
@@ -44,16 +45,7 @@ public sealed class RunningTimeFailureDetectorTests
 
     private bool[] Ask(int times) => [.. Enumerable.Range(0, times).Select(_ =>
     {
-        _time.Now += Interval;
+        _time.Advance(Interval);
         return _detector.IsAvailable;
     })];
-
-    private sealed class SetTime : TimeProvider
-    {
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
-    }
 }

@@ -5,6 +5,7 @@ using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Requests;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;

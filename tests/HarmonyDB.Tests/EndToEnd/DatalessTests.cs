@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

@@ -5,6 +5,7 @@ using Akka.TestKit;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using HarmonyDB.Client;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

@@ -9,7 +9,6 @@ using HarmonyDB.Node;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests.Actors;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -3,6 +3,7 @@ using Akka.Coordination;
 using HarmonyDB.Client;
 using HarmonyDB.Coordination;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;

@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;

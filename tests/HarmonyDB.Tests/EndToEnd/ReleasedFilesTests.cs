@@ -8,6 +8,7 @@ using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Testing;
 using HarmonyDB.Tests.Archive;
 using Xunit;
 

@@ -9,6 +9,7 @@ using HarmonyDB.Messages;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;

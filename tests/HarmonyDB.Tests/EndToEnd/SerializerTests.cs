@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Messages;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;

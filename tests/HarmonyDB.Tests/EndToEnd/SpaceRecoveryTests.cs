@@ -1,5 +1,6 @@
 using Akka.Actor;
 using HarmonyDB.Client;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

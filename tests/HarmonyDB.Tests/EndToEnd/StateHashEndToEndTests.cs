@@ -2,6 +2,7 @@ using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

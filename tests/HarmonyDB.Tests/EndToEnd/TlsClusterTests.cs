@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;

@@ -6,7 +6,7 @@ using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Node;
 using HarmonyDB.Telemetry;
-using HarmonyDB.Tests.Telemetry;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.Node;

@@ -2,6 +2,7 @@ using Akka.TestKit.Xunit2;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Telemetry;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Logging;
 using Xunit;
 

@@ -1,4 +1,4 @@
-namespace HarmonyDB.Tests;
+namespace HarmonyDB.Testing;
 
 /// <summary>A directory on the machine's disk, for this user alone, that is deleted at the end.</summary>
 public sealed class TemporaryFolder : IDisposable

@@ -1,11 +1,9 @@
-using HarmonyDB.Testing;
-
-namespace HarmonyDB.Benchmarks.Journal;
+namespace HarmonyDB.Testing;
 
 /// <summary>
 /// Debian's PostgreSQL with its default settings, on free loopback ports and in a temporary directory.
 /// </summary>
-internal sealed class PostgresServer : IDisposable
+public sealed class PostgresServer : IDisposable
 {
     private const string Versions = "/usr/lib/postgresql";
 

@@ -1,10 +1,9 @@
 using Mono.Cecil;
-using Xunit;
 
-namespace HarmonyDB.Tests;
+namespace HarmonyDB.Testing;
 
 /// <summary>Finds the types and members that compiled code uses.</summary>
-internal static class TypeUsage
+public static class TypeUsage
 {
     /// <summary>Lists, one a line, the references from a top-level folder to one above it.</summary>
     /// <param name="module">The compiled project.</param>
@@ -28,8 +27,8 @@ internal static class TypeUsage
         {
             string folder = moved?.GetValueOrDefault(Outermost(type).Name.Split('`')[0])
                 ?? Outermost(type).Namespace[root.Length..].Split('.').ElementAtOrDefault(1) ?? "";
-            Assert.Contains(folder, layers);
-            return Array.IndexOf(layers, folder);
+            int layer = Array.IndexOf(layers, folder);
+            return layer >= 0 ? layer : throw new InvalidOperationException($"The folder '{folder}' has no layer.");
         }
     }
 

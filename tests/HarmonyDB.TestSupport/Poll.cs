@@ -1,9 +1,9 @@
 using System.Diagnostics;
 
-namespace HarmonyDB.Tests;
+namespace HarmonyDB.Testing;
 
 /// <summary>Awaits what real threads bring about in their own time.</summary>
-internal static class Poll
+public static class Poll
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(50);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);

@@ -1,7 +1,7 @@
-namespace HarmonyDB.Cli.Tests;
+namespace HarmonyDB.Testing;
 
 /// <summary>A clock that advances to each timer as soon as it is set, so that nothing waits.</summary>
-internal sealed class HurriedTime : TimeProvider
+public sealed class HurriedTime : TimeProvider
 {
     private long _ticks;
 

@@ -2,10 +2,10 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using HarmonyDB.Storage.Files;
 
-namespace HarmonyDB.Fixtures;
+namespace HarmonyDB.Testing;
 
-/// <summary>The files that a release wrote by its <c>make.sh</c>. The test project embeds the archive.</summary>
-internal static class ReleasedArchive
+/// <summary>The files that a release wrote by its <c>make.sh</c> in <c>tests/Fixtures</c>.</summary>
+public static class ReleasedArchive
 {
     /// <summary>All files, by their paths in the archive.</summary>
     public static IEnumerable<(string Path, byte[] Bytes)> Read(string release)

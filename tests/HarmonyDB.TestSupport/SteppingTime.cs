@@ -1,7 +1,7 @@
-namespace HarmonyDB.Tests.Actors;
+namespace HarmonyDB.Testing;
 
 /// <summary>A clock that every look finds this much later.</summary>
-internal sealed class SteppingTime(TimeSpan step) : TimeProvider
+public sealed class SteppingTime(TimeSpan step) : TimeProvider
 {
     private long _ticks;
 

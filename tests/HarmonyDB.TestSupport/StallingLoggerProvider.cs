@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging;
 
-namespace HarmonyDB.Tests;
+namespace HarmonyDB.Testing;
 
 /// <summary>Holds the thread that logs an event, and with it the part of the node that it belongs to.</summary>
-internal sealed class StallingLoggerProvider(string eventName) : ILoggerProvider, ILoggerFactory, ILogger
+public sealed class StallingLoggerProvider(string eventName) : ILoggerProvider, ILoggerFactory, ILogger
 {
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ManualResetEventSlim _ended = new();

@@ -1,7 +1,7 @@
-namespace HarmonyDB.Tests.Actors;
+namespace HarmonyDB.Testing;
 
 /// <summary>A clock whose one timer fires when the test says so.</summary>
-internal sealed class ManualTimers : TimeProvider, ITimer
+public sealed class ManualTimers : TimeProvider, ITimer
 {
     private Action _ring = () => { };
 
