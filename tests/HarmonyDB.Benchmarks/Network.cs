@@ -23,9 +23,9 @@ internal sealed class Network : IDisposable
             var root = TestCertificate.Root("benchmark CA");
             Tls = root.Issue("benchmark").Write(_directory.FullName, root.Pem);
             Section += $"""
-                peer.tls.cert-file = "{Tls.Value.Certificate}"
-                peer.tls.key-file = "{Tls.Value.Key}"
-                peer.tls.trusted-ca-file = "{Tls.Value.TrustedCa}"
+                peer.tls.cert-file = {HoconPath.Quote(Tls.Value.Certificate)}
+                peer.tls.key-file = {HoconPath.Quote(Tls.Value.Key)}
+                peer.tls.trusted-ca-file = {HoconPath.Quote(Tls.Value.TrustedCa)}
 
                 """;
         }

@@ -146,7 +146,7 @@ public sealed partial class JournalTests
             akka { loglevel = OFF, stdout-loglevel = OFF }
             harmony {
               name = r
-              data-dir = "{{data.Replace('\\', '/')}}"
+              data-dir = {{HoconPath.Quote(data)}}
               cluster.members = [
                 { name = r, raft-address = "{{address}}", client-urls = ["http://127.0.0.1:{{FreePorts.Take(1)[0]}}"] }
               ]

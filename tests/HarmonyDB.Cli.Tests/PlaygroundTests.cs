@@ -4,6 +4,7 @@ using System.Text;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Import;
 using HarmonyDB.Cli.Playground;
+using HarmonyDB.Configuration;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -43,7 +44,9 @@ public sealed class PlaygroundTests : IDisposable
         var config = layout.ConfigOf(layout.Nodes[1]);
 
         Assert.Contains("  name = n2\n", config, StringComparison.Ordinal);
-        Assert.Contains($"  data-dir = \"{_folder}/with \\\"quotes\\\"/n2/data\"\n", config, StringComparison.Ordinal);
+        Assert.Equal(
+            Path.Combine(_folder, "with \"quotes\"", "n2", "data"),
+            HarmonyConfig.Parse(config).GetString("harmony.data-dir"));
         Assert.Contains(
             "{ name = n1, raft-address = \"127.0.0.1:4053\", client-urls = [\"http://127.0.0.1:2379\"] }",
             config,

@@ -55,7 +55,7 @@ public sealed class RealCluster : IAsyncLifetime
             akka { loglevel = OFF, stdout-loglevel = OFF }
             harmony {
               name = n{{node + 1}}
-              data-dir = "{{Root.FullName.Replace('\\', '/')}}/n{{node + 1}}"
+              data-dir = {{HoconPath.Quote($"{Root.FullName}/n{node + 1}")}}
               cluster.members = [{{string.Join(',', members)}}]
               log.segment-bytes = 16MiB
               raft { election-timeout-min = 1s, election-timeout-max = 1500ms }

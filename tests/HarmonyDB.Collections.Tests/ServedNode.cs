@@ -103,7 +103,7 @@ internal sealed class ServedNode : IAsyncDisposable
         {{Common}}
         harmony {
           name = n1
-          data-dir = "{{DataDirectory.Replace('\\', '/')}}"
+          data-dir = {{HoconPath.Quote(DataDirectory)}}
           cluster.members = [{ name = n1, raft-address = "{{RaftAddress}}", client-urls = ["{{Url}}"] }]
         }
         """));

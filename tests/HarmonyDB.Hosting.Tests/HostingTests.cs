@@ -185,7 +185,7 @@ public sealed class HostingTests : IDisposable
         return ConfigurationFactory.ParseString($$"""
             harmony {
               name = n1
-              data-dir = "{{Path.Combine(_folder, $"data{others}")}}"
+              data-dir = {{HoconPath.Quote(Path.Combine(_folder, $"data{others}"))}}
               cluster.members = [{{string.Join(", ", members)}}]
               log.segment-bytes = 4MiB, limits.request-timeout = 30s
             }

@@ -95,7 +95,7 @@ public sealed class HostingTests
             {{TestNodes.AkkaSettings}}
             {{ByHocon}}
             akka.extensions = ["HarmonyDB.Persistence.HarmonyPersistenceProvider, HarmonyDB.Persistence"]
-            harmony { data-dir = "{{directory}}", {{TestNodes.Settings}} }
+            harmony { data-dir = {{HoconPath.Quote(directory)}}, {{TestNodes.Settings}} }
             """;
         for (int start = 1; start <= 2; start++)
         {

@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Serialization;
 using HarmonyDB.Client;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
@@ -78,7 +79,7 @@ public sealed class PlainSystemTests
 
     private static ActorSystem Start(TestNodes nodes, string hocon = "") => ActorSystem.Create("shop", $$"""
         akka { loglevel = OFF, stdout-loglevel = OFF }
-        harmony { data-dir = "{{nodes.Root.Replace('\\', '/')}}/plain", {{TestNodes.Settings}} }
+        harmony { data-dir = {{HoconPath.Quote($"{nodes.Root}/plain")}}, {{TestNodes.Settings}} }
         akka.extensions = ["HarmonyDB.Persistence.HarmonyPersistenceProvider, HarmonyDB.Persistence"]
         akka.persistence.journal.plugin = "{{HarmonyPersistence.JournalId}}"
         akka.persistence.snapshot-store.plugin = "{{HarmonyPersistence.SnapshotStoreId}}"

@@ -21,7 +21,7 @@ public abstract class NodeSystems(string transport)
         harmony {
           name = n1
           transport = {{transport}}
-          data-dir = "{{Folder.File(Path.GetRandomFileName())}}"
+          data-dir = {{HoconPath.Quote(Folder.File(Path.GetRandomFileName()))}}
           log.segment-bytes = 2MiB
           cluster.members = [{ name = n1, raft-address = "{{raftAddress ?? $"127.0.0.1:{FreePort()}"}}" }]
         }
@@ -38,7 +38,8 @@ public abstract class NodeSystems(string transport)
         (string certificate, string key, string trusted) = shown.Write(Folder.FullPath, trustedPem);
         return $$"""
             harmony.peer.tls {
-              cert-file = "{{certificate}}", key-file = "{{key}}", trusted-ca-file = "{{trusted}}"
+              cert-file = {{HoconPath.Quote(certificate)}}, key-file = {{HoconPath.Quote(key)}}
+              trusted-ca-file = {{HoconPath.Quote(trusted)}}
               {{more}}
             }
             """;

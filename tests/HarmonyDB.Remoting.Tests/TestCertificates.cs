@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Remoting.Tests;
@@ -54,7 +55,7 @@ internal static class TestCertificates
         akka.remote.dot-netty.tcp {
           enable-ssl = on
           ssl {
-            certificate { path = "{{file}}", password = "{{Password}}" }
+            certificate { path = {{HoconPath.Quote(file)}}, password = "{{Password}}" }
             validate-certificate-hostname = on
             {{more}}
           }

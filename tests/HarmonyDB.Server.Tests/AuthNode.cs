@@ -60,7 +60,7 @@ public sealed class AuthNode : IAsyncLifetime
             akka { loglevel = OFF, stdout-loglevel = OFF }
             harmony {
               name = n{{_ports[0]}}
-              data-dir = "{{DataDirectory.Replace('\\', '/')}}"
+              data-dir = {{HoconPath.Quote(DataDirectory)}}
               cluster.members = [{{(Joins is null ? Member : $"{Joins.Member}, {Member}")}}]
               cluster.join = {{(Joins is null ? "off" : "on")}}
               slow-operation-threshold = 1ms

@@ -97,7 +97,7 @@ public sealed class BackupTests : IDisposable
     public async Task BackupDirectory_InsideTheDataDirectory_IsRejected()
     {
         var rejected = await Assert.ThrowsAsync<ConfigurationProblemException>(
-            () => StartAsync($"dir = \"{_root.Replace('\\', '/')}/data/backups\""));
+            () => StartAsync($"dir = {HoconPath.Quote($"{_root}/data/backups")}"));
 
         Assert.Contains("inside harmony.data-dir", Assert.Single(rejected.Problems), StringComparison.Ordinal);
     }
@@ -134,12 +134,12 @@ public sealed class BackupTests : IDisposable
         akka { loglevel = OFF, stdout-loglevel = OFF }
         harmony {
           name = saver
-          data-dir = "{{_root.Replace('\\', '/')}}/data"
+          data-dir = {{HoconPath.Quote($"{_root}/data")}}
           cluster.members = [
             { name = saver, raft-address = "127.0.0.1:{{_ports[0]}}", client-urls = ["http://127.0.0.1:{{_ports[1]}}"] }
           ]
           log.segment-bytes = 4MiB, limits.request-timeout = 30s
-          backup { dir = "{{Backups.Replace('\\', '/')}}", {{backup}} }
+          backup { dir = {{HoconPath.Quote(Backups)}}, {{backup}} }
         }
         """));
 }

@@ -31,7 +31,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         _node = await HarmonyNode.StartAsync(ConfigurationFactory.ParseString($$"""
             harmony {
               name = n1
-              data-dir = "{{Path.Combine(_folder, "data")}}"
+              data-dir = {{HoconPath.Quote(Path.Combine(_folder, "data"))}}
               cluster.members = [
                 { name = n1, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }
               ]

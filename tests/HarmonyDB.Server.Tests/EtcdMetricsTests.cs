@@ -28,7 +28,7 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
         _nodes = await Task.WhenAll(Enumerable.Range(0, 2).Select(i => HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""
             harmony {
               name = scraped{{i}}
-              data-dir = "{{_directory}}/{{i}}"
+              data-dir = {{HoconPath.Quote($"{_directory}/{i}")}}
               cluster.members = [
                 {
                   name = scraped0

@@ -30,7 +30,7 @@ public sealed class HarmonyNodeTests
         Config config = HarmonyConfig.Parse($$"""
             harmony {
               name = n1
-              data-dir = "{{Path.Combine(directory.FullName, "data")}}"
+              data-dir = {{HoconPath.Quote(Path.Combine(directory.FullName, "data"))}}
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{ports[0]}}" }]
               server.client-urls = ["http://127.0.0.1:{{ports[1]}}"]
               store.quota-bytes = 3GiB
@@ -102,8 +102,8 @@ public sealed class HarmonyNodeTests
     public async Task Stop_DatabaseDoesNotStopInTime_SystemEndsOnceItCan()
     {
         var folder = Directory.CreateTempSubdirectory("harmony-node-");
-        var config = ConfigurationFactory.ParseString(
-            $"harmony {{ data-dir = \"{Path.Combine(folder.FullName, "data")}\", log.segment-bytes = 4MiB }}")
+        string data = HoconPath.Quote(Path.Combine(folder.FullName, "data"));
+        var config = ConfigurationFactory.ParseString($"harmony {{ data-dir = {data}, log.segment-bytes = 4MiB }}")
             .WithFallback(Settings($"127.0.0.1:{FreePorts.Take(1)[0]}"))
             .WithFallback("harmony.store.quota-bytes = 1");
         using var stall = new StallingLoggerProvider("QuotaExceeded");

@@ -60,7 +60,7 @@ public sealed class HarmonyServerOptionsTests : IDisposable
         var config = ConfigurationFactory.ParseString($$"""
             harmony {
               name = n1
-              data-dir = "{{Path.Combine(_folder, "data")}}"
+              data-dir = {{HoconPath.Quote(Path.Combine(_folder, "data"))}}
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
               log.segment-bytes = 4MiB
               {{settings}}

@@ -500,7 +500,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
             Node = await HarmonyNode.StartAsync(ConfigurationFactory.ParseString($$"""
                 harmony {
                   name = n1
-                  data-dir = "{{Path.Combine(_folder, "data")}}"
+                  data-dir = {{HoconPath.Quote(Path.Combine(_folder, "data"))}}
                   cluster.members = [
                     {
                       name = n1

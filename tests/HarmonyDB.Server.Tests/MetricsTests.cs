@@ -21,7 +21,7 @@ public sealed class MetricsTests : IDisposable
         await using var node = await HarmonyNode.StartAsync(ConfigurationFactory.ParseString($$"""
             harmony {
               name = metered
-              data-dir = "{{Path.Combine(_folder, "data")}}"
+              data-dir = {{HoconPath.Quote(Path.Combine(_folder, "data"))}}
               cluster.members = [
                 {
                   name = metered

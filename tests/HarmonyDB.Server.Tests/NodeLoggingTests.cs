@@ -22,7 +22,7 @@ public sealed class NodeLoggingTests : IDisposable
         var config = ConfigurationFactory.ParseString($$"""
             harmony {
               name = logged
-              data-dir = "{{Path.Combine(_folder, "data")}}"
+              data-dir = {{HoconPath.Quote(Path.Combine(_folder, "data"))}}
               cluster.members = [
                 {
                   name = logged

@@ -43,7 +43,7 @@ public sealed class StartupTests : IDisposable
     private Task<HarmonyNode> StartAsync(int index) => HarmonyNode.StartAsync(ConfigurationFactory.ParseString($$"""
         harmony {
           name = n{{index}}
-          data-dir = "{{_directory.FullName}}/n{{index}}"
+          data-dir = {{HoconPath.Quote($"{_directory.FullName}/n{index}")}}
           cluster.members = [
             { name = n0, raft-address = "127.0.0.1:{{_ports[0]}}", client-urls = ["http://127.0.0.1:{{_ports[2]}}"] }
             { name = n1, raft-address = "127.0.0.1:{{_ports[1]}}", client-urls = ["http://127.0.0.1:{{_ports[3]}}"] }

@@ -199,7 +199,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
         File.WriteAllText(configurationFile, $$"""
             harmony {
               name = {{name}}
-              data-dir = "{{dataFolder}}"
+              data-dir = {{HoconPath.Quote(dataFolder)}}
               cluster.join = {{(joins ? "on" : "off")}}
               cluster.members = [
             {{string.Join('\n', members)}}

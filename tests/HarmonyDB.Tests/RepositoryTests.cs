@@ -34,6 +34,14 @@ public sealed partial class RepositoryTests
             .Where(f => f.Path.EndsWith("Tests.cs", StringComparison.Ordinal) && EarlyReturn().IsMatch(f.Text))
             .Select(f => f.Path));
 
+    // Such a test would fail on Windows. It must use HoconPath.Quote.
+    [Fact]
+    public void Paths_InHocon_AreEscaped() =>
+        Assert.Empty(Files("tests").Where(f => RawPath().IsMatch(f.Text)).Select(f => f.Path));
+
+    [GeneratedRegex(@"\b(dir|file|path) = \\?""\{")]
+    private static partial Regex RawPath();
+
     [GeneratedRegex(@"if \(.*(OperatingSystem\.|IsPrivileged|Obstacle\(|TryMount\(|Exists\(""/).*\s+\{\s+return;")]
     private static partial Regex EarlyReturn();
 

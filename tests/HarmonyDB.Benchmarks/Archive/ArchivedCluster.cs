@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using HarmonyDB.Archive;
 using HarmonyDB.Benchmarks.Journal;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Archive;
 
@@ -23,7 +24,8 @@ internal sealed class ArchivedCluster(string parent, Network network, Cancellati
     public Task StartAsync(int nodes)
     {
         Directory.CreateDirectory(Url);
-        return Cluster.StartAsync(nodes, hocon: $$"""harmony.archive { url = "{{Url}}", keys = ["{{_key}}"] }""");
+        return Cluster.StartAsync(
+            nodes, hocon: $$"""harmony.archive { url = {{HoconPath.Quote(Url)}}, keys = ["{{_key}}"] }""");
     }
 
     /// <summary>Waits until the upload of the first base has begun, so that later writes are not in it.</summary>

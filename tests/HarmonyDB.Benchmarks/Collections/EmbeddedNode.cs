@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Collections;
 
@@ -15,7 +16,7 @@ internal sealed class EmbeddedNode : IAsyncDisposable
         _directory = Path.Combine(parent, $"harmony-collections-{Guid.NewGuid():N}");
         _system = ActorSystem.Create("bench", HarmonyConfig.Parse($$"""
             akka { loglevel = ERROR, stdout-loglevel = ERROR }
-            harmony.data-dir = "{{_directory}}"
+            harmony.data-dir = {{HoconPath.Quote(_directory)}}
             """));
         Collections = new HarmonyCollections(
             HarmonyDb.Get(_system).WithTimeout(TimeSpan.FromMinutes(1)), index ?? HarmonyUpdates.ByOwner);

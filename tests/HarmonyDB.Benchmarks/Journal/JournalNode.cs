@@ -29,7 +29,7 @@ internal static class JournalNode
             akka.persistence.snapshot-store.plugin = "{{HarmonyPersistence.SnapshotStoreId}}"
             harmony {
               name = n{{arguments.Number("--member", 0, 0, 2)}}
-              data-dir = "{{arguments.Text("--dir", "")}}"
+              data-dir = {{HoconPath.Quote(arguments.Text("--dir", ""))}}
               cluster { members = [{{string.Join(", ", members)}}], join = {{arguments.Text("--join", "off")}} }
             }
             {{arguments.Text("--hocon", "")}}

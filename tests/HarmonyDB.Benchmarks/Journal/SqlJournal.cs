@@ -36,7 +36,7 @@ internal sealed class SqlJournal : IAsyncDisposable
     private LoadHost Start(string tagMode)
     {
         string connection = $$"""
-            connection-string = "{{_server.ConnectionString}};Maximum Pool Size=40"
+            connection-string = {{HoconPath.Quote($"{_server.ConnectionString};Maximum Pool Size=40")}}
             provider-name = PostgreSQL
             auto-initialize = true
             default.schema-name = {{tagMode.ToLowerInvariant()}}

@@ -19,7 +19,7 @@ public sealed class MigrationCrashTests
     private const int DrawnImages = 12;
 
     private static readonly HarmonySettings Settings = HarmonySettings.From(ConfigurationFactory.ParseString(
-        $"{ReleasedFiles.Settings}\nharmony.data-dir = \"{CrashImage.StoreFolder}\""));
+        $"{ReleasedFiles.Settings}\nharmony.data-dir = {HoconPath.Quote(CrashImage.StoreFolder)}"));
 
     [Fact]
     public void Migration_PowerCutAfterAnyOperation_OpensWholeAtTheVersionOfItsLog()

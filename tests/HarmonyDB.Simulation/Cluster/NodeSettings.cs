@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Simulation;
 
@@ -49,7 +50,7 @@ internal static class NodeSettings
     private static HarmonySettings Read(string clusterId) => HarmonySettings.From(ConfigurationFactory.ParseString($$"""
         harmony {
           name = {{NameOf(0)}}
-          data-dir = "{{DataDirectory}}"
+          data-dir = {{HoconPath.Quote(DataDirectory)}}
           cluster.id = "{{clusterId}}"
           cluster.members = [
             { name = {{NameOf(0)}}, raft-address = "{{AddressOf(0)}}" }

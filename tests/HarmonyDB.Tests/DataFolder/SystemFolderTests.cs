@@ -142,7 +142,9 @@ public sealed class SystemFolderTests : IDisposable
 
     private static NodeFiles Open(string directory) =>
         NodeFiles.Open(
-            FolderFixture.SettingsWith($"harmony.data-dir = \"{directory}\""), new SystemDisk(), Guid.NewGuid);
+            FolderFixture.SettingsWith($"harmony.data-dir = {HoconPath.Quote(directory)}"),
+            new SystemDisk(),
+            Guid.NewGuid);
 
     private static void AssertRefused(string directory, string why) =>
         Assert.Contains(

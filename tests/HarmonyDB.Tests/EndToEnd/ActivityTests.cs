@@ -29,7 +29,7 @@ public sealed class ActivityTests : IAsyncLifetime
         Config config = ConfigurationFactory.ParseString($$"""
             harmony {
               name = n1
-              data-dir = "{{_folder.File("data")}}"
+              data-dir = {{HoconPath.Quote(_folder.File("data"))}}
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:4053" }]
               log.segment-bytes = 4MiB
               limits.request-timeout = 30s

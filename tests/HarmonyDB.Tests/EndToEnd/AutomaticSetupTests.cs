@@ -25,8 +25,8 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
     public async Task NamedDatabases_WithoutRemoting_HaveTheirOwnDataSettingsActorsAndMetrics()
     {
         ActorSystem system = Create($$"""
-            harmony { data-dir = "{{_folder.File("main")}}", limits.max-txn-operations = 5 }
-            harmony.databases.orders.data-dir = "{{_folder.File("orders")}}"
+            harmony { data-dir = {{HoconPath.Quote(_folder.File("main"))}}, limits.max-txn-operations = 5 }
+            harmony.databases.orders.data-dir = {{HoconPath.Quote(_folder.File("orders"))}}
             """);
         (HarmonyDb main, HarmonyDb orders) = (HarmonyDb.Get(system), HarmonyDb.GetNamed(system, "orders"));
 
@@ -47,7 +47,7 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
     {
         ActorSystem system = Create($$"""
             harmony.databases.orders {
-              data-dir = "{{_folder.File("orders")}}"
+              data-dir = {{HoconPath.Quote(_folder.File("orders"))}}
               raft.hartbeat-interval = 1s
               limits.request-timeout = soon
               cluster.members-from-akka-cluster = on
@@ -84,9 +84,9 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
 
         ActorSystem Node(int index, string role) => Create($$"""
             common { cluster.expected-members = 1, limits.request-timeout = 50s }
-            harmony = ${common} { data-dir = "{{_folder.File($"{index}")}}" }
+            harmony = ${common} { data-dir = {{HoconPath.Quote(_folder.File($"{index}"))}} }
             harmony.databases.archive = ${common} {
-              data-dir = "{{_folder.File($"archive-{index}")}}"
+              data-dir = {{HoconPath.Quote(_folder.File($"archive-{index}"))}}
               cluster.role = archive
             }
             akka {

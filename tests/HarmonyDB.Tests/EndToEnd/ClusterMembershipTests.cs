@@ -312,7 +312,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     private Config Configuration(int position, int seed = 0) => ConfigurationFactory.ParseString($$"""
         harmony {
           name = n{{position}}
-          data-dir = "{{_folder.File($"n{position}")}}"
+          data-dir = {{HoconPath.Quote(_folder.File($"n{position}"))}}
           cluster {
             members-from-akka-cluster = on
             members = [{ name = n{{position}}, raft-address = "127.0.0.1:{{_ports[position]}}" }]

@@ -20,8 +20,8 @@ public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixtur
     {
         string text =
             $"harmony.cluster.members = [{{ name = n1, raft-address = \"127.0.0.1:{FreePorts.Take(1)[0]}\" }}]";
-        await Assert.ThrowsAsync<FileLockedException>(() =>
-            EmbeddedNode.StartAsync(TestSettings.Parse($"{text}\nharmony.data-dir = \"{cluster.DataFolder("n1")}\"")));
+        await Assert.ThrowsAsync<FileLockedException>(() => EmbeddedNode.StartAsync(
+            TestSettings.Parse($"{text}\nharmony.data-dir = {HoconPath.Quote(cluster.DataFolder("n1"))}")));
         await cluster["n1"].PutAsync("still", "here");
         Assert.Equal("here", await cluster["n1"].GetAsync("still"));
     }
@@ -77,7 +77,7 @@ public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixtur
         EmbeddedNode alone = await EmbeddedNode.StartAsync(TestSettings.Parse($$"""
             harmony {
               name = {{name}}
-              data-dir = "{{dataFolder}}"
+              data-dir = {{HoconPath.Quote(dataFolder)}}
               cluster.members = [{ name = {{name}}, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
             }
             """));

@@ -31,7 +31,7 @@ public sealed class DiskFullEndToEndTests : IDisposable
         string settings = $$"""
             harmony {
               name = n1
-              data-dir = "{{_folder.File("data")}}"
+              data-dir = {{HoconPath.Quote(_folder.File("data"))}}
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
               log { segment-bytes = 4MiB, retain-bytes = 1MiB }
               store.checkpoint-interval = 1s

@@ -44,7 +44,8 @@ public sealed class EmbeddedCluster : IAsyncLifetime
 
     /// <summary>Starts a node, in its own data directory unless another is given.</summary>
     internal async Task<EmbeddedNode> StartAsync(string name, string? dataFolder = null, string settings = "") =>
-        new(await _kit.StartNodeAsync(name, $"harmony.data-dir = \"{dataFolder ?? DataFolder(name)}\"\n{settings}"));
+        new(await _kit.StartNodeAsync(
+            name, $"harmony.data-dir = {HoconPath.Quote(dataFolder ?? DataFolder(name))}\n{settings}"));
 
     internal async Task<NodeStopReason> StopAsync(string name)
     {

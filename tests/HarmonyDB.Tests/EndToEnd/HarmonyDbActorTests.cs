@@ -178,7 +178,7 @@ public sealed class HarmonyDbActorTests : TestKit
         akka { loglevel = WARNING, stdout-loglevel = OFF, test.single-expect-default = 40s }
         harmony {
           name = n1
-          data-dir = "{{folder.File("data")}}"
+          data-dir = {{HoconPath.Quote(folder.File("data"))}}
           cluster.members = [{ name = n1, raft-address = "127.0.0.1:4053" }]
           log.segment-bytes = 4MiB
           limits.request-timeout = 30s

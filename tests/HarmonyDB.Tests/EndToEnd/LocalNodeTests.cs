@@ -31,7 +31,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
         Config config = HarmonyConfig.ForActorSystem(ConfigurationFactory.ParseString($$"""
             harmony {
               name = n1
-              data-dir = "{{_folder.File("n1")}}"
+              data-dir = {{HoconPath.Quote(_folder.File("n1"))}}
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
               log.segment-bytes = 4MiB
             }

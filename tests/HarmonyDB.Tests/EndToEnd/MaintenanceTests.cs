@@ -265,7 +265,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
         EmbeddedNode node = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString($$"""
             harmony {
               name = {{name}}
-              data-dir = "{{_folder.File(name)}}"
+              data-dir = {{HoconPath.Quote(_folder.File(name))}}
               cluster {
                 birth-probe-interval = 50ms
                 members = [{ name = {{name}}, raft-address = "{{Address(name)}}" }]

@@ -126,7 +126,7 @@ public sealed class ReleasedFilesTests : IDisposable
     {
         var system = ActorSystem.Create("harmony", ConfigurationFactory.ParseString($"""
             {ReleasedFiles.Settings}
-            harmony.data-dir = "{_folder.File(directory)}"
+            harmony.data-dir = {HoconPath.Quote(_folder.File(directory))}
             akka.loglevel = WARNING
             {settings}
             """));

@@ -140,7 +140,7 @@ public sealed class RestoredClusterTests : IAsyncLifetime
         _nodes[name] = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString($$"""
         harmony {
           name = {{name}}
-          data-dir = "{{_folder.File(name)}}"
+          data-dir = {{HoconPath.Quote(_folder.File(name))}}
           cluster {
             birth-probe-interval = 50ms
             join = {{(joins ? "on" : "off")}}

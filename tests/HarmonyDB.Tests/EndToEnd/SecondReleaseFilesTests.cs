@@ -159,7 +159,7 @@ public sealed class SecondReleaseFilesTests : IDisposable
         var system = ActorSystem.Create("harmony", ConfigurationFactory.ParseString($$"""
             harmony {
               name = local
-              data-dir = "{{_folder.File(directory).Replace('\\', '/')}}"
+              data-dir = {{HoconPath.Quote(_folder.File(directory))}}
               cluster.members = [{ name = local, raft-address = "127.0.0.1:24053" }]
               limits.max-request-bytes = 64KiB
               log.segment-bytes = 256KiB

@@ -22,7 +22,7 @@ public sealed class SerializerTests : TestKit
         Sys.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString($$"""
             harmony {
               name = n1
-              data-dir = "{{folder.File("data")}}"
+              data-dir = {{HoconPath.Quote(folder.File("data"))}}
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:1" }]
               log.segment-bytes = 4MiB
             }

@@ -355,7 +355,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
             akka { loglevel = WARNING, stdout-loglevel = OFF }
             harmony {
               name = n1
-              data-dir = "{{Data}}"
+              data-dir = {{HoconPath.Quote(Data)}}
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:4053" }]
               log.segment-bytes = 4MiB
               limits.request-timeout = 30s

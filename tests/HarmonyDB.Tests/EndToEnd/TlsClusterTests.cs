@@ -25,7 +25,7 @@ public sealed class TlsClusterTests : IAsyncLifetime
         _cluster = new EmbeddedCluster($$"""
             akka.remote.dot-netty.tcp {
               enable-ssl = on
-              ssl { suppress-validation = on, certificate { path = "{{file}}", password = secret } }
+              ssl { suppress-validation = on, certificate { path = {{HoconPath.Quote(file)}}, password = secret } }
             }
             """);
     }

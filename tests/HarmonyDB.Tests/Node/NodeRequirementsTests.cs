@@ -120,7 +120,7 @@ public sealed class NodeRequirementsTests : TestKit
     private Config Settings(string cluster) => ConfigurationFactory.ParseString($$"""
         harmony {
           name = n1
-          data-dir = "{{_folder.File("data")}}"
+          data-dir = {{HoconPath.Quote(_folder.File("data"))}}
           log.segment-bytes = 4MiB
           {{cluster}}
         }
