@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Hosting;
 using HarmonyDB.Hosting;
-using Microsoft.Extensions.DependencyInjection;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Benchmarks.Collections;
@@ -24,16 +24,15 @@ internal sealed class ReminderBurst(int count)
     public async Task<double> MeasureAsync(string parent, CancellationToken token)
     {
         string directory = Path.Combine(parent, $"harmony-reminders-{Guid.NewGuid():N}");
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddAkka("bench", akka => akka
-            .AddHocon("akka { loglevel = ERROR, stdout-loglevel = ERROR }", HoconAddMode.Prepend)
-            .WithHarmonyDb(db => db.DataDirectory = directory)
-            .WithHarmonyReminders(options => options.AddActor<ReminderBurst>("burst")));
-        using IHost host = builder.Build();
-        await host.StartAsync(token);
+        using IHost host = await ApplicationHost.StartAsync(
+            "bench",
+            "akka { loglevel = ERROR, stdout-loglevel = ERROR }",
+            akka => akka.WithHarmonyDb(db => db.DataDirectory = directory)
+                .WithHarmonyReminders(options => options.AddActor<ReminderBurst>("burst")),
+            cancellationToken: token);
         try
         {
-            await DrainAsync(host.Services.GetRequiredService<ActorSystem>(), token).WaitAsync(MaxDuration, token);
+            await DrainAsync(host.GetSystem(), token).WaitAsync(MaxDuration, token);
         }
         finally
         {

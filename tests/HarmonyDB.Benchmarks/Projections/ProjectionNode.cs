@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Akka.Actor;
-using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Query;
 using Akka.Remote.Hosting;
@@ -11,7 +10,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
-using Microsoft.Extensions.DependencyInjection;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Benchmarks.Projections;
@@ -39,9 +38,8 @@ internal sealed class ProjectionNode(ActorSystem system)
     /// <summary>Obeys its input until that ends.</summary>
     public static async Task<int> RunAsync(int member, int[] ports, string directory, string hocon)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddAkka("bench", akka => akka
-            .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend)
+        const string Silent = "akka { loglevel = OFF, stdout-loglevel = OFF }";
+        using IHost host = await ApplicationHost.StartAsync("bench", Silent, akka => akka
             .WithCustomSerializer("deposits", [typeof(Deposited)], system => new DepositSerializer(system))
             .WithRemoting("127.0.0.1", ports[member])
             .WithHarmonyDb(db =>
@@ -51,9 +49,7 @@ internal sealed class ProjectionNode(ActorSystem system)
                 db.Members = [.. ports.Select(port => $"127.0.0.1:{port}")];
             })
             .WithHarmonyPersistence());
-        using IHost host = builder.Build();
-        await host.StartAsync();
-        var node = new ProjectionNode(host.Services.GetRequiredService<ActorSystem>());
+        var node = new ProjectionNode(host.GetSystem());
         while (await LineProcess.ReadCommandAsync() is { } line)
         {
             Console.WriteLine($"@{await node.ObeyAsync(line.Split(' '))}");

@@ -11,6 +11,7 @@ using Akka.Remote.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Coordination;
 using HarmonyDB.Hosting;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -39,13 +40,9 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
     public static async Task<int> RunAsync(string json)
     {
         NodeSettings settings = JsonSerializer.Deserialize<NodeSettings>(json)!;
-        new Thread(ReadCommands) { IsBackground = true }.Start();
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddAkka(SystemName, akka => Configure(akka, settings));
-        using IHost host = builder.Build();
-        await host.StartAsync();
-        var application = new Application(
-            host.Services.GetRequiredService<ActorSystem>(), host.Services.GetRequiredService<IHarmonyDb>());
+        ApplicationHost.ReadCommands(BlockPool, ended: () => Process.GetCurrentProcess().Kill());
+        using IHost host = await ApplicationHost.StartAsync(SystemName, settings.Hocon, a => Configure(a, settings));
+        var application = new Application(host.GetSystem(), host.Services.GetRequiredService<IHarmonyDb>());
         new Thread(application.Observe) { IsBackground = true }.Start();
         Task work = settings.UsesLeases
             ? Task.WhenAny(application.CompeteAsync(KeptLease), application.CompeteAsync(ContestedLease)).Unwrap()
@@ -57,8 +54,7 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
     private static AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka, NodeSettings settings)
     {
         var lease = new HarmonyLeaseOption();
-        akka.AddHocon(settings.Hocon, HoconAddMode.Prepend)
-            .AddHocon("harmony.transport = sockets", HoconAddMode.Append)
+        akka.AddHocon("harmony.transport = sockets", HoconAddMode.Append)
             .WithRemoting(settings.Host, settings.Port)
             .WithClustering(new()
             {
@@ -80,17 +76,11 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
 
     private static void Print(Report report) => Console.WriteLine(JsonSerializer.Serialize(report));
 
-    // Each line is a number of tasks that are to block the thread pool.
-    private static void ReadCommands()
+    private static void BlockPool(string taskCount)
     {
-        while (Console.ReadLine() is { } line)
-        {
-            Task.WaitAll(Enumerable.Range(0, int.Parse(line, CultureInfo.InvariantCulture))
-                .Select(_ => Task.Run(() => Thread.Sleep(BlockTime))));
-            Print(new UnblockedReport());
-        }
-
-        Process.GetCurrentProcess().Kill();
+        Task.WaitAll(Enumerable.Range(0, int.Parse(taskCount, CultureInfo.InvariantCulture))
+            .Select(_ => Task.Run(() => Thread.Sleep(BlockTime))));
+        Print(new UnblockedReport());
     }
 
     private void Observe()

@@ -13,7 +13,7 @@ using Akka.Streams.Dsl;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
-using Microsoft.Extensions.DependencyInjection;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Faults.Journal;
@@ -55,7 +55,7 @@ internal static class JournalNode
         }
         """;
 
-    public const string DatabaseSettings = "transport = sockets, log.segment-bytes = 4MiB";
+    private const string DatabaseSettings = "transport = sockets, log.segment-bytes = 4MiB";
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
@@ -67,16 +67,11 @@ internal static class JournalNode
     /// <param name="seed">Different for each start of a node.</param>
     public static async Task<int> RunAsync(string[] addresses, int index, bool isFounder, string directory, int seed)
     {
-        string[] own = addresses[index].Split(':');
         string[] seeds =
             [.. addresses.Where((_, i) => i == index == isFounder).Select(address => $"akka.tcp://faults@{address}")];
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddAkka("faults", akka => akka
-            .AddHocon(Settings, HoconAddMode.Prepend)
-            .WithRemoting(own[0], int.Parse(own[1], provider: null))
-            .WithClustering(new() { SeedNodes = seeds, Roles = [index < Members ? "harmony" : "web"] })
-            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, DatabaseSettings))
-            .WithHarmonyPersistence()
+        var cluster = new ClusterOptions { SeedNodes = seeds, Roles = [index < Members ? "harmony" : "web"] };
+        using IHost host = await ApplicationHost.StartAsync("faults", Settings, akka => akka
+            .WithJournalNode(addresses[index], cluster, directory)
             .WithHarmonyProjection(_ => new HashChain { Tag = Tag })
             .WithShardRegion<Entity>(
                 "entities",
@@ -88,43 +83,44 @@ internal static class JournalNode
                     RememberEntitiesStore = RememberEntitiesStore.Eventsourced,
                     StateStoreMode = StateStoreMode.Persistence,
                 }));
-        using IHost host = builder.Build();
-        await host.StartAsync();
-        var system = host.Services.GetRequiredService<ActorSystem>();
+        var system = host.GetSystem();
         Cluster.Get(system).RegisterOnMemberUp(() => Report("up"));
         IActorRef region = ClusterSharding.Get(system).ShardRegion("entities");
         var queries = PersistenceQuery.Get(system).ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier);
-        var commands = Task.Factory.StartNew(
-            () => Obey(system, region, queries, index, seed),
-            default,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default);
-        await await Task.WhenAny(commands, system.WhenTerminated);
+        var closed = new TaskCompletionSource();
+        ApplicationHost.ReadCommands(command => Obey(command, system, region, queries, index, seed), closed.SetResult);
+        await await Task.WhenAny(closed.Task, system.WhenTerminated);
         return 0;
     }
+
+    /// <summary>Adds remoting at <c>host:port</c>, Akka.Cluster, the database and its persistence plugins.</summary>
+    public static AkkaConfigurationBuilder WithJournalNode(
+        this AkkaConfigurationBuilder akka, string address, ClusterOptions cluster, string directory) => akka
+        .WithRemoting(address.Split(':')[0], int.Parse(address.Split(':')[1], provider: null))
+        .WithClustering(cluster)
+        .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, DatabaseSettings))
+        .WithHarmonyPersistence();
 
     /// <summary>Prints a report for <see cref="JournalProcess"/>.</summary>
     public static void Report(string line) => Console.WriteLine($"@{line} .");
 
-    private static void Obey(ActorSystem system, IActorRef region, HarmonyReadJournal queries, int index, int seed)
+    private static void Obey(
+        string command, ActorSystem system, IActorRef region, HarmonyReadJournal queries, int index, int seed)
     {
-        while (Console.ReadLine() is { } command)
+        IEnumerable<Task> started = command == Dump
+            ? [DumpAsync(system, region, queries)]
+            : [ReadAsync(system, queries, new Random(seed)), ReportVersionAsync(HarmonyDb.Connect(system)),
+                HashChain.SampleAsync(HarmonyDb.Connect(system)),
+                .. Enumerable.Range(0, Writers).Select(i => WriteAsync(region, index, seed, i))];
+        foreach (Task task in started)
         {
-            IEnumerable<Task> started = command == Dump
-                ? [DumpAsync(system, region, queries)]
-                : [ReadAsync(system, queries, new Random(seed)), ReportVersionAsync(HarmonyDb.Connect(system)),
-                    HashChain.SampleAsync(HarmonyDb.Connect(system)),
-                    .. Enumerable.Range(0, Writers).Select(i => WriteAsync(region, index, seed, i))];
-            foreach (Task task in started)
-            {
-                task.ContinueWith(
-                    failed => Report(CoordinatedShutdown.Get(system).ShutdownReason is null
-                        ? $"error {failed.Exception!.InnerException!.ToString().ReplaceLineEndings(" ")}"
-                        : "stopping"),
-                    default,
-                    TaskContinuationOptions.OnlyOnFaulted,
-                    TaskScheduler.Default);
-            }
+            task.ContinueWith(
+                failed => Report(CoordinatedShutdown.Get(system).ShutdownReason is null
+                    ? $"error {failed.Exception!.InnerException!.ToString().ReplaceLineEndings(" ")}"
+                    : "stopping"),
+                default,
+                TaskContinuationOptions.OnlyOnFaulted,
+                TaskScheduler.Default);
         }
     }
 
@@ -184,7 +180,17 @@ internal static class JournalNode
 
     private static async Task DumpAsync(ActorSystem system, IActorRef region, HarmonyReadJournal queries)
     {
-        await Parallel.ForAsync(0, Entities, new ParallelOptions { MaxDegreeOfParallelism = 50 }, async (entity, _) =>
+        await DumpEntitiesAsync(region, Entities);
+        await queries.CurrentEventsByTag(Tag).RunForeach(
+            e => Report($"event {((Sequence)e.Offset).Value} {e.PersistenceId} {e.SequenceNr} {e.Event}"),
+            system.Materializer());
+        await HashChain.ReportFinalAsync(new HarmonyProjections(system), HarmonyDb.Connect(system));
+        Report("dumped");
+    }
+
+    /// <summary>Reports the state of each entity.</summary>
+    public static Task DumpEntitiesAsync(IActorRef region, int count) =>
+        Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 50 }, async (entity, _) =>
         {
             string? state;
             do
@@ -194,12 +200,6 @@ internal static class JournalNode
             while (state is null);
             Report($"state e{entity}{state}");
         });
-        await queries.CurrentEventsByTag(Tag).RunForeach(
-            e => Report($"event {((Sequence)e.Offset).Value} {e.PersistenceId} {e.SequenceNr} {e.Event}"),
-            system.Materializer());
-        await HashChain.ReportFinalAsync(new HarmonyProjections(system), HarmonyDb.Connect(system));
-        Report("dumped");
-    }
 
     /// <summary>The response of an entity; null if none comes in time.</summary>
     public static async Task<object?> TryAskAsync(IActorRef region, string entity, string message)

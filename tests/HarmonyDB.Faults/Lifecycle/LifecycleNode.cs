@@ -3,11 +3,9 @@ using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
-using Akka.Remote.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Faults.Journal;
-using HarmonyDB.Hosting;
-using HarmonyDB.Persistence;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -39,26 +37,22 @@ internal sealed class LifecycleNode(IServiceProvider services)
     /// <param name="seed">Different for each start of a node.</param>
     public static async Task<int> RunAsync(string address, string directory, int seed)
     {
-        string[] own = address.Split(':');
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddSimpleConsole(log => (log.SingleLine, log.TimestampFormat) = (true, "[HH:mm:ss.fff] "));
-        builder.Logging.AddFilter("Microsoft", LogLevel.None);
-        builder.Services.AddAkka("faults", akka => akka
-            .AddHocon(JournalNode.Settings, HoconAddMode.Prepend)
-            .WithRemoting(own[0], int.Parse(own[1], provider: null))
-            .WithClustering(new() { Roles = ["harmony"] })
-            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, DatabaseSettings))
-            .WithHarmonyPersistence()
+        using IHost host = await ApplicationHost.StartAsync("faults", JournalNode.Settings, Configure, Log);
+        new LifecycleNode(host.Services).Start(seed);
+        await host.WaitForShutdownAsync();
+        return Environment.ExitCode;
+
+        AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka) => akka
+            .WithJournalNode(address, new() { Roles = ["harmony"] }, directory)
             .WithShardRegion<Entity>(
                 "entities",
                 id => Props.Create(() => new Entity(id)),
                 HashCodeMessageExtractor.Create(10, _ => null),
-                new ShardOptions { StateStoreMode = StateStoreMode.Persistence }));
-        using IHost host = builder.Build();
-        await host.StartAsync();
-        new LifecycleNode(host.Services).Start(seed);
-        await host.WaitForShutdownAsync();
-        return Environment.ExitCode;
+                new ShardOptions { StateStoreMode = StateStoreMode.Persistence });
+
+        static void Log(ILoggingBuilder logging) => logging
+            .AddSimpleConsole(log => (log.SingleLine, log.TimestampFormat) = (true, "[HH:mm:ss.fff] "))
+            .AddFilter("Microsoft", LogLevel.None);
     }
 
     private void Start(int seed)
@@ -71,32 +65,26 @@ internal sealed class LifecycleNode(IServiceProvider services)
             _ = WriteAsync(seed, writer);
         }
 
-        new Thread(Obey) { IsBackground = true }.Start();
+        ApplicationHost.ReadCommands(Obey, ended: () => Environment.Exit(0));
     }
 
-    private void Obey()
+    private void Obey(string command)
     {
-        while (Console.ReadLine()?.Split(' ', 2) is { } command)
+        switch (command.Split(' ', 2))
         {
-            switch (command)
-            {
-                case ["join", string address]:
-                    Cluster.Get(_system).Join(Address.Parse($"akka.tcp://faults@{address}"));
-                    break;
-                case ["stop"]:
-                    services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-                    break;
-                case ["backup", string file]:
-                    _ = BackUpAsync(file);
-                    break;
-                case [Dump]:
-                    _ = DumpAsync();
-                    break;
-            }
+            case ["join", string address]:
+                Cluster.Get(_system).Join(Address.Parse($"akka.tcp://faults@{address}"));
+                break;
+            case ["stop"]:
+                services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+                break;
+            case ["backup", string file]:
+                _ = BackUpAsync(file);
+                break;
+            case [Dump]:
+                _ = DumpAsync();
+                break;
         }
-
-        // The run has ended.
-        Environment.Exit(0);
     }
 
     private async Task ProbeHealthAsync()
@@ -176,16 +164,7 @@ internal sealed class LifecycleNode(IServiceProvider services)
 
     private async Task DumpAsync()
     {
-        await Task.WhenAll(Enumerable.Range(0, EntityCount).Select(async entity =>
-        {
-            string? state;
-            do
-            {
-                state = await TryAskAsync(Region, $"e{entity}", Dump) as string;
-            }
-            while (state is null);
-            Report($"state e{entity}{state}");
-        }));
+        await DumpEntitiesAsync(Region, EntityCount);
         Report("dumped");
     }
 }
