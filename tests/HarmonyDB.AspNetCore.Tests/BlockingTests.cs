@@ -1,4 +1,4 @@
-using HarmonyDB.Tests;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.AspNetCore.Tests;
