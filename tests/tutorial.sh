@@ -85,6 +85,9 @@ sell 2 1
 expect GET 3 3
 eventually "three members vote" has_three_voters
 cat status.log
+row=$(harmony sql -w csv "SELECT type, count(*), sales.value FROM events
+  JOIN \"by-item\" sales ON sales.key = events.value ->> 'Item' GROUP BY 1" | tail -n 1)
+[ "$row" = '"Shop.Sold",3,3' ] || fail "SQL on the events and the read model gave '$row'"
 
 # Node 1 was the only voter, so it leads unless a busy machine has caused an election.
 leader=$(sed -nE 's/^[^ ]*520([123]) .* leader .*/\1/p' status.log)
@@ -103,6 +106,8 @@ expect GET $survivor 5
 # With the mistake in the archive, a restore of the newest state would fail this test.
 mark $survivor after-mistake
 stop KILL "${!pids[@]}"
+{ timeout 60 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node $survivor || true; } >alone.log 2>&1
+grep -q "data/$survivor' belongs to a cluster" alone.log || fail "a lone member does not name its directory"
 rm -r data
 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node $survivor --restore before-mistake ||
   fail "the archive was not restored"
