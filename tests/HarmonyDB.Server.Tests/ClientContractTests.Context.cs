@@ -19,6 +19,10 @@ public abstract partial class ClientContractTests
         await using IAsyncEnumerator<WatchResponse> watch = Database.WatchAsync(new(Bytes("k"))).GetAsyncEnumerator();
         await context.Start(() => watch.MoveNextAsync().AsTask());
         await context.Start(() => Database.Streams().StatisticsAsync());
+        await using var events = Database.Streams().ReadAsync(new()).GetAsyncEnumerator();
+        await context.Start(() => events.MoveNextAsync().AsTask());
+        await using IAsyncEnumerator<StreamInfo> streams = Database.Streams().ListAsync().GetAsyncEnumerator();
+        await context.Start(() => streams.MoveNextAsync().AsTask());
 
         Assert.Equal(0, context.Posts);
     }
