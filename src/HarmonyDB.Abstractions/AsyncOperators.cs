@@ -8,27 +8,32 @@ namespace HarmonyDB;
 /// </summary>
 internal static class AsyncOperators
 {
-    public static async IAsyncEnumerable<TResult> Select<T, TResult>(
-        this IAsyncEnumerable<T> source,
-        Func<T, TResult> map,
-        [EnumeratorCancellation] CancellationToken token = default)
+    public static IAsyncEnumerable<TResult> Select<T, TResult>(this IAsyncEnumerable<T> source, Func<T, TResult> map)
     {
-        await foreach (T item in source.WithCancellation(token).ConfigureAwait(false))
+        return MapAsync(default);
+
+        async IAsyncEnumerable<TResult> MapAsync([EnumeratorCancellation] CancellationToken token)
         {
-            yield return map(item);
+            await foreach (T item in source.WithCancellation(token).ConfigureAwait(false))
+            {
+                yield return map(item);
+            }
         }
     }
 
-    public static async IAsyncEnumerable<TResult> SelectMany<T, TResult>(
-        this IAsyncEnumerable<T> source,
-        Func<T, IEnumerable<TResult>> map,
-        [EnumeratorCancellation] CancellationToken token = default)
+    public static IAsyncEnumerable<TResult> SelectMany<T, TResult>(
+        this IAsyncEnumerable<T> source, Func<T, IEnumerable<TResult>> map)
     {
-        await foreach (T item in source.WithCancellation(token).ConfigureAwait(false))
+        return MapAsync(default);
+
+        async IAsyncEnumerable<TResult> MapAsync([EnumeratorCancellation] CancellationToken token)
         {
-            foreach (TResult result in map(item))
+            await foreach (T item in source.WithCancellation(token).ConfigureAwait(false))
             {
-                yield return result;
+                foreach (TResult result in map(item))
+                {
+                    yield return result;
+                }
             }
         }
     }
