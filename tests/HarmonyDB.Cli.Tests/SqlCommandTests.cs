@@ -143,7 +143,11 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         Skip.IfNot(OperatingSystem.IsLinux() && File.Exists("/usr/bin/script"), "It needs util-linux's script.");
         DirectoryInfo temporary = cluster.Root.CreateSubdirectory("tmp");
         await File.WriteAllTextAsync(Path.Combine(temporary.CreateSubdirectory("harmony-sql-0").FullName, "lock"), "");
-        string command = $"dotnet '{typeof(HarmonyCommandLine).Assembly.Location}' sql --snapshot '{Backup}' -w json";
+
+        // In this directory, only the tests' own dependency file has the path of SQLite's native library.
+        string dependencies = Path.ChangeExtension(GetType().Assembly.Location, "deps.json");
+        string command = $"dotnet exec --depsfile '{dependencies}' '{typeof(HarmonyCommandLine).Assembly.Location}' "
+            + $"sql --snapshot '{Backup}' -w json";
         var start = new ProcessStartInfo("timeout", ["60", "script", "-qec", $"stty cols 80; {command}", "/dev/null"])
         {
             RedirectStandardInput = true,
