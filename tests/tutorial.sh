@@ -106,8 +106,8 @@ expect GET $survivor 5
 # With the mistake in the archive, a restore of the newest state would fail this test.
 mark $survivor after-mistake
 stop KILL "${!pids[@]}"
-{ timeout 60 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node $survivor || true; } >alone.log 2>&1
-grep -q "data/$survivor' belongs to a cluster" alone.log || fail "a lone member does not name its directory"
+{ timeout 60 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node 1 || true; } >alone.log 2>&1
+grep -q "data/1' belongs to a cluster" alone.log || fail "a lone member does not name its directory"
 rm -r data
 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node $survivor --restore before-mistake ||
   fail "the archive was not restored"
