@@ -69,11 +69,15 @@ public sealed class AzureArchiveStore : IArchiveStore
     {
         IAsyncEnumerator<BlobItem> blobs = _container
             .GetBlobsAsync(BlobTraits.Metadata, BlobStates.None, _root + prefix, cancellationToken)
-            .Where(blob => blob.Metadata?.ContainsKey("hdi_isfolder") != true)
             .GetAsyncEnumerator(cancellationToken);
         await using ConfiguredAsyncDisposable disposal = blobs.ConfigureAwait(false);
         while (await RequestAsync(() => blobs.MoveNextAsync().AsTask(), [], cancellationToken).ConfigureAwait(false))
         {
+            if (blobs.Current.Metadata?.ContainsKey("hdi_isfolder") == true)
+            {
+                continue;
+            }
+
             BlobItemProperties found = blobs.Current.Properties;
             yield return new(blobs.Current.Name[_root.Length..], found.ContentLength ?? 0, found.LastModified!.Value);
         }

@@ -11,6 +11,7 @@ using Akka.Persistence.Sql.Query;
 using Akka.Streams.Dsl;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
+using HarmonyDB.Testing;
 using Microsoft.Data.Sqlite;
 using Xunit;
 
@@ -62,6 +63,20 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
             (await _target.AllAsync(_target.Queries.CurrentEventsByTag("even", await copy.MapOffsetAsync(saved))))
                 .Select(Text));
         Assert.Equal(totals with { Events = 0, Snapshots = 0 }, await copy.RunAsync());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Copy_PostsNothingToTheCallersContext(bool keepsBytes)
+    {
+        var copy = new JournalCopy(_source.System, Options with { KeepBytes = keepsBytes });
+        var context = new CountingContext();
+
+        await context.Start(() => copy.RunAsync());
+        await context.Start(() => copy.MapOffsetAsync(Offset.Sequence(1)));
+
+        Assert.Equal(0, context.Posts);
     }
 
     [Fact]

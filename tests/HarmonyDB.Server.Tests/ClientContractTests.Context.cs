@@ -1,11 +1,11 @@
 using HarmonyDB.Client;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
 public abstract partial class ClientContractTests
 {
-    // A UI thread that blocks on a call would never run a continuation that is posted to it.
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Calls_PostNothingToTheCallersContext()
     {
@@ -25,32 +25,5 @@ public abstract partial class ClientContractTests
         await context.Start(() => streams.MoveNextAsync().AsTask());
 
         Assert.Equal(0, context.Posts);
-    }
-
-    private sealed class CountingContext : SynchronizationContext
-    {
-        private int _posts;
-
-        public int Posts => _posts;
-
-        public Task Start(Func<Task> call)
-        {
-            SynchronizationContext? before = Current;
-            SetSynchronizationContext(this);
-            try
-            {
-                return call();
-            }
-            finally
-            {
-                SetSynchronizationContext(before);
-            }
-        }
-
-        public override void Post(SendOrPostCallback d, object? state)
-        {
-            Interlocked.Increment(ref _posts);
-            base.Post(d, state);
-        }
     }
 }

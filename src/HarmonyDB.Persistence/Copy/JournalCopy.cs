@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -76,6 +77,7 @@ public sealed class JournalCopy
     public async Task<JournalCopyProgress> RunAsync(
         Action<JournalCopyProgress>? progress = null, CancellationToken cancellationToken = default)
     {
+        await LeaveContext();
         CopySource source = await CopySource.OpenAsync(_system, _options, cancellationToken).ConfigureAwait(false);
         await using var disposal = source.ConfigureAwait(false);
         await CheckTargetAsync(source, cancellationToken).ConfigureAwait(false);
@@ -112,6 +114,7 @@ public sealed class JournalCopy
                 "The source has no CurrentAllEvents, so its offsets cannot be translated.");
         }
 
+        await LeaveContext();
         CopySource source = await CopySource.OpenAsync(_system, _options, cancellationToken).ConfigureAwait(false);
         await using var disposal = source.ConfigureAwait(false);
         if (await source.EventsAsync(sourceOffset, cancellationToken).FirstOrDefaultAsync(cancellationToken)
@@ -130,6 +133,10 @@ public sealed class JournalCopy
 
     internal static ParallelOptions InParallel(CancellationToken cancellationToken) =>
         new() { MaxDegreeOfParallelism = IdsAtOnce, CancellationToken = cancellationToken };
+
+    // Async LINQ and Akka.Streams would post to the caller's synchronization context.
+    private static ConfiguredTaskAwaitable LeaveContext() =>
+        Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
     // Events that the application wrote here would replace the source's.
     private async Task CheckTargetAsync(CopySource source, CancellationToken cancellationToken)
