@@ -106,8 +106,11 @@ expect GET $survivor 5
 # With the mistake in the archive, a restore of the newest state would fail this test.
 mark $survivor after-mistake
 stop KILL "${!pids[@]}"
-{ timeout 60 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node 1 || true; } >alone.log 2>&1
-grep -q "data/1' belongs to a cluster" alone.log || fail "a lone member does not name its directory"
+for node in 1 2; do
+  { timeout 60 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node $node || true; } >alone.log 2>&1
+  grep -q "data/$node' belongs to .* with that cluster's settings" alone.log ||
+    fail "node $node, started alone, does not name its directory and the remedy"
+done
 rm -r data
 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node $survivor --restore before-mistake ||
   fail "the archive was not restored"

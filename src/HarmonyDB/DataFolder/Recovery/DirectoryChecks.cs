@@ -54,8 +54,8 @@ internal static class DirectoryChecks
         {
             throw new DataFolderException(
                 $"'{settings.DataDirectory}' belongs to the node \"{identity.Name}\", but harmony.name is "
-                + $"\"{settings.Name}\". Each node needs its own directory: set harmony.data-dir, or harmony.name back "
-                + "if it was changed.");
+                + $"\"{settings.Name}\". If that node belongs to a cluster, start it with that cluster's settings. "
+                + "Otherwise set harmony.name back, or give this node its own harmony.data-dir.");
         }
     }
 
