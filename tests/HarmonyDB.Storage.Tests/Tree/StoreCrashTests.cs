@@ -57,19 +57,23 @@ public sealed class StoreCrashTests
         Assert.InRange(operation, 5, 200);
     }
 
-    [Fact]
-    public void W14_MetaTornAtEveryByte_OpensAtOlderOrNewerState()
+    // A large commit's meta page lists no pages, so only its checksum shows that it is torn.
+    [Theory]
+    [InlineData(1, MetaPage.SizeBytes)]
+    [InlineData((MetaPage.ListedMaximum + 1) * 4096, MetaPage.HeaderBytes)]
+    public void W14_MetaTornAtEveryByte_OpensAtOlderOrNewerState(int commitBytes, int metaBytes)
     {
+        byte[] filler = new byte[commitBytes];
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using Store first = StoreFixture.Open(disk);
         byte[] before = ReadFile(disk, () =>
         {
-            StoreFixture.Put(first, Durability.Flushed, ([1], [0]));
-            StoreFixture.Put(first, Durability.Flushed, ([1], [1]));
+            StoreFixture.Put(first, Durability.Flushed, ([1], [0]), ([2], filler));
+            StoreFixture.Put(first, Durability.Flushed, ([1], [1]), ([2], filler));
         });
-        byte[] after = ReadFile(disk, () => StoreFixture.Put(first, Durability.Flushed, ([1], [2])));
+        byte[] after = ReadFile(disk, () => StoreFixture.Put(first, Durability.Flushed, ([1], [2]), ([2], filler)));
         int slot = before.AsSpan(0, MetaPage.SizeBytes).SequenceEqual(after.AsSpan(0, MetaPage.SizeBytes)) ? 1 : 0;
-        for (int written = 0; written <= MetaPage.SizeBytes; written++)
+        for (int written = 0; written <= metaBytes; written++)
         {
             byte[] torn = (byte[])after.Clone();
             before.AsSpan((slot * 4096) + written, 4096 - written).CopyTo(torn.AsSpan((slot * 4096) + written));

@@ -27,7 +27,6 @@ internal sealed record MetaPage
 
     private const int ListedCountOffset = 88;
 
-    /// <summary>The trailing 0 says that the format is not released yet and may change.</summary>
     internal static ReadOnlySpan<byte> Magic => "HARMONY0"u8;
 
     internal required int PageSizeBytes { get; init; }
