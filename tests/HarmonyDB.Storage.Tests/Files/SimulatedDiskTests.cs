@@ -5,8 +5,8 @@ namespace HarmonyDB.Storage.Tests.Files;
 
 public sealed class SimulatedDiskTests : IDisposable
 {
-    private const string Folder = "/data";
-    private const string FilePath = "/data/file";
+    private static readonly string Folder = Path.GetFullPath("/data");
+    private static readonly string FilePath = Path.GetFullPath("/data/file");
 
     private readonly SimulatedDisk _disk = new(seed: 1, maximumFileBytes: 1 << 20);
 

@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Tests.Log;
 /// </summary>
 internal static class LogFixture
 {
-    public const string Folder = "/data/log";
+    public static readonly string Folder = Path.GetFullPath("/data/log");
     public const int HeaderBytes = 4096;
 
     public static readonly LogOptions Options =

@@ -8,7 +8,7 @@ namespace HarmonyDB.Storage.Tests.Tools;
 
 public sealed class StoreSalvageTests
 {
-    private const string TargetPath = "/data/salvaged.hdb";
+    private static readonly string TargetPath = Path.GetFullPath("/data/salvaged.hdb");
 
     [Fact]
     public void Salvage_HealthyFile_CopiesEverything()

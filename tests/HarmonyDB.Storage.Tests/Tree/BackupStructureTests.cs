@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// </summary>
 public sealed unsafe class BackupStructureTests
 {
-    private const string CopyPath = "/data/copy.hdb";
+    private static readonly string CopyPath = Path.GetFullPath("/data/copy.hdb");
     private const int PageBytes = 4096;
 
     [Fact]

@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// <summary>Shorthand for stores on a simulated disk.</summary>
 internal static class StoreFixture
 {
-    internal const string StorePath = "/data/store.hdb";
+    internal static readonly string StorePath = Path.GetFullPath("/data/store.hdb");
 
     internal static ReadOnlySpan<byte> TreeName => "t"u8;
 

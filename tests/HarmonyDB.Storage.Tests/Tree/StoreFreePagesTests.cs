@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// </summary>
 public sealed class StoreFreePagesTests
 {
-    private const string ScatteredPath = "/data/scattered.hdb";
+    private static readonly string ScatteredPath = Path.GetFullPath("/data/scattered.hdb");
     private const int PageSizeBytes = 4096;
     private const int Stride = 32;
     private const int EntryCount = 27_000;

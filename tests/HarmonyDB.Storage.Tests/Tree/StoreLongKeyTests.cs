@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 public sealed class StoreLongKeyTests
 {
     private const int Inline = 1280;
-    private const string CopyPath = "/data/copy.hdb";
+    private static readonly string CopyPath = Path.GetFullPath("/data/copy.hdb");
 
     private static readonly Comparer<byte[]> Order =
         Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
