@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# The mutant bank of the core: known faults of other implementations (tests/Mutants/raft.txt), put back into ours one at a time. Each must be noticed.
+# Puts known faults of other implementations (tests/Mutants/raft.txt) into the Raft core, one at a time. The core's
+# tests, the model checker or the simulator must notice each. They run in that order, until one does.
 #
 #   tests/mutants-raft.sh            all of them
 #   tests/mutants-raft.sh R2 R28     some of them
 #
-# What killed each, and how soon, goes into the table in artifacts/mutants/raft.md; rows of mutants that were not run stay.
+# The table in artifacts/mutants/raft.md says what killed each. Rows of mutants that were not run stay.
 #
-# They are compiled in with -p:Mutants=true, into a folder of their own (artifacts/mutants), and one is chosen at start with HARMONY_MUTANT. Each is run
-# against the tests of HarmonyDB.Raft, among them the transcripts and the random cluster, against the model, and against the simulator.
-#
-#   STATES (300000)  distinct states in each scenario of the model      SEEDS (200)  seeds of the simulator      AGAIN=1  what is built is up to date, and passes without a mutant
+#   ALL=1            runs all three against each mutant, which takes about two hours on two CPUs
+#   STATES (300000)  distinct states in each scenario of the model
+#   SEEDS (200)      seeds of the simulator
+#   AGAIN=1          what is built is up to date, and passes without a mutant
 set -uo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -23,9 +24,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 limit() { timeout --kill-after=5 "$@"; }
 
-projects=(HarmonyDB.Raft.Tests HarmonyDB.Model)
-[ -d tests/HarmonyDB.Simulation ] && projects+=(HarmonyDB.Simulation)
-for project in "${projects[@]}"; do
+for project in HarmonyDB.Raft.Tests HarmonyDB.Model HarmonyDB.Simulation; do
     [ -n "${AGAIN:-}" ] && break
     $dotnet build "tests/$project" -c Release -p:Mutants=true -m:1 --nologo -v q -clp:ErrorsOnly || exit 2
 done
@@ -39,8 +38,8 @@ run_tests() {
 run_model() { limit 240 $dotnet exec "$bin/HarmonyDB.Model/release/HarmonyDB.Model.dll" --states "$states" >"$work/model" 2>&1; }
 
 run_simulator() {
-    [ -d tests/HarmonyDB.Simulation ] || return 0
-    limit 240 $dotnet exec "$bin/HarmonyDB.Simulation/release/HarmonyDB.Simulation.dll" --seeds "$seeds" >"$work/simulator" 2>&1
+    limit 600 $dotnet exec "$bin/HarmonyDB.Simulation/release/HarmonyDB.Simulation.dll" --seeds "$seeds" --failures 1 \
+        >"$work/simulator" 2>&1
 }
 
 # Without a mutant everything must pass, or a failure would say nothing.
@@ -62,6 +61,21 @@ describe_tests() {
     echo "${transcripts/#0/-}|${others/#0/-}|$(grep -oE 'Seed [0-9]+[,:]' "$work/tests" | grep -oE '[0-9]+' | sort -n | head -1 | grep . || echo -)"
 }
 
+describe_model() { sed -nE 's/^FAILED: scenario ([a-z-]+), ([0-9]+) steps.*/\1, \2 steps/p' "$work/model"; }
+describe_simulator() { sed -nE 's/^FAILED: seed ([0-9]+),.*/\1/p' "$work/simulator" | head -1; }
+
+# check PART: sets result to the part's cells. A timeout is no kill: a busy machine causes it too.
+check() {
+    result='not run'
+    [ -z "$is_killed" ] || [ -n "${ALL:-}" ] || return 0
+    HARMONY_MUTANT=$id "run_$1"
+    case $? in
+        0) result=- ;;
+        124 | 137) result=timeout ;;
+        *) result=$("describe_$1" | grep . || echo fails) is_killed=1 ;;
+    esac
+}
+
 wanted=("$@")
 [ ${#wanted[@]} -gt 0 ] || mapfile -t wanted < <(grep -oE '^R[0-9]+' "$bank")
 table=artifacts/mutants/raft.md
@@ -72,36 +86,23 @@ while IFS= read -r row; do
 done < <(grep '^| R[0-9]' "$table" 2>/dev/null)
 
 for id in "${wanted[@]}"; do
-    export HARMONY_MUTANT=$id
     meaning=$(sed -nE "s/^$id (.*)/\1/p" "$bank")
-    by_tests='-|-|-' by_model=- by_simulator=- is_killed=
-    run_tests
-    case $? in
-        0) ;;
-        124 | 137) by_tests='hangs|hangs|-' is_killed=1 ;;
-        *) by_tests=$(describe_tests) is_killed=1 ;;
-    esac
-    run_model
-    case $? in
-        0) ;;
-        124 | 137) by_model='hangs' is_killed=1 ;;
-        *) by_model=$(sed -nE 's/^FAILED: scenario ([a-z-]+), ([0-9]+) steps, ([0-9]+) states.*/\1, \2 steps/p' "$work/model") is_killed=1 ;;
-    esac
-    run_simulator
-    case $? in
-        0) ;;
-        124 | 137) by_simulator='hangs' is_killed=1 ;;
-        *) by_simulator=$(sed -nE 's/^FAILED: seed ([0-9]+),.*/\1/p' "$work/simulator" | head -1) is_killed=1 ;;
-    esac
-    unset HARMONY_MUTANT
-    IFS='|' read -r transcripts others random <<<"$by_tests"
+    [ -n "$meaning" ] || { echo "error: $bank has no mutant $id" >&2; exit 2; }
+    is_killed=
+    check tests
+    IFS='|' read -r transcripts others random <<<"$result"
+    rows[$id]="| $id | $meaning | $transcripts | ${others:--} | ${random:--} |"
+    for part in model simulator; do
+        check $part
+        rows[$id]+=" $result |"
+    done
     [ -n "$is_killed" ] || echo "$id SURVIVED"
-    rows[$id]="| $id | $meaning | $transcripts | $others | $random | ${by_model:-fails} | ${by_simulator:-fails} |"
     echo "${rows[$id]}"
 done
 
 mapfile -t ordered < <(grep -oE '^R[0-9]+' "$bank" | while read -r id; do [ -n "${rows[$id]:-}" ] && echo "${rows[$id]}"; done)
-survivors=$(printf '%s\n' "${ordered[@]}" | awk -F' *\\| *' '$4 $5 $6 $7 $8 == "-----" { printf "%s ", $2 }')
+survivors=$(printf '%s\n' "${ordered[@]}" |
+    awk -F' *\\| *' '($4 $5 $6 $7 $8) ~ /^(-|timeout|not run)+$/ { printf "%s ", $2 }')
 killed=$((${#ordered[@]} - $(wc -w <<<"$survivors")))
 # Of the random cluster and the simulator, whichever needed fewer seeds.
 median=$(printf '%s\n' "${ordered[@]}" | awk -F' *\\| *' '
