@@ -18,6 +18,13 @@ case ${1:-} in
 esac
 
 build=$PWD/artifacts/releases/$1
+mkdir -p artifacts/releases
+
+# A second caller waits for the first one's build. Build servers must not inherit the lock.
+if [ -z "${release_is_locked:-}" ] && command -v flock >/dev/null; then
+  release_is_locked=1 exec flock --close "$build.lock" bash tests/build-release.sh "$1"
+fi
+
 if [ ! -d "$build" ]; then
   if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
     echo "skipped: commit $commit is not in this clone; 'git fetch --unshallow' brings it" >&2

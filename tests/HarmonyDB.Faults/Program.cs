@@ -55,7 +55,7 @@ const string Usage = """
                     --rounds N (3)  --longest N (30)  --seed N (random)
       disk-stall    stalls a follower's disk for 3 s, three times a minute, under full load; no election may start
                     (needs root)
-                    --minutes N (10)  --writers N (64)
+                    --minutes N (10) or --seconds N  --writers N (64)
       unreadable-sectors
                     makes part of a store unreadable; the rest must be read and salvaged (needs root)
       membership    members join, vote, lead, leave and are replaced under load; no acknowledged write may be lost
@@ -123,7 +123,7 @@ try
         args,
         "--splits", "--tasks", "--min-pool-threads", "--transport", "--settings",
         "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses",
-        "--longest", "--cuts", "--file-system", "--folder",
+        "--longest", "--cuts", "--file-system", "--folder", "--seconds",
         "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image", "--release");
     var seed = arguments.Number("--seed", Random.Shared.Next(), 0, int.MaxValue);
     switch (arguments.Verb)
@@ -157,8 +157,9 @@ try
             return await InjectedErrorsProgram.RunAsync(
                 arguments.Number("--rounds", 5, 1, 1_000), seed, stopping.Token);
         case "disk-stall":
+            int minutes = arguments.Number("--minutes", 10, 1, 600);
             return await DiskStallProgram.RunAsync(
-                TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)),
+                TimeSpan.FromSeconds(arguments.Number("--seconds", 60 * minutes, 10, 36_000)),
                 arguments.Number("--writers", 64, 1, 1_000),
                 stopping.Token);
         case "membership":

@@ -24,7 +24,7 @@ internal static class DiskStallProgram
     public static async Task<int> RunAsync(TimeSpan duration, int writerCount, CancellationToken cancellationToken)
     {
         Console.WriteLine(
-            $"disk-stall: {duration.TotalMinutes:F0} min, {writerCount} writers, "
+            $"disk-stall: {duration.TotalSeconds:F0} s, {writerCount} writers, "
             + $"{Environment.ProcessorCount} processors, the file system of a follower frozen "
             + $"for {Stall.TotalSeconds:F0} s every {StallInterval.TotalSeconds:F0} s");
         if (NodeFileSystems.Obstacle is { } obstacle)

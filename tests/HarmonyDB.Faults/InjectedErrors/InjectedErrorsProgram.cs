@@ -33,26 +33,27 @@ internal static class InjectedErrorsProgram
         }
 
         var random = new Random(seed);
-        var outcomes = new List<ErrorOutcome>();
-        for (var round = 1; round <= rounds; round++)
+        InjectedError[] errors =
+            [.. Enumerable.Repeat(Errors, rounds).SelectMany(all => all).Select(e => Choose(e.Call, e.Error, random))];
+        var outcomes = new ErrorOutcome[errors.Length];
+        var options = new ParallelOptions { MaxDegreeOfParallelism = 2, CancellationToken = cancellationToken };
+        await Parallel.ForAsync(0, errors.Length, options, async (i, token) =>
         {
-            foreach (var (call, error) in Errors)
-            {
-                // Few calls are made by more than one flush or write of the log in its thread; those of the others are
-                // among the first.
-                var highest = call is "sync_file_range" ? 1 : call is "fsync" or "fallocate" ? 4 : IndexMaximum;
-                var injected = new InjectedError(call, error, (int)Math.Pow(highest + 1, random.NextDouble()));
-                var outcome = await ErrorRun.RunAsync(injected, cancellationToken);
-                outcomes.Add(outcome);
-                Console.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"  {injected,-26} hit {outcome.Injected}, {outcome.Acknowledged,5} acknowledged, "
-                    + $"{(outcome.Stopped ? "stopped" : "went on"),-8}"
-                    + $" {outcome.Problem ?? "as promised"}"));
-            }
-        }
+            var outcome = outcomes[i] = await ErrorRun.RunAsync(errors[i], token);
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"  {errors[i],-26} hit {outcome.Injected}, {outcome.Acknowledged,5} acknowledged, "
+                + $"{(outcome.Stopped ? "stopped" : "went on"),-8} {outcome.Problem ?? "as promised"}"));
+        });
 
-        return Verdict(outcomes);
+        return Verdict([.. outcomes]);
+    }
+
+    private static InjectedError Choose(string call, string error, Random random)
+    {
+        // Only the log's writes and flushes are frequent. The other calls happen a few times in each thread.
+        var highest = call is "sync_file_range" ? 1 : call is "fsync" or "fallocate" ? 4 : IndexMaximum;
+        return new InjectedError(call, error, (int)Math.Pow(highest + 1, random.NextDouble()));
     }
 
     private static int Verdict(List<ErrorOutcome> outcomes)
