@@ -235,6 +235,29 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         Assert.Contains("truncated", (await RunAsync(ExitCode.Failed, "SELECT 1", "--snapshot", file)).Error);
     }
 
+    [Fact]
+    public async Task ReadModel_ThatMayLackEvents_IsQueriedWithAWarning()
+    {
+        const string Projections = "/harmony/projections";
+        KeyValue? definition = await cluster.Database.GetAsync("/harmony/collections/orders/definition"u8.ToArray());
+        await PutAsync($"{Projections}/data/sums/1/total/definition", Encoding.UTF8.GetString(definition!.Value.Span));
+        await SaveCheckpointAsync(hasCaughtUp: "false");
+        Assert.Contains("has not caught up", await WarningsAsync());
+
+        await SaveCheckpointAsync(hasCaughtUp: "true");
+        Assert.DoesNotContain("its projection", await WarningsAsync(), StringComparison.OrdinalIgnoreCase);
+
+        await PutAsync($"{Projections}/parked/sums/1/0000000000000000002", "{}");
+        Assert.Contains("has parked", await WarningsAsync());
+
+        async Task<string> WarningsAsync() => (await RunAsync(ExitCode.Success, "SELECT * FROM total")).Error;
+
+        Task SaveCheckpointAsync(string hasCaughtUp) => PutAsync($"{Projections}/state/sums/1/checkpoint", $$"""
+            {"definition":{"kind":"read-model","journal":"","tag":"t"},"cluster_id":"7","start":"0","position":"2",
+             "target_position":"0","has_caught_up":{{hasCaughtUp}},"missed_position":"0"}
+            """);
+    }
+
     private static StreamEvent Paid(long number, int amount)
     {
         string json = $$"""{"$id":"1","$type":"Shop.Paid, Shop","Amount":{"$":"I{{amount}}"} }""";
