@@ -9,8 +9,6 @@ namespace HarmonyDB.Simulation.Tests;
 /// </summary>
 public sealed class RulesTests(ITestOutputHelper output)
 {
-    private const int Seeds = 3;
-
     private readonly SimulatedRandom _random = new(1);
 
     [Theory]
@@ -101,12 +99,19 @@ public sealed class RulesTests(ITestOutputHelper output)
     });
 
     [Fact]
-    public void FollowerCrashesWhileANewcomerCopies_TheOthersLive() => Run(isListed: false, world =>
+    public void FollowerCrashesWhileANewcomerCopies_TheOthersLive()
     {
-        new Outages(world, _random).CrashWhileNewcomerCopies();
+        bool hasNewcomerDecided = false;
+        Run(isListed: false, world =>
+        {
+            new Outages(world, _random).CrashWhileNewcomerCopies();
 
-        Assert.Equal(1, world.Simulation.CrashCount);
-    });
+            Assert.Equal(1, world.Simulation.CrashCount);
+            hasNewcomerDecided |= world.Running.Any(node => node.Akka!.Resolver.HasDecidedWithoutConfiguration);
+        }, seeds: 20);
+
+        Assert.True(hasNewcomerDecided, "The leader decided first in every seed, so the newcomer was not tested.");
+    }
 
     [Fact]
     public void LinkBetweenFollowersBreaks_OnlyOneOfThemIsDowned() => Run(isListed: false, world =>
@@ -139,9 +144,10 @@ public sealed class RulesTests(ITestOutputHelper output)
         Assert.Equal(before, BirthIds(world));
     });
 
-    private void Run(bool isListed, Action<Orchestrator> script, bool compacts = true, bool preVote = true)
+    private void Run(
+        bool isListed, Action<Orchestrator> script, bool compacts = true, bool preVote = true, ulong seeds = 3)
     {
-        for (ulong seed = 1; seed <= Seeds; seed++)
+        for (ulong seed = 1; seed <= seeds; seed++)
         {
             Orchestrator world = Scripts.Begin(seed, isListed ? 3 : 0, compacts, preVote);
             try

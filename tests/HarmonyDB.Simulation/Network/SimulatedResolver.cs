@@ -18,6 +18,9 @@ internal sealed class SimulatedResolver(ClusterSimulation simulation, SimulatedN
     /// <summary>Whether it waits for a read index.</summary>
     public bool IsAsking => _askedAt is not null;
 
+    /// <summary>Whether it has had to decide before its node had a configuration.</summary>
+    public bool HasDecidedWithoutConfiguration { get; private set; }
+
     /// <summary>The addresses to down now.</summary>
     /// <param name="view">Who cannot reach whom.</param>
     /// <param name="reached">The nodes that would respond, this one first.</param>
@@ -45,6 +48,7 @@ internal sealed class SimulatedResolver(ClusterSimulation simulation, SimulatedN
         }
 
         _askedAt = null;
+        HasDecidedWithoutConfiguration |= node.View.Configuration is null;
         var voters = VoterSets.Of((witness ?? node).View, isConfirmed: witness is not null);
         IReadOnlyList<string> downed = DowningDecision.Decide(view, voters, stage);
         if (downed.Count > 0)
