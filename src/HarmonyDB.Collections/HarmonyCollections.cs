@@ -51,6 +51,7 @@ public sealed class HarmonyCollections : ICollectionScope
     /// The body reads one revision and its own writes. It runs again after a conflict, so it must have no other
     /// effects. If it throws, nothing is written. Handles from <c>Open</c> and further transactions take part
     /// too while the body calls them. Each attempt starts on the caller's task scheduler or synchronization context.
+    /// If that is blocked for two seconds, the retries run on the thread pool.
     /// </remarks>
     /// <param name="body">The transaction.</param>
     /// <param name="cancellationToken">Ends the retries, and the wait for a commit, which may still happen.</param>

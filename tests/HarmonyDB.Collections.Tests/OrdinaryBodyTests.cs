@@ -121,6 +121,22 @@ public sealed class OrdinaryBodyTests
         Assert.Equal([caller, caller, caller], seen);
     }
 
+    [Fact]
+    public async Task Caller_ThatBlocksItsScheduler_GetsItsRetries_EachOnce()
+    {
+        var caller = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
+        int starts = 0;
+
+        bool hasEnded = await caller.StartNew(() => _shop.TransactAsync(scope =>
+        {
+            starts++;
+            return Task.Run(() => ConflictTwiceAsync(scope));
+        }).Wait(TimeSpan.FromSeconds(30)));
+
+        Assert.True(hasEnded);
+        Assert.Equal(3, await caller.StartNew(() => starts));
+    }
+
     private async Task ConflictTwiceAsync(ICollectionScope scope)
     {
         await scope.Open(_prices).SetAsync(0, 0);

@@ -7,9 +7,10 @@ namespace HarmonyDB.Collections;
 internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
 {
     private static readonly AsyncLocal<Attempt?> Current = new();
+    private static readonly TimeSpan ContextTimeout = TimeSpan.FromSeconds(2);
 
     // An actor's context comes with its task scheduler.
-    private readonly TaskScheduler _scheduler = SynchronizationContext.Current is null
+    private TaskScheduler _scheduler = SynchronizationContext.Current is null
         ? TaskScheduler.Current
         : TaskScheduler.FromCurrentSynchronizationContext();
 
@@ -49,9 +50,7 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         T result;
         try
         {
-            Task<T> run = transaction.IsRetry
-                ? Task.Factory.StartNew(() => body(scope), default, TaskCreationOptions.None, _scheduler).Unwrap()
-                : body(scope);
+            Task<T> run = transaction.IsRetry ? RunInContextAsync(() => body(scope)) : body(scope);
             result = await run.ConfigureAwait(false);
         }
         finally
@@ -67,6 +66,24 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         }
 
         return result;
+    }
+
+    // A caller that blocks its context on the transaction never runs what is posted there. The pool then takes over.
+    private async Task<T> RunInContextAsync<T>(Func<Task<T>> body)
+    {
+        bool isClaimed = false;
+        Task<Task<T>?> posted =
+            Task.Factory.StartNew(() => Claim() ? body() : null, default, TaskCreationOptions.None, _scheduler);
+        await ((Task)posted).WaitAsync(ContextTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!Claim())
+        {
+            return await (await posted.ConfigureAwait(false))!.ConfigureAwait(false);
+        }
+
+        _scheduler = TaskScheduler.Default;
+        return await body().ConfigureAwait(false);
+
+        bool Claim() => !Interlocked.Exchange(ref isClaimed, true);
     }
 
     private sealed record Attempt(UserTransaction Owner, TransactionScope Scope);
