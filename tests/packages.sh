@@ -67,8 +67,11 @@ SOURCE
 
 # The packages go into a cache of their own, so that no later restore finds this build under a release's version.
 restored=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
-dotnet build "$work/sample" -c Release -o "$work/out" --source "$feed" --source "$restored" --nologo -v q \
-  -p:RestorePackagesPath="$work/cache" -p:RestoreFallbackFolders="$restored" -p:RunAnalyzers=false
+build_sample() {
+  dotnet build "$work/sample" -c Release -o "$work/out" --source "$feed" --source "$restored" --nologo -v q \
+    -p:RestorePackagesPath="$work/cache" -p:RestoreFallbackFolders="$restored" -p:RunAnalyzers=false
+}
+build_sample
 
 for name in "${libraries[@]}"; do
   package=$work/cache/${name,,}/$version
@@ -102,6 +105,11 @@ runtime_settings() {
 }
 [ "$(runtime_settings OwnSpinLimit=7)" = "7 524288" ] || fail "the application's own runtime setting does not win"
 [ -z "$(runtime_settings HarmonyRuntimeSettings=false)" ] || fail "the runtime settings cannot be turned off"
+
+dotnet pack src/HarmonyDB.Abstractions -c Release --no-build -o "$feed" -p:PackageVersion=99.0.0 -m:1 --nologo -v q
+sed -i "/HarmonyDB.Abstractions/s/$version/99.0.0/" "$work/sample/Counter.csproj"
+! build_sample >"$work/mixed" && grep -q 'error.*same version.*Abstractions 99.0.0' "$work/mixed" ||
+  fail "packages of different versions are not rejected: $(tail -n 5 "$work/mixed")"
 
 dotnet pack src/HarmonyDB.Cli -c Release --no-build -o "$feed" -m:1 --nologo -v q
 (cd "$work" && dotnet tool install HarmonyDB.Cli --version "$version" --source "$feed" --tool-path tool)
