@@ -156,9 +156,13 @@ for id in "${wanted[@]}"; do
     if HARMONY_MUTANT=$id run "$(filter "${filters[$id]}")"; then
         survivors+=("$id")
         echo "$id SURVIVED"
-    else
+    elif test=$(grep -m 1 -oE '[A-Za-z0-9_]+(\(.*\))? \[FAIL\]' "$copy/output"); then
         killed=$((killed + 1))
-        echo "$id killed by $(grep -oE '[A-Za-z0-9_]+(\(.*\))? \[FAIL\]' "$copy/output" | head -1 | sed 's/ \[FAIL\]//' || true)"
+        echo "$id killed by ${test% *}"
+    else
+        cat "$copy/output" >&2
+        echo "error: the run of $id failed, but no test did" >&2
+        exit 2
     fi
 done
 

@@ -11,6 +11,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 configuration=${CONFIGURATION:-Release}
 
+if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
+  sed -n '2,9s/^# \{0,1\}//p' tests/run.sh
+  exit
+fi
+
 if [ "${1:-}" = --no-build ]; then
   shift
 else
@@ -46,11 +51,11 @@ exclusively() {
 test_project() {
   touch "$logs/running/$1"
   exclusively echo "Starting $1"
-  dotnet test "tests/$1/bin/$configuration/net10.0/$1.dll" --nologo "${@:2}" </dev/null >"$logs/$1" 2>&1 ||
-    echo "$1" >>"$logs/failed"
+  dotnet test "tests/$1/bin/$configuration/net10.0/$1.dll" --nologo --logger "trx;LogFileName=$logs/$1.trx" \
+    "${@:2}" </dev/null >"$logs/$1" 2>&1 || echo "$1" >>"$logs/failed"
   rm "$logs/running/$1"
   echo "$1" >>"$logs/done"
-  exclusively cat "$logs/$1"
+  exclusively sed "\|$logs/$1.trx|d" "$logs/$1"
 }
 export -f exclusively test_project
 export configuration logs
@@ -73,4 +78,9 @@ if [ -e "$logs/failed" ]; then
   echo "FAILED after $SECONDS s: $(xargs <"$logs/failed")"
   exit 1
 fi
-echo "No test failed. $SECONDS s in all."
+passed=$(sed -n 's/^ *<Counters .* passed="\([0-9]*\)".*/\1/p' "$logs"/*.trx | awk '{ n += $1 } END { print n + 0 }')
+if [ "$passed" -eq 0 ]; then
+  echo "FAILED: no test ran. Check the filter."
+  exit 1
+fi
+echo "$passed tests passed in $SECONDS s."
