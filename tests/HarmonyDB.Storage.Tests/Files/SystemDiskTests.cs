@@ -93,11 +93,12 @@ public sealed class SystemDiskTests : IDisposable
         }
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData(DiskFileMode.OpenOrCreate)]
     [InlineData(DiskFileMode.ReadOnly)]
     public void B24_MappingLongerThanItsFile_IsSeenBeforeItIsTouched(DiskFileMode mode)
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows maps nothing beyond the end of a file.");
         var path = Path.Combine(_directory, "file");
         var half = 8L * Environment.SystemPageSize;
         File.WriteAllBytes(path, new byte[half]);
@@ -232,10 +233,7 @@ public sealed class SystemDiskTests : IDisposable
     public unsafe void N10_Write_WhenTheDeviceFails_ThrowsItsErrorNumberAndLatches()
     {
         // Nothing is mapped at address zero, so reading this Linux file there fails with EIO.
-        if (!File.Exists("/proc/self/mem"))
-        {
-            throw new SkipException("Needs /proc/self/mem.");
-        }
+        Skip.IfNot(OperatingSystem.IsLinux() && File.Exists("/proc/self/mem"), "Needs Linux's /proc/self/mem.");
 
         using var other = _disk.Open(Path.Combine(_directory, "file"), DiskFileMode.CreateNew);
         using var memory = _disk.Open("/proc/self/mem", DiskFileMode.Open);
@@ -251,10 +249,7 @@ public sealed class SystemDiskTests : IDisposable
         // From a mapping that is longer than its file, the kernel writes the first page and reports a short write; it
         // then rejects the second page.
         const int PageBytes = 4_096;
-        if (!File.Exists("/proc/self/mem"))
-        {
-            throw new SkipException("Needs /proc/self/mem.");
-        }
+        Skip.IfNot(OperatingSystem.IsLinux() && File.Exists("/proc/self/mem"), "Needs Linux's /proc/self/mem.");
 
         using var mapped = new FileStream(Path.Combine(_directory, "mapped"), FileMode.CreateNew);
         mapped.SetLength(2 * PageBytes);

@@ -128,7 +128,7 @@ public sealed unsafe class StoreBoundaryTests
     public void B15_ValueOf1GiB_IsKeptAndOneByteMoreRefused()
     {
         // Use an in-memory file system if there is one, since disk speed does not matter here.
-        string? root = new[] { "/dev/shm", Path.GetTempPath() }.FirstOrDefault(static folder =>
+        string? root = new[] { Path.GetFullPath("/dev/shm"), Path.GetTempPath() }.FirstOrDefault(static folder =>
             Directory.Exists(folder) && new DriveInfo(folder).AvailableFreeSpace > 3L * StoreLimits.ValueBytesMaximum);
         if (root is null)
         {

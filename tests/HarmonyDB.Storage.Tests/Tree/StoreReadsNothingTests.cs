@@ -64,9 +64,10 @@ public sealed class StoreReadsNothingTests
         Assert.Equal(StoreFixture.Bytes(100, 42), StoreFixture.Get(restored, StoreFixture.Key(42)));
     }
 
-    [Fact]
+    [SkippableFact]
     public void B8_FileReplacedWhileItIsBackedUp_BackupHasTheStateItBeganWith()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows does not replace a file that is mapped.");
         string directory = Directory.CreateTempSubdirectory("harmony-store-").FullName;
         try
         {
