@@ -10,7 +10,8 @@ public static class ReleasedArchive
     /// <summary>All files, by their paths in the archive.</summary>
     public static IEnumerable<(string Path, byte[] Bytes)> Read(string release)
     {
-        using Stream archive = typeof(ReleasedArchive).Assembly.GetManifestResourceStream($"{release}/files.tar.gz")!;
+        using Stream archive =
+            typeof(ReleasedArchive).Assembly.GetManifestResourceStream(Path.Combine(release, "files.tar.gz"))!;
         using var reader = new TarReader(new GZipStream(archive, CompressionMode.Decompress));
         while (reader.GetNextEntry() is { } entry)
         {

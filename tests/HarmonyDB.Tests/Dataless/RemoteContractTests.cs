@@ -10,7 +10,9 @@ namespace HarmonyDB.Tests.Dataless;
 /// </summary>
 public sealed class RemoteContractTests
 {
-    public static TheoryData<string> Releases => ["0.2.0", "0.3.0"];
+    public static TheoryData<string> Releases => new(typeof(RemoteContractTests).Assembly.GetManifestResourceNames()
+        .Where(name => Path.GetFileName(name) == "remote-calls.txt")
+        .Select(name => Path.GetDirectoryName(name)!));
 
     [Theory]
     [MemberData(nameof(Releases))]
@@ -59,7 +61,7 @@ public sealed class RemoteContractTests
     private static string[] Read(string release)
     {
         using var reader = new StreamReader(
-            typeof(RemoteContractTests).Assembly.GetManifestResourceStream($"{release}/remote-calls.txt")!);
+            typeof(RemoteContractTests).Assembly.GetManifestResourceStream(Path.Combine(release, "remote-calls.txt"))!);
         return reader.ReadToEnd().Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
     }
 
