@@ -7,7 +7,7 @@
 #
 # The table in artifacts/mutants/raft.md says what killed each. Rows of mutants that were not run stay.
 #
-#   ALL=1            runs all three against each mutant, which takes about two hours on two CPUs
+#   ALL=1            runs all three against each mutant, which takes much longer
 #   STATES (300000)  distinct states in each scenario of the model
 #   SEEDS (200)      seeds of the simulator
 #   AGAIN=1          what is built is up to date, and passes without a mutant
