@@ -13,6 +13,9 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
     private static readonly byte[] AnyKey = "health"u8.ToArray();
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1.5);
 
+    private static readonly HealthVerdict Restoring = new(
+        HealthLevel.Degraded, "Writes wait until a majority has the restored database. See the members' health.");
+
     private readonly IHarmonyDb _database;
     private readonly HarmonyDb? _member;
     private readonly Func<string?> _shortage;
@@ -27,7 +30,8 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         _shortage = shortage;
     }
 
-    private Readiness Readiness => _member?.Readiness ?? Readiness.Plain;
+    private Readiness Readiness => _member?.Readiness
+        ?? (RestoreState.IsAwaitedBy(_database) ? Readiness.Plain with { IfReadable = Restoring } : Readiness.Plain);
 
     /// <inheritdoc/>
     public async Task<HealthCheckResult> CheckHealthAsync(

@@ -94,7 +94,10 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     internal NodeAuth Auth => _node.Auth;
 
     /// <summary>What the node's health check reports.</summary>
-    internal Readiness Readiness => Archive?.Judge(View) ?? View.Readiness;
+    internal Readiness Readiness => _node.Readiness;
+
+    /// <inheritdoc cref="LocalNode.AwaitsRestore"/>
+    internal bool AwaitsRestore => _node.AwaitsRestore;
 
     /// <inheritdoc cref="LocalNode.Archive"/>
     internal NodeArchive? Archive => _node.Archive;

@@ -30,6 +30,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private readonly Func<bool> _wasFoundCorrupt;
     private readonly Func<int> _clusterVersion;
     private readonly Func<ReadOnlyMemory<byte>, Task<bool>> _fits;
+    private readonly Func<bool> _holdsWrites;
     private readonly PendingWrites _writes;
     private readonly PendingReads _reads;
     private readonly SlowOperations _slow;
@@ -56,6 +57,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     /// </param>
     /// <param name="clusterVersion">The cluster version at the end of this node's log.</param>
     /// <param name="fits">Whether this node, as the leader, has space for the deletes of a batch.</param>
+    /// <param name="holdsWrites">Whether users' writes wait for a majority, after an automatic restore.</param>
     public ClientActor(
         HarmonySettings settings,
         Func<ulong> clusterId,
@@ -63,8 +65,10 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Func<string, ICanTell> peerLocator,
         Func<bool> wasFoundCorrupt,
         Func<int> clusterVersion,
-        Func<ReadOnlyMemory<byte>, Task<bool>> fits)
+        Func<ReadOnlyMemory<byte>, Task<bool>> fits,
+        Func<bool> holdsWrites)
     {
+        _holdsWrites = holdsWrites;
         _fits = fits;
         _clusterVersion = clusterVersion;
         _limits = settings.Limits;
@@ -134,14 +138,16 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Func<string, ICanTell> peerLocator,
         Func<bool>? wasFoundCorrupt = null,
         Func<int>? clusterVersion = null,
-        Func<ReadOnlyMemory<byte>, Task<bool>>? fits = null)
+        Func<ReadOnlyMemory<byte>, Task<bool>>? fits = null,
+        Func<bool>? holdsWrites = null)
     {
+        holdsWrites ??= () => false;
         fits ??= _ => Task.FromResult(true);
         wasFoundCorrupt ??= () => false;
         clusterVersion ??= () => ClusterVersion.Newest;
         return Akka.Actor.Props
             .Create(() => new ClientActor(
-                settings, clusterId, clock, peerLocator, wasFoundCorrupt, clusterVersion, fits))
+                settings, clusterId, clock, peerLocator, wasFoundCorrupt, clusterVersion, fits, holdsWrites))
             .WithDispatcher(NodeDispatchers.Client);
     }
 
@@ -178,6 +184,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     {
         _gathering = false;
         NoteCluster();
+        _writes.HoldsUserWrites = _holdsWrites();
         if (_leader is { } leader)
         {
             while (_writes.AnyWaiting
@@ -302,7 +309,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
 
     private void TakeForwarded(ForwardedBatch forwarded)
     {
-        if (_leader is not { IsSelf: true } leader || forwarded.ClusterId != _clusterId() || _wasFoundCorrupt())
+        if (_leader is not { IsSelf: true } leader || forwarded.ClusterId != _clusterId() || _wasFoundCorrupt()
+            || _holdsWrites())
         {
             Sender.Tell(new ForwardedBatchResponse(forwarded.BatchId, BatchOutcome.NotTaken, []));
             return;

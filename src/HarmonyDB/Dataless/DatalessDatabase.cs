@@ -25,6 +25,9 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     /// <summary>The same node for network clients. The members reject its requests if authentication is on.</summary>
     public DatalessDatabase Anonymous => new(node, requestTimeout, isAnonymous: true);
 
+    /// <inheritdoc cref="DatalessNode.AwaitsRestore"/>
+    public bool AwaitsRestore => node.AwaitsRestore;
+
     /// <summary>Asks a member whether network clients must log in.</summary>
     public Task<bool> IsAuthEnabledAsync(CancellationToken cancellationToken) =>
         _caller.CallAsync(RemoteMethods.IsAuthEnabled, default, cancellationToken);

@@ -16,6 +16,10 @@ internal static class OperationTable
     // Validation rejects such a command at every cluster version.
     private static readonly OperationRule Invalid = new(V1, DataEffect.Adds);
 
+    /// <summary>Whether a command can change data, users or roles.</summary>
+    public static bool IsUserWrite(Command command) =>
+        RuleOf(command).Effect != DataEffect.None || command.Auth is { Action: not AuthAction.Login };
+
     // CS8524 is about numbers that the enum does not name. A named value without a row is CS8509.
 #pragma warning disable CS8524
 

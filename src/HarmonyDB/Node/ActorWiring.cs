@@ -56,7 +56,8 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         node.Paths.Part("client"),
         WasFoundCorrupt,
         () => node.View.Configuration?.Version ?? ClusterVersion.V1,
-        batch => DeleteAdmission.FitsAsync(node, batch));
+        batch => DeleteAdmission.FitsAsync(node, batch),
+        () => node.View.MissingMajority is not null);
 
     private Props LeaseProps(IActorRef client)
     {

@@ -19,6 +19,11 @@ internal sealed class LocalNode
 {
     private static readonly TimeSpan BackupStopTimeout = TimeSpan.FromSeconds(2);
 
+    private static readonly HealthVerdict Receiving = new(
+        HealthLevel.Unhealthy,
+        "This node is catching up with the database. After a restore it also waits until a majority has the data: "
+        + "see the leader's health.");
+
     private readonly long _started = TimeProvider.System.GetTimestamp();
     private readonly NodeLifecycle _lifecycle;
     private readonly GracefulLeave _leave;
@@ -112,6 +117,31 @@ internal sealed class LocalNode
     /// that it is restarted.
     /// </summary>
     public bool IsDowned { get; set; }
+
+    /// <summary>
+    /// Whether requests may be waiting for an automatic restore: for the archive, for this member's copy of the data,
+    /// or for a majority's.
+    /// </summary>
+    public bool AwaitsRestore => Settings.Archive is { RestoreIfEmpty: true }
+        && (Incarnation is { OpenFiles: null } or { LacksData: true } || View.MissingMajority is not null);
+
+    /// <summary>What its health check reports.</summary>
+    public Readiness Readiness
+    {
+        get
+        {
+            ReplicaView view = View;
+            Readiness readiness = Archive?.Judge(view) ?? view.Readiness;
+            if (view.MissingMajority is { } reason)
+            {
+                var waiting = new HealthVerdict(HealthLevel.Unhealthy, reason);
+                return readiness with { IfReadable = waiting, IfNotReadable = waiting };
+            }
+
+            // Without a leader, it may be waiting for nodes that an ordered rollout starts only after it is ready.
+            return AwaitsRestore && !view.Leader.IsNone ? readiness with { IfNotReadable = Receiving } : readiness;
+        }
+    }
 
     /// <summary>Whether the node has begun to leave its cluster.</summary>
     public bool IsLeaving => _leave.IsLeaving;
@@ -211,6 +241,7 @@ internal sealed class LocalNode
             LeaderAddress = view.LeaderAddress ?? "",
             IsServing = !view.Identity.IsBlank && incarnation.IsServing
                 && !incarnation.Stopping.IsCancellationRequested,
+            AwaitsRestore = AwaitsRestore,
             MemberAddresses = { view.Configuration?.Members.Select(m => view.AddressOf(m.Id)).OfType<string>() ?? [] },
         };
     }

@@ -65,7 +65,13 @@ internal sealed class NodeLifecycle
             NodeFiles.Open(settings, new SystemDisk(), Guid.NewGuid, text => log.Recovery(LogLevel.Warning, text));
         try
         {
-            ReplicaRestore restore = files.Restore(settings.Self);
+            var mark = new MajorityMark(new SystemDisk(), settings.DataDirectory, files.Identity.ClusterId);
+            if (settings.Archive is not { RestoreIfEmpty: true })
+            {
+                mark.Clear();
+            }
+
+            ReplicaRestore restore = files.Restore(settings.Self) with { AwaitsMajority = mark.IsSet };
             return peerProblem is null || restore.Configuration is not { Members.Count: > 1 }
                 ? (files, restore)
                 : throw new ConfigurationProblemException(
@@ -238,6 +244,7 @@ internal sealed class NodeLifecycle
         restore.Applied, restore.Configuration)
     {
         IsHeld = Settings.ToReplicaOptions().Holds(restore),
+        MissingMajority = new MajorityWait(Settings.ToReplicaOptions(), restore).Reason,
         Readiness = Settings.Discovery.IsOn ? Readiness.Starting : Readiness.Plain,
         Routes = Settings.Discovery.IsOn ? new Dictionary<MemberId, string>() : null,
     };

@@ -39,6 +39,7 @@ internal sealed partial class Replica
     private readonly Retirement _retirement;
     private readonly HistoryGuard _history;
     private readonly RejoinWait? _rejoin;
+    private readonly MajorityWait _majority;
 
     private NodeIdentity _identity;
     private RaftNode? _node;
@@ -80,6 +81,7 @@ internal sealed partial class Replica
         _retirement = new Retirement(Emit, rejoinsWhenRemoved: options.Discovery is not null);
         _history = new HistoryGuard(Emit, _retirement);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum);
+        _majority = new MajorityWait(options, restore);
         if (!restore.Identity.IsBlank)
         {
             Begin(restore, mayBeOldCopy: true);
@@ -110,6 +112,7 @@ internal sealed partial class Replica
         Progress = _monitor.Report(_node),
         IsHeld = _node is not null && IsHeld,
         AwaitsArchive = _options.RestoresIfEmpty && FindFounders() is not null,
+        MissingMajority = _majority.Reason,
         Readiness = _membership.Readiness,
         Routes = _membership.Routes,
         Zones = _membership.Zones,
@@ -241,6 +244,11 @@ internal sealed partial class Replica
             MemberChanges.Promote(_node, configuration);
             _versions.Tick(_node, configuration, _identity, now);
             _clientUrls.Tick(_node, configuration, _identity, now);
+        }
+
+        if (_majority.Tick(State, now) is { } reminder)
+        {
+            Emit(reminder);
         }
 
         Pump();
@@ -451,6 +459,12 @@ internal sealed partial class Replica
         }
 
         if (IsHeld || (message is MemberRemoved && !Retirement.Accepts(QuorumOf(frame), State)))
+        {
+            return;
+        }
+
+        // A member that has joined serves after its first read index, so this makes it wait for the majority too.
+        if (message is ReadIndexRequest && _majority.Reason is not null)
         {
             return;
         }

@@ -107,6 +107,9 @@ internal sealed record ReplicaRestore(
     /// <summary>The applied index of the store's older checkpoint. The log need not reach further back.</summary>
     public LogIndex OlderDurable { get; init; }
 
+    /// <summary>Whether it was restored automatically, and no majority is known to have the data.</summary>
+    public bool AwaitsMajority { get; init; }
+
     /// <summary>The snapshot that the node was receiving when it stopped, if any.</summary>
     public PartialSnapshot? PartialSnapshot { get; init; }
 

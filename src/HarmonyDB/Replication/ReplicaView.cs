@@ -59,6 +59,9 @@ internal sealed record ReplicaView(
     /// </summary>
     public bool AwaitsArchive { get; init; }
 
+    /// <summary>Why users' writes wait after an automatic restore, with the remedy; null if they do not.</summary>
+    public string? MissingMajority { get; init; }
+
     /// <summary>What its health check reports.</summary>
     public Readiness Readiness { get; init; } = Readiness.Plain;
 

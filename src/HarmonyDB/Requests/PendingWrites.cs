@@ -47,6 +47,9 @@ internal sealed class PendingWrites
     /// <summary>How long the last applied batch was in flight.</summary>
     public TimeSpan RoundTrip { get; set; } = TimeSpan.MaxValue;
 
+    /// <summary>Whether users' writes stay queued, while the commands that keep the cluster running pass.</summary>
+    public bool HoldsUserWrites { get; set; }
+
     private long HeldBytes => _waitingBytes + _inflightBytes;
 
     /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
@@ -398,7 +401,7 @@ internal sealed class PendingWrites
     // The first command that can be sent. Session commands wait in another list while there is no session.
     private bool TryPrepareFirst([NotNullWhen(true)] out PendingCommand? command)
     {
-        while (_waiting.First is { } first)
+        while (MoveSendableToFront() is { } first)
         {
             command = first.Value;
             if (command.IsDone)
@@ -420,6 +423,23 @@ internal sealed class PendingWrites
 
         command = null;
         return false;
+    }
+
+    private LinkedListNode<PendingCommand>? MoveSendableToFront()
+    {
+        LinkedListNode<PendingCommand>? node = _waiting.First;
+        while (HoldsUserWrites && node is not null && OperationTable.IsUserWrite(node.Value.Command))
+        {
+            node = node.Next;
+        }
+
+        if (node?.Previous is not null)
+        {
+            _waiting.Remove(node);
+            _waiting.AddFirst(node);
+        }
+
+        return node;
     }
 
     private void Number(PendingCommand command)

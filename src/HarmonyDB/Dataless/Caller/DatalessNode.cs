@@ -16,6 +16,7 @@ internal sealed class DatalessNode : IVersionGate
     private readonly CancellationTokenSource _stopped = new();
     private readonly IActorRef _actor;
     private volatile MemberState _cluster = new();
+    private volatile bool _awaitsRestore;
 
     /// <summary>Starts the node.</summary>
     /// <param name="system">Where its actors run.</param>
@@ -24,6 +25,7 @@ internal sealed class DatalessNode : IVersionGate
     public DatalessNode(ExtendedActorSystem system, HarmonySettings settings, Func<IEnumerable<string>> contacts)
     {
         Settings = settings;
+        _awaitsRestore = settings.Archive is { RestoreIfEmpty: true };
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, this);
         long started = TimeProvider.System.GetTimestamp();
         var paths = new ActorPaths(system, settings.DatabaseName);
@@ -42,6 +44,7 @@ internal sealed class DatalessNode : IVersionGate
             })
         {
             PinnedClusterId = settings.ClusterId,
+            PublishRestore = isAwaited => _awaitsRestore = isAwaited,
         };
         _actor = system.ActorOf(RemoteClientActor.Props(client), paths.RootName);
 
@@ -50,6 +53,9 @@ internal sealed class DatalessNode : IVersionGate
 
     /// <summary>The settings.</summary>
     public HarmonySettings Settings { get; }
+
+    /// <summary>Whether the members wait for an automatic restore; until one responds, whether they may.</summary>
+    public bool AwaitsRestore => _awaitsRestore;
 
     /// <summary>Takes writes, which go to the leader in the node's own session.</summary>
     public RequestGateway Gateway { get; }

@@ -176,6 +176,16 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
     }
 
+    // The last report stands while no member responds: the restored one may be restarting.
+    private void ReportRestore()
+    {
+        if (_channels.Values.Select(channel => channel.State).OfType<MemberState>().ToArray() is [_, ..] states)
+        {
+            _settings.PublishRestore?.Invoke(states.Any(state => state.AwaitsRestore)
+                && !states.Any(state => state is { IsServing: true, AwaitsRestore: false }));
+        }
+    }
+
     private string WhyUnserved()
     {
         MemberChannel? foreign = _channels.Values.FirstOrDefault(
@@ -193,6 +203,8 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     // Calls stay with one member until it fails, or lacks a leader that another member has.
     private void Rebalance()
     {
+        ReportRestore();
+
         // Writes wait, so that they can go to whichever cluster returns, instead of ending with an unknown outcome.
         if (_leader is not null && !_channels.Values.Any(KnowsLeader))
         {
@@ -272,6 +284,9 @@ internal sealed record RemoteClientSettings(
 
     /// <summary>The only cluster that the node may use; 0 for any.</summary>
     public ulong PinnedClusterId { get; init; }
+
+    /// <summary>Receives whether the members wait for an automatic restore.</summary>
+    public Action<bool>? PublishRestore { get; init; }
 
     /// <summary>Whether the node may use the members of this cluster.</summary>
     public bool Accepts(ulong clusterId) => PinnedClusterId == 0 || clusterId == PinnedClusterId;

@@ -12,6 +12,8 @@ namespace HarmonyDB.Node;
 /// </summary>
 internal sealed class AutomaticRestore(ArchiveSource source)
 {
+    private bool _isMarkCleared;
+
     /// <summary>The progress of the restore, for the health check; null if none runs.</summary>
     public string? Activity { get; private set; }
 
@@ -20,6 +22,7 @@ internal sealed class AutomaticRestore(ArchiveSource source)
     /// <exception cref="ArchiveException">The node must wait, for this reason.</exception>
     public async Task StepAsync(CancellationToken token)
     {
+        ClearMarkIfDue();
         NodeIncarnation blank = source.Node.Incarnation;
         if (!source.Node.View.AwaitsArchive || blank.OpenFiles is null)
         {
@@ -60,6 +63,18 @@ internal sealed class AutomaticRestore(ArchiveSource source)
         }
     }
 
+    private MajorityMark MarkOf(ulong clusterId) => new(new SystemDisk(), Settings.DataDirectory, clusterId);
+
+    // A cluster that is made smaller later must not wait again.
+    private void ClearMarkIfDue()
+    {
+        if (!_isMarkCleared && source.Node.View is { Identity.IsBlank: false, MissingMajority: null } view)
+        {
+            MarkOf(view.Identity.ClusterId).Clear();
+            _isMarkCleared = true;
+        }
+    }
+
     private async Task RestoreAsync(ArchiveContent archive, NodeIncarnation blank, CancellationToken token)
     {
         var options = new ArchiveRestoreOptions
@@ -79,6 +94,7 @@ internal sealed class AutomaticRestore(ArchiveSource source)
         if (source.Node.View.AwaitsArchive && after.ChangedAt == archive.ChangedAt)
         {
             await archive.Catalog.TakeOverAsync(restored.Member.ClusterId, null, token).ConfigureAwait(false);
+            MarkOf(restored.Member.ClusterId).Set();
             StagedDirectory.Commit(new SystemDisk(), Settings.DataDirectory);
             source.Node.Fail(new PartFailed("All data directories were empty", new RestoredException(
                 $"the archive is restored as of {ArchiveRange.Format(restored.Time)}.")));
