@@ -84,7 +84,9 @@ internal sealed class HealthChecks
         {
             await _database.RangeAsync(
                 new RangeRequest(HealthKey) { Limit = 1, KeysOnly = true, Serializable = isLocal }, deadline.Token);
-            return null;
+
+            // The only copy of a restored database is readable, but takes no writes.
+            return isLocal ? null : (_database as HarmonyDb)?.View.MissingMajority;
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
