@@ -15,6 +15,11 @@ internal sealed record PluginSettings(
     /// <summary>The name of the default sections.</summary>
     public const string DefaultIdentifier = "harmony";
 
+    // The call-timeout of persistence.conf. Akka's circuit breaker cannot be paused, so the plugin keeps the time.
+    private static readonly TimeSpan LeftToPlugin = TimeSpan.FromDays(20);
+    private static readonly TimeSpan JournalTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SnapshotTimeout = TimeSpan.FromSeconds(120);
+
     /// <summary>The content of persistence.conf.</summary>
     public static Config Defaults =>
         ConfigurationFactory.FromResource("HarmonyDB.persistence.conf", typeof(PluginSettings).Assembly);
@@ -26,17 +31,31 @@ internal sealed record PluginSettings(
         "recovery-event-timeout", "replay-filter.mode",
     ];
 
+    /// <summary>Whether the application has not set <see cref="CallTimeout"/>.</summary>
+    public bool HasDefaultTimeout { get; init; }
+
     /// <summary>Reads a section.</summary>
     public static PluginSettings From(string pluginId, Config section)
     {
         string identifier = pluginId[(pluginId.LastIndexOf('.') + 1)..];
-        TimeSpan timeout = section.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromMinutes(1));
+        TimeSpan timeout = section.GetTimeSpan("circuit-breaker.call-timeout", LeftToPlugin);
+        bool isDefault = timeout == LeftToPlugin;
+        if (isDefault)
+        {
+            bool isSnapshotStore =
+                section.GetString("class", "").Contains(nameof(HarmonySnapshotStore), StringComparison.Ordinal);
+            timeout = isSnapshotStore ? SnapshotTimeout : JournalTimeout;
+        }
+
         return new PluginSettings(
             pluginId,
             section.GetString("database") is [_, ..] database ? database : null,
             section.GetString("journal-name") ?? (identifier == DefaultIdentifier ? "" : identifier),
             section.GetString("serializer") is [_, ..] serializer ? serializer : null,
-            timeout > TimeSpan.Zero && timeout < TimeSpan.FromDays(1) ? timeout : TimeSpan.FromDays(1));
+            timeout > TimeSpan.Zero && timeout < TimeSpan.FromDays(1) ? timeout : TimeSpan.FromDays(1))
+        {
+            HasDefaultTimeout = isDefault,
+        };
     }
 
     /// <summary>Reads the section that Akka.Persistence gives a plugin, with its own fallback behind it.</summary>

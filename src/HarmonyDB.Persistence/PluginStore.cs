@@ -1,9 +1,9 @@
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Persistence;
 using HarmonyDB.Client;
+using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
@@ -21,6 +21,7 @@ internal sealed class PluginStore
 
     private readonly PluginSettings _settings;
     private readonly Lazy<(IEventStreams Calls, IEventStreams Probe)> _streams;
+    private readonly CallDeadline _deadline;
     private readonly WriteGate _gate;
     private readonly CallOrder _order = new();
     private readonly SemaphoreSlim _inFlight = new(MaxCallsInFlight);
@@ -39,8 +40,10 @@ internal sealed class PluginStore
     {
         _settings = settings;
         _gate = WriteGate.Of(system);
-        open ??= timeout =>
-            HarmonyDb.Connect(system, settings.Database).WithTimeout(timeout).Streams(settings.JournalName);
+        var database = new Lazy<IHarmonyDb>(() => HarmonyDb.Connect(system, settings.Database));
+        _deadline = new CallDeadline(
+            settings, () => database.IsValueCreated && RestoreState.IsAwaitedBy(database.Value), TimeProvider.System);
+        open ??= timeout => database.Value.WithTimeout(timeout).Streams(settings.JournalName);
         _streams = new(() => (open(settings.CallTimeout), open(HealthTimeout)));
         Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer);
         Telemetry = new PluginTelemetry(settings.PluginId);
@@ -78,19 +81,27 @@ internal sealed class PluginStore
         Exception? failure = null;
         try
         {
+            long started = _deadline.Start();
             using CallOrder.Turn turn = _order.Enter(persistenceId);
             await turn.Earlier.ConfigureAwait(false);
             await _inFlight.WaitAsync(cancellationToken).ConfigureAwait(false);
             try
             {
-                long started = Stopwatch.GetTimestamp();
+                IFencedStreams streams = Streams;
+                if (_settings.HasDefaultTimeout && !_deadline.HasTime(started))
+                {
+                    throw new RequestTimeoutException(
+                        "The call timed out behind earlier ones, and had no effect. Check that the database has a "
+                        + "quorum and free space, or set the plugin's circuit-breaker.call-timeout.");
+                }
+
                 for (int attempt = 1; ; attempt++)
                 {
                     CancellationToken abandoned = _abandoned.Token;
                     try
                     {
                         abandoned.ThrowIfCancellationRequested();
-                        return await call(Streams).WaitAsync(abandoned).ConfigureAwait(false);
+                        return await call(streams).WaitAsync(abandoned).ConfigureAwait(false);
                     }
                     catch (OperationCanceledException) when (abandoned.IsCancellationRequested)
                     {
@@ -98,7 +109,7 @@ internal sealed class PluginStore
                             "The node is shutting down, and the database has no quorum. A write that was in progress "
                             + "may or may not have happened.");
                     }
-                    catch (HarmonyException e) when (e.IsTransient && HasTime(started))
+                    catch (HarmonyException e) when (e.IsTransient && _deadline.HasTime(started))
                     {
                         await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
                     }
@@ -155,17 +166,18 @@ internal sealed class PluginStore
         bool isLive,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        long started = Stopwatch.GetTimestamp();
+        IFencedStreams streams = Streams;
+        long started = _deadline.Start();
         for (int attempt = 1; ; attempt++)
         {
-            IAsyncEnumerator<T> items = query(Streams, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            IAsyncEnumerator<T> items = query(streams, cancellationToken).GetAsyncEnumerator(cancellationToken);
             await using ConfiguredAsyncDisposable disposal = items.ConfigureAwait(false);
             bool hasItem;
             try
             {
                 hasItem = await items.MoveNextAsync().ConfigureAwait(false);
             }
-            catch (HarmonyException e) when (e.IsTransient && (isLive || HasTime(started)))
+            catch (HarmonyException e) when (e.IsTransient && (isLive || _deadline.HasTime(started)))
             {
                 await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
                 continue;
@@ -246,8 +258,6 @@ internal sealed class PluginStore
                 + "quorum and free space.");
         }
     }
-
-    private bool HasTime(long started) => Stopwatch.GetElapsedTime(started) < _settings.CallTimeout;
 
     private Task PauseAsync(int attempt, CancellationToken cancellationToken)
     {

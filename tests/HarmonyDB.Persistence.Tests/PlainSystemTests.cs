@@ -42,11 +42,13 @@ public sealed class PlainSystemTests
             string[] breaker =
                 ["circuit-breaker.call-timeout", "circuit-breaker.max-failures", "circuit-breaker.reset-timeout"];
             Assert.Equal(
-                ["60s", "2147483647", "1s", "120s", "off"],
+                ["20d", "2147483647", "1s", "20d", "off"],
                 breaker.Concat(["recovery-event-timeout", "replay-filter.mode"]).Select(key => journal.GetString(key)));
             Assert.Equal(
-                ["120s", "2147483647", "1s", "false"],
+                ["20d", "2147483647", "1s", "false"],
                 breaker.Append("snapshot-is-optional").Select(key => snapshots.GetString(key)));
+            Assert.Equal(60, PluginSettings.From(system, plugins.JournalId).CallTimeout.TotalSeconds);
+            Assert.Equal(120, PluginSettings.From(system, plugins.SnapshotStoreId).CallTimeout.TotalSeconds);
         }
         finally
         {
