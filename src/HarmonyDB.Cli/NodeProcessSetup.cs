@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Akka.Event;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Server.Connections;
 
 namespace HarmonyDB.Cli;
 
@@ -19,10 +20,7 @@ internal sealed class NodeProcessSetup
     /// <param name="stopping">Cancelled by the first SIGTERM or SIGINT.</param>
     public NodeProcessSetup(CancellationToken stopping)
     {
-        // A socket's data is processed on the thread that learns of it; Kestrel and remoting only pass it on to their
-        // own threads there. .NET takes this setting only from the environment.
-        const string Inline = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
-        Environment.SetEnvironmentVariable(Inline, Environment.GetEnvironmentVariable(Inline) ?? "1");
+        ReserveSocketThreads();
 
         Action<byte[]> writeError = QueuedOutput.WriterOf(2);
         _output = new QueuedOutput(QueuedOutput.WriterOf(1));
@@ -53,6 +51,20 @@ internal sealed class NodeProcessSetup
         _error.Drain(MaxDrainTime);
         GC.KeepAlive(_hangUp);
         Environment.Exit(exitCode);
+    }
+
+    // Only clients' connections complete on the socket threads, even if the environment asks for it on all sockets.
+    // .NET reads both variables when the first socket is created.
+    private static void ReserveSocketThreads()
+    {
+        const string Inline = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
+        const string Threads = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
+        InlineCompletions.IsEnabled = Environment.GetEnvironmentVariable(Inline) is null or "1";
+        Environment.SetEnvironmentVariable(Inline, null);
+        if (InlineCompletions.IsEnabled && Environment.GetEnvironmentVariable(Threads) is null)
+        {
+            Environment.SetEnvironmentVariable(Threads, $"{Environment.ProcessorCount}");
+        }
     }
 
     private void EnforceStop()

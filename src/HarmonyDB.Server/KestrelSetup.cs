@@ -81,6 +81,7 @@ internal sealed class KestrelSetup(
     private void Configure(ListenOptions listen, Listener listener, Limits limits)
     {
         listen.Protocols = HttpProtocols.Http1AndHttp2;
+        listen.Use(InlineCompletions.Apply);
         if (listener.UsesTls)
         {
             listen.Use(limits.Tls.AdmitHandshake);
