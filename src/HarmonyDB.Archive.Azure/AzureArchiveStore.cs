@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Azure;
+using Azure.Core;
 using Azure.Identity;
 using Azure.Storage;
 using Azure.Storage.Blobs;
@@ -8,13 +9,21 @@ using Azure.Storage.Blobs.Models;
 namespace HarmonyDB.Archive;
 
 /// <summary>An archive in an existing container of Azure Blob Storage.</summary>
-/// <remarks>Thread-safe. A failed request throws an <see cref="IOException"/> that holds no credential.</remarks>
+/// <remarks>Thread-safe. A failure is an <see cref="ArchiveStoreException"/> that holds no credential.</remarks>
 public sealed class AzureArchiveStore : IArchiveStore
 {
-    private const string ConnectionVariable = "AZURE_STORAGE_CONNECTION_STRING";
+    internal const string ConnectionVariable = "AZURE_STORAGE_CONNECTION_STRING";
+
+    // The service checks the right to overwrite, and immutability, before it checks the condition.
+    private static readonly string[] ExistsCodes =
+    [
+        "BlobAlreadyExists", "ConditionNotMet", "UnauthorizedBlobOverwrite",
+        "BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold",
+    ];
 
     private readonly BlobContainerClient _container;
     private readonly string _root;
+    private volatile bool _hasSucceeded;
 
     /// <summary>
     /// Uses <c>AZURE_STORAGE_CONNECTION_STRING</c>, unless the URL names another endpoint: that gets the SDK's
@@ -50,7 +59,7 @@ public sealed class AzureArchiveStore : IArchiveStore
         };
         return await RequestAsync(
             () => Blob(name).UploadAsync(new BinaryData(content), options, cancellationToken),
-            ["BlobAlreadyExists", "ConditionNotMet", "BlobImmutableDueToPolicy"],
+            ExistsCodes,
             cancellationToken).ConfigureAwait(false) is not null;
     }
 
@@ -89,11 +98,12 @@ public sealed class AzureArchiveStore : IArchiveStore
 
     private static BlobServiceClient Connect(Uri? endpoint)
     {
+        BlobClientOptions options = WithBriefRetries(new BlobClientOptions());
         BlobServiceClient? account;
         try
         {
             account = Environment.GetEnvironmentVariable(ConnectionVariable)?.Trim() is { Length: > 0 } connection
-                ? new BlobServiceClient(connection)
+                ? new BlobServiceClient(connection, options)
                 : null;
         }
         catch (Exception)
@@ -101,12 +111,26 @@ public sealed class AzureArchiveStore : IArchiveStore
             throw new ArgumentException($"{ConnectionVariable} is malformed. Copy it from the storage account.");
         }
 
-        return account is not null && Address(account.Uri) == Address(endpoint ?? account.Uri) ? account
-            : endpoint?.Scheme == "https" ? new BlobServiceClient(endpoint, new DefaultAzureCredential())
+        if (account is not null && Address(account.Uri) == Address(endpoint ?? account.Uri))
+        {
+            return account;
+        }
+
+        return endpoint?.Scheme == "https"
+            ? new(endpoint, new DefaultAzureCredential(WithBriefRetries(new DefaultAzureCredentialOptions())), options)
             : throw new ArgumentException(
                 $"Name the account with ?endpoint=https://ACCOUNT.blob.core.windows.net, or set {ConnectionVariable}.");
 
         static string Address(Uri url) => url.GetLeftPart(UriPartial.Path).TrimEnd('/');
+    }
+
+    // The archive retries for longer.
+    private static T WithBriefRetries<T>(T options)
+        where T : ClientOptions
+    {
+        options.Retry.MaxRetries = 1;
+        options.Retry.Delay = TimeSpan.FromMilliseconds(200);
+        return options;
     }
 
     private BlobClient Blob(string name) => _container.GetBlobClient(_root + name);
@@ -116,7 +140,9 @@ public sealed class AzureArchiveStore : IArchiveStore
     {
         try
         {
-            return await request().ConfigureAwait(false);
+            T result = await request().ConfigureAwait(false);
+            _hasSucceeded = true;
+            return result;
         }
         catch (RequestFailedException e) when (expected.Contains(e.ErrorCode))
         {
@@ -125,10 +151,7 @@ public sealed class AzureArchiveStore : IArchiveStore
         catch (Exception e)
         {
             token.ThrowIfCancellationRequested();
-            string place = $"The Azure container {_container.Name}";
-            throw e is RequestFailedException { Status: > 0 } response
-                ? StoreErrors.Rejected(place, response.Status, response.ErrorCode)
-                : StoreErrors.Failed(place, e, $"Check the endpoint, and the Azure identity or {ConnectionVariable}.");
+            throw new AzureErrors(_container.Name, _hasSucceeded).Translate(e);
         }
     }
 }

@@ -10,11 +10,9 @@ using Amazon.S3.Model;
 namespace HarmonyDB.Archive;
 
 /// <summary>An archive in an existing bucket of Amazon S3, or of a service with the same conditional writes.</summary>
-/// <remarks>Thread-safe. A failed request throws an <see cref="IOException"/> that holds no credential.</remarks>
+/// <remarks>Thread-safe. A failure is an <see cref="ArchiveStoreException"/> that holds no credential.</remarks>
 public sealed class S3ArchiveStore : IArchiveStore
 {
-    private const int MaxAttempts = 5;
-
     private readonly Lazy<IAmazonS3> _client;
     private readonly string _bucket;
     private readonly string _root;
@@ -43,28 +41,24 @@ public sealed class S3ArchiveStore : IArchiveStore
         (_client, _bucket, _root) = (new(client), bucket, StoreUrl.RootOf(prefix));
     }
 
-    private string Place => $"The S3 bucket {_bucket}";
+    // AWS reserves these suffixes for directory buckets and their access points.
+    private bool IsDirectoryBucket =>
+        _bucket.EndsWith("--x-s3", StringComparison.Ordinal) || _bucket.EndsWith("--xa-s3", StringComparison.Ordinal);
+
+    private S3Errors Errors => new(_bucket, IsDirectoryBucket);
 
     /// <inheritdoc/>
     public Task<bool> CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
         RequestAsync(cancellationToken, async client =>
         {
-            for (int attempt = 1; ; attempt++)
+            try
             {
-                try
-                {
-                    await client.PutObjectAsync(Upload(name, content), cancellationToken).ConfigureAwait(false);
-                    return true;
-                }
-                catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.PreconditionFailed)
-                {
-                    return false;
-                }
-                catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.Conflict && attempt < MaxAttempts)
-                {
-                    // Another request for the name was in progress. That does not mean that the object exists.
-                    await Task.Delay(25 << attempt, cancellationToken).ConfigureAwait(false);
-                }
+                await client.PutObjectAsync(Upload(name, content), cancellationToken).ConfigureAwait(false);
+                return true;
+            }
+            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.PreconditionFailed)
+            {
+                return false;
             }
         });
 
@@ -72,24 +66,15 @@ public sealed class S3ArchiveStore : IArchiveStore
     public Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken) =>
         RequestAsync<byte[]?>(cancellationToken, async client =>
         {
-            for (int attempt = 1; ; attempt++)
+            try
             {
-                try
-                {
-                    using GetObjectResponse response =
-                        await client.GetObjectAsync(_bucket, _root + name, cancellationToken).ConfigureAwait(false);
-                    using var content = new MemoryStream((int)Math.Clamp(response.ContentLength, 0, 32 << 20));
-                    await response.ResponseStream.CopyToAsync(content, cancellationToken).ConfigureAwait(false);
-                    return content.Length == content.Capacity ? content.GetBuffer() : content.ToArray();
-                }
-                catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
-                {
-                    return null;
-                }
-                catch (IOException) when (attempt < MaxAttempts)
-                {
-                    // The SDK's retries end with the headers, and one broken body would fail a whole restore.
-                }
+                using GetObjectResponse response =
+                    await client.GetObjectAsync(_bucket, _root + name, cancellationToken).ConfigureAwait(false);
+                return await ReadBodyAsync(response, cancellationToken).ConfigureAwait(false);
+            }
+            catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
+            {
+                return null;
             }
         });
 
@@ -105,7 +90,9 @@ public sealed class S3ArchiveStore : IArchiveStore
                 .ConfigureAwait(false);
             request.ContinuationToken = page.IsTruncated == false ? null
                 : page.NextContinuationToken is { Length: > 0 } next ? next
-                : throw new IOException($"{Place} sent an incomplete listing. Use an endpoint with ListObjectsV2.");
+                : throw new ArchiveStoreException(
+                    $"{Errors.Place} sent an incomplete listing. Use an endpoint with ListObjectsV2.",
+                    isTransient: false);
             foreach (S3Object found in page.S3Objects ?? [])
             {
                 yield return new(found.Key[_root.Length..], found.Size ?? 0, found.LastModified!.Value);
@@ -124,6 +111,13 @@ public sealed class S3ArchiveStore : IArchiveStore
         {
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+            HttpClientFactory = new BufferingClientFactory(),
+
+            // The archive retries for longer. The SDK needs one retry to correct the region or the clock.
+            MaxErrorRetry = 1,
+
+            // The SDK renews a directory bucket's session on a timer, where a failed request ends the process.
+            DisableS3ExpressSessionAuth = true,
         };
         if (url.Endpoint is not null)
         {
@@ -151,21 +145,37 @@ public sealed class S3ArchiveStore : IArchiveStore
         // Some compatible services reject the SDK's chunks and trailing CRC, and Object Lock requires a checksum.
         UseChunkEncoding = false,
         DisableDefaultChecksumValidation = true,
-        MD5Digest = Convert.ToBase64String(MD5.HashData(content.Span)),
+        MD5Digest = IsDirectoryBucket ? null : Convert.ToBase64String(MD5.HashData(content.Span)),
+        ChecksumSHA256 = IsDirectoryBucket ? Convert.ToBase64String(SHA256.HashData(content.Span)) : null,
     };
+
+    private async Task<byte[]> ReadBodyAsync(GetObjectResponse response, CancellationToken token)
+    {
+        using var content = new MemoryStream((int)Math.Clamp(response.ContentLength, 0, 32 << 20));
+        try
+        {
+            await response.ResponseStream.CopyToAsync(content, token).ConfigureAwait(false);
+        }
+        catch (AmazonClientException)
+        {
+            // The content does not match its length or checksum.
+            throw StoreErrors.BrokenResponse(Errors.Place);
+        }
+
+        return content.Length == content.Capacity ? content.GetBuffer() : content.ToArray();
+    }
 
     private async Task<T> RequestAsync<T>(CancellationToken token, Func<IAmazonS3, Task<T>> request)
     {
         try
         {
-            return await request(_client.Value).ConfigureAwait(false);
+            // The SDK's credential providers may block, and take no token.
+            return await Task.Run(() => request(_client.Value), token).WaitAsync(token).ConfigureAwait(false);
         }
-        catch (Exception e)
+        catch (Exception e) when (e is not ArchiveStoreException)
         {
             token.ThrowIfCancellationRequested();
-            throw e is AmazonServiceException { StatusCode: > 0 } response
-                ? StoreErrors.Rejected(Place, (int)response.StatusCode, response.ErrorCode)
-                : StoreErrors.Failed(Place, e, "Check that a region and AWS credentials are set, and the endpoint.");
+            throw Errors.Translate(e);
         }
     }
 }

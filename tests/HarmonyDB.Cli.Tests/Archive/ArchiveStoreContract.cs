@@ -98,7 +98,7 @@ public abstract class ArchiveStoreContract : IDisposable
     protected static string Server(string variable) => Environment.GetEnvironmentVariable(variable)
         ?? throw new SkipException("Needs the servers that tests/archive-stores.sh starts.");
 
-    protected static async Task AssertAllFailAsync(IArchiveStore store, string text)
+    protected static Task AssertAllFailAsync(IArchiveStore store, string text, bool isTransient = false)
     {
         Func<Task>[] requests =
         [
@@ -107,12 +107,15 @@ public abstract class ArchiveStoreContract : IDisposable
             () => store.DeleteAsync("a", default),
             () => store.CreateAsync("a", new byte[1], default),
         ];
-        await Assert.AllAsync(requests, async request =>
-        {
-            IOException error = await Assert.ThrowsAnyAsync<IOException>(request);
-            Assert.Contains(text, error.Message);
-            Assert.DoesNotContain("hush", error.ToString());
-        });
+        return Task.WhenAll(requests.Select(request => AssertFailsAsync(Task.Run(request), text, isTransient)));
+    }
+
+    protected static async Task AssertFailsAsync(Task request, string text, bool isTransient)
+    {
+        IOException error = await Assert.ThrowsAnyAsync<IOException>(() => request);
+        Assert.True(isTransient == error is ArchiveStoreException { IsTransient: true }, error.Message);
+        Assert.Contains(text, error.Message);
+        Assert.DoesNotContain("hush", error.ToString());
     }
 
     protected static async Task<string[]> NamesAsync(IArchiveStore store, string prefix) =>

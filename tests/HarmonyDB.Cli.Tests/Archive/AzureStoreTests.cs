@@ -7,8 +7,10 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-public sealed class AzureStoreTests : ArchiveStoreContract
+public sealed class AzureStoreTests : ObjectStoreContract
 {
+    protected override string Origin => new Uri(Endpoint).GetLeftPart(UriPartial.Authority);
+
     private static string Endpoint => Server("HARMONY_TEST_AZURE");
 
     [SkippableFact]
@@ -18,11 +20,32 @@ public sealed class AzureStoreTests : ArchiveStoreContract
         await AssertAllFailAsync(new AzureArchiveStore(Connect("hush")), "403");
     }
 
+    [SkippableTheory]
+    [InlineData(403, "UnauthorizedBlobOverwrite")]
+    [InlineData(409, "BlobImmutableDueToPolicy")]
+    [InlineData(409, "BlobImmutableDueToLegalHold")]
+    public async Task RefusedOverwrite_MeansThatTheBlobExists(int status, string code)
+    {
+        using var mock = new MockStore(_ => MockStore.Error(status, code));
+        IArchiveStore store = OpenAt(mock.Endpoint);
+        Assert.False(await store.CreateAsync("a", new byte[1], default));
+        await AssertFailsAsync(store.DeleteAsync("a", default), code, isTransient: false);
+    }
+
     protected override Task CreateBucketAsync() => Connect().CreateAsync();
 
     protected override string UrlOf(string prefix) => $"azblob://{Bucket}/{prefix}?endpoint={Endpoint}";
 
     protected override IArchiveStore OpenWithSmallPages(string prefix) => new AzureArchiveStore(Connect(), prefix);
+
+    protected override IArchiveStore OpenAt(string origin)
+    {
+        string real = Server(AzureVariable);
+        Environment.SetEnvironmentVariable(AzureVariable, real.Replace(Origin, origin));
+        var store = new AzureArchiveStore(new Uri($"azblob://{Bucket}/shop"));
+        Environment.SetEnvironmentVariable(AzureVariable, real);
+        return store;
+    }
 
     private BlobContainerClient Connect(string key = "dGVzdA==")
     {

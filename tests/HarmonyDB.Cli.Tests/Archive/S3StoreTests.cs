@@ -1,4 +1,4 @@
-using System.Net;
+using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using HarmonyDB.Archive;
@@ -6,8 +6,10 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-public sealed class S3StoreTests : ArchiveStoreContract
+public sealed class S3StoreTests : ObjectStoreContract
 {
+    protected override string Origin => Endpoint;
+
     private static string Endpoint => Server("HARMONY_TEST_S3");
 
     [SkippableFact]
@@ -17,14 +19,51 @@ public sealed class S3StoreTests : ArchiveStoreContract
         await AssertAllFailAsync(new S3ArchiveStore(new TestClient("hush"), Bucket), "403");
     }
 
-    [SkippableFact]
-    public async Task Conflict_IsRetried_AndNeverMeansThatTheNameExists()
+    [SkippableTheory]
+    [InlineData(409, "ConditionalRequestConflict", "", true, "Try again")]
+    [InlineData(400, "RequestTimeout", "", true, "Try again")]
+    [InlineData(409, "ObjectLockedByBucketPolicy", "", false, "retention")]
+    [InlineData(400, "KMS.DisabledException", "", false, "KMS key is enabled")]
+    [InlineData(403, "AccessDenied", "not authorized to perform: kms:Decrypt", false, "kms:GenerateDataKey")]
+    public async Task ErrorCode_RefinesTheStatus(int status, string code, string text, bool isTransient, string remedy)
     {
-        await CreateBucketAsync();
-        var store = new S3ArchiveStore(new TestClient { Conflicts = 7 }, Bucket);
-        IOException error = await Assert.ThrowsAsync<IOException>(() => store.CreateAsync("a", new byte[1], default));
-        Assert.DoesNotContain("hush", error.ToString());
+        using var mock = new MockStore(_ => MockStore.Error(status, code, text));
+        await AssertAllFailAsync(OpenAt(mock.Endpoint), remedy, isTransient);
+    }
+
+    [SkippableFact]
+    public async Task DirectoryBucket_GetsNoMd5_AndNoSession()
+    {
+        string response = MockStore.Error(403, "AccessDenied");
+        using var mock = new MockStore(_ => response);
+        var store = new S3ArchiveStore(
+            new Uri(UrlOf("shop").Replace(Origin, mock.Endpoint).Replace(Bucket, "shop--use1-az4--x-s3")));
+        await AssertAllFailAsync(store, "s3express:CreateSession");
+
+        response = MockStore.Response(200);
         Assert.True(await store.CreateAsync("a", new byte[1], default));
+        string upload = mock.Requests.Last();
+        Assert.DoesNotContain("Content-MD5", upload, StringComparison.OrdinalIgnoreCase);
+        Assert.Contains("/s3express/aws4_request", upload);
+        Assert.DoesNotContain("?session", string.Concat(mock.Requests));
+        Assert.Contains("x-amz-checksum-sha256: bjQLnP+zepicpUTmu3gKLHiQHT+zNzh2hRGjBhevoB0=", upload);
+    }
+
+    [SkippableFact]
+    public async Task ContainerCredentials_AreTransientWhenDown_AndNotWhenRefused()
+    {
+        await Task.WhenAll(CheckAsync(503, isTransient: true), CheckAsync(403, isTransient: false));
+
+        async Task CheckAsync(int status, bool isTransient)
+        {
+            AmazonS3Config config = ConfigOf(Endpoint);
+            config.MaxErrorRetry = 0;
+            using var mock = new MockStore(_ => MockStore.Response(status));
+            Environment.SetEnvironmentVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI", mock.Endpoint);
+            var store = new S3ArchiveStore(new AmazonS3Client(new GenericContainerCredentials(), config), Bucket);
+            Environment.SetEnvironmentVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI", null);
+            await AssertFailsAsync(NamesAsync(store, ""), "credential service", isTransient);
+        }
     }
 
     [SkippableTheory]
@@ -33,7 +72,7 @@ public sealed class S3StoreTests : ArchiveStoreContract
     public async Task Listing_WithoutEndOrContinuation_Fails(bool? isTruncated)
     {
         var store = new S3ArchiveStore(new TestClient { Page = new() { IsTruncated = isTruncated } }, Bucket);
-        await Assert.ThrowsAsync<IOException>(() => NamesAsync(store, ""));
+        await Assert.ThrowsAsync<ArchiveStoreException>(() => NamesAsync(store, ""));
     }
 
     protected override Task CreateBucketAsync() => new TestClient().PutBucketAsync(Bucket);
@@ -43,19 +82,15 @@ public sealed class S3StoreTests : ArchiveStoreContract
     protected override IArchiveStore OpenWithSmallPages(string prefix) =>
         new S3ArchiveStore(new TestClient(), Bucket, prefix);
 
+    protected override IArchiveStore OpenAt(string origin) =>
+        new S3ArchiveStore(new Uri(UrlOf("shop").Replace(Origin, origin)));
+
     private static AmazonS3Config ConfigOf(string endpoint) =>
         new() { ServiceURL = endpoint, AuthenticationRegion = "us-east-1", ForcePathStyle = true };
 
     private sealed class TestClient(string user = "admin") : AmazonS3Client(user, "test-secret", ConfigOf(Endpoint))
     {
-        public int Conflicts { get; set; }
-
         public ListObjectsV2Response? Page { get; init; }
-
-        public override Task<PutObjectResponse> PutObjectAsync(PutObjectRequest request, CancellationToken token) =>
-            Conflicts-- > 0
-                ? throw new AmazonS3Exception("hush") { StatusCode = HttpStatusCode.Conflict }
-                : base.PutObjectAsync(request, token);
 
         public override async Task<ListObjectsV2Response> ListObjectsV2Async(
             ListObjectsV2Request request, CancellationToken token)

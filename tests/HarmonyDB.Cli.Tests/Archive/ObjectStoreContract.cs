@@ -1,0 +1,128 @@
+using System.Collections.Concurrent;
+using HarmonyDB.Archive;
+using HarmonyDB.Testing;
+using Xunit;
+
+namespace HarmonyDB.Cli.Tests;
+
+/// <summary>What a store behind HTTP must also do.</summary>
+public abstract class ObjectStoreContract : ArchiveStoreContract
+{
+    protected const string AzureVariable = "AZURE_STORAGE_CONNECTION_STRING";
+
+    /// <summary>The real server's scheme, host and port.</summary>
+    protected abstract string Origin { get; }
+
+    [SkippableTheory]
+    [InlineData(408, true, "Try again")]
+    [InlineData(429, true, "Try again")]
+    [InlineData(503, true, "Try again")]
+    [InlineData(401, false, "credentials")]
+    [InlineData(501, false, "If-None-Match")]
+    public async Task Status_DecidesWhetherAFailureIsTransient(int status, bool isTransient, string remedy)
+    {
+        using var mock = new MockStore(_ => MockStore.Error(status, "Code"));
+        await AssertAllFailAsync(OpenAt(mock.Endpoint), remedy, isTransient);
+        Assert.InRange(mock.Requests.Count, 4, 8);
+    }
+
+    [SkippableFact]
+    public async Task NetworkFailure_IsTransient_UnlessTlsFails()
+    {
+        using var gateway = new MockStore(_ => MockStore.Response(502, "<html><hr>hush</html>"));
+        using var closing = new MockStore(_ => "");
+        using var clearText = new MockStore(new Uri(Server("HARMONY_TEST_S3")));
+        await Task.WhenAll(
+            AssertAllFailAsync(OpenAt(gateway.Endpoint), "", isTransient: true),
+            AssertAllFailAsync(OpenAt(closing.Endpoint), "network", isTransient: true),
+            AssertAllFailAsync(OpenAt($"http://{Node.Address(0)}"), "unreachable", isTransient: true),
+            AssertAllFailAsync(OpenAt(clearText.Endpoint.Replace("http:", "https:")), "TLS", isTransient: false));
+    }
+
+    [SkippableFact]
+    public async Task Body_ThatBreaksOff_IsTransient()
+    {
+        using var mock = new MockStore(_ => Unfinished(200));
+        IArchiveStore store = OpenAt(mock.Endpoint);
+        await AssertFailsAsync(store.ReadAsync("a", default), "network", isTransient: true);
+        await AssertFailsAsync(NamesAsync(store, ""), "network", isTransient: true);
+    }
+
+    [SkippableTheory]
+    [InlineData(200)]
+    [InlineData(503)]
+    public async Task Body_ThatStalls_IsCancelled_AndItsConnectionClosed(int status)
+    {
+        using var mock = new MockStore(_ => Unfinished(status), stalls: true);
+        using var deadline = new CancellationTokenSource();
+        IArchiveStore store = OpenAt(mock.Endpoint);
+        Task[] reads = [store.ReadAsync("a", deadline.Token), store.ListAsync("", deadline.Token).AnyAsync().AsTask()];
+        await Poll.UntilAsync("both requests have arrived", () => mock.Requests.Count == 2);
+        deadline.CancelAfter(200);
+
+        await Assert.AllAsync(
+            reads,
+            read => Assert.ThrowsAnyAsync<OperationCanceledException>(() => read.WaitAsync(RealCluster.Timeout)));
+        await Poll.UntilAsync("the connections are closed", () => mock.Connections == 0);
+    }
+
+    [SkippableFact]
+    public async Task Program_WithThousandsOfObjectsAndResponsesInPieces_ServesAndArchivesAfterARestart()
+    {
+        await CreateBucketAsync();
+        Node.Url = UrlOf("shop");
+        using var relay = new MockStore(new Uri(Origin));
+        IArchiveStore store = OpenAt(Origin);
+        await WriteWithProgramAsync(relay, "key1", "/1/base/");
+
+        // A node lists these when it probes the store.
+        await Parallel.ForAsync(
+            0,
+            2001,
+            new ParallelOptions { MaxDegreeOfParallelism = 16 },
+            async (number, token) => await store.CreateAsync($"scratch/{number:x16}", new byte[1], token));
+        using var later = new MockStore(new Uri(Origin));
+        await WriteWithProgramAsync(later, "key2", "/1/log/");
+        Assert.True(later.RelayedBytes > 2000 * 100, "The node did not list the objects.");
+        Assert.StartsWith("2 keys", await Node.OutputAsync("verify"));
+    }
+
+    /// <summary>The store that a URL gives, at another server.</summary>
+    protected abstract IArchiveStore OpenAt(string origin);
+
+    private static string Unfinished(int status) =>
+        MockStore.Response(status, "<Result>".PadRight(1000), $"ETag: \"{Guid.Empty:n}\"\r\n")[..^990];
+
+    // In its own process, because harmony start changes how the process's sockets work.
+    private async Task WriteWithProgramAsync(MockStore relay, string key, string awaitedUpload)
+    {
+        await File.WriteAllTextAsync(Node.PathOf("node.conf"), $$"""
+            harmony {
+              name = n0, data-dir = "{{Node.PathOf("data")}}", server.listen = "{{Node.Address(2)}}"
+              cluster.members = [{ name = n0, raft-address = "{{Node.Address(0)}}" }]
+              archive { url = "{{Node.Url.Replace(Origin, relay.Endpoint)}}", keys = ["{{Node.Key}}"] }
+            }
+            """);
+        var log = new ConcurrentQueue<string>();
+        string program = Path.Combine(AppContext.BaseDirectory, "harmony.dll");
+        using var node = new ChildProcess(
+            ["dotnet", program, "start", "--config", Node.PathOf("node.conf")],
+            new ChildProcessOptions
+            {
+                OnLine = log.Enqueue,
+                Environment = { [AzureVariable] = Server(AzureVariable).Replace(Origin, relay.Endpoint) },
+            });
+        await Poll.UntilAsync("it listens", () => !node.IsRunning || log.Any(line => line.Contains("Ctrl+C")));
+        Assert.True(node.IsRunning, string.Join('\n', log));
+
+        using var http = new HttpClient { Timeout = RealCluster.Timeout };
+        http.BaseAddress = new($"http://{Node.Address(2)}");
+        using var put = new StringContent($$"""{"key": "{{key}}"}""");
+        (await http.PostAsync("/v3/kv/put", put)).EnsureSuccessStatusCode();
+        await Poll.UntilAsync(
+            $"it uploads to {awaitedUpload}", () => relay.Requests.Any(line => line.Contains(awaitedUpload)));
+        await http.GetStringAsync("/livez");
+        node.Signal("TERM");
+        Assert.Equal(0, await node.EndedAsync().WaitAsync(RealCluster.Timeout));
+    }
+}
