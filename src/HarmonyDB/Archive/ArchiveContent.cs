@@ -2,11 +2,16 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Archive;
 
-/// <summary>
-/// The catalog and the content of each timeline. It finds what a restore needs, without a base's parts.
-/// </summary>
-internal sealed class ArchiveContent(Catalog catalog, IReadOnlyList<TimelineContent> timelines)
+/// <summary>The catalog and the content of each timeline, as they were listed at one moment.</summary>
+internal sealed class ArchiveContent(ArchiveObjects objects, Catalog catalog, IReadOnlyList<TimelineContent> timelines)
 {
+    /// <summary>The problem of an archive whose newest restore point has no time.</summary>
+    public const string UndatedProblem =
+        "The archive's newest writes have no time, and can be restored only by index or as the newest state. Either "
+        + "the leader has no archive in its settings, or its clock is not known to match the store's. See its health.";
+
+    public ArchiveObjects Objects => objects;
+
     public Catalog Catalog => catalog;
 
     public IReadOnlyList<TimelineContent> Timelines => timelines;
@@ -16,13 +21,16 @@ internal sealed class ArchiveContent(Catalog catalog, IReadOnlyList<TimelineCont
 
     /// <summary>The restorable ranges, as a sentence for an error.</summary>
     public string Restorable =>
-        timelines.SelectMany(t => RangesOf(t).Select(range => $"timeline {t.Reader.Number} from {range}")).ToArray()
+        timelines.SelectMany(t => RangesOf(t).Select(range => $"timeline {t.Number} from {range}")).ToArray()
             is [_, ..] ranges
             ? $"Restorable: {string.Join("; ", ranges)}."
             : "Nothing is restorable.";
 
-    private IEnumerable<string> Problems =>
+    private IEnumerable<string> Damage =>
         timelines.SelectMany(timeline => timeline.Reader.Problems).Select(problem => problem.Message).Distinct();
+
+    /// <summary>The timeline with this number.</summary>
+    public TimelineContent this[int number] => timelines[catalog.Numbered(number).Number - 1];
 
     public static async Task<ArchiveContent> ReadAsync(ArchiveObjects objects, CancellationToken token)
     {
@@ -31,11 +39,23 @@ internal sealed class ArchiveContent(Catalog catalog, IReadOnlyList<TimelineCont
         List<TimelineContent> timelines = [];
         foreach (TimelineRecord timeline in catalog.Timelines)
         {
-            timelines.Add(await new TimelineReader(objects, timeline).ScanAsync(token).ConfigureAwait(false));
+            TimelineContent? source = timelines.Find(earlier => earlier.Number == timeline.Source?.Timeline);
+            timelines.Add(await TimelineScan.RunAsync(new(objects, timeline), source, token).ConfigureAwait(false));
         }
 
-        return new ArchiveContent(catalog, timelines);
+        return new ArchiveContent(objects, catalog, timelines);
     }
+
+    /// <summary>The named marks that can be restored.</summary>
+    public static async Task<ArchiveMark[]> MarksAsync(TimelineContent timeline, CancellationToken token) =>
+    [
+        .. from stored in await timeline.Reader.MarksAsync(token).ConfigureAwait(false)
+           group stored.Content by stored.Content.Id into attempts
+           let mark = attempts.Last()
+           where timeline.BaseOf(mark.Index) is not null
+           orderby mark.Index
+           select new ArchiveMark(mark.Name, mark.Index, DateTimeOffset.FromUnixTimeMilliseconds(mark.Time)),
+    ];
 
     public async Task<ArchiveStatus> DescribeAsync(CancellationToken token)
     {
@@ -52,133 +72,54 @@ internal sealed class ArchiveContent(Catalog catalog, IReadOnlyList<TimelineCont
                 await MarksAsync(timeline, token).ConfigureAwait(false)));
         }
 
-        return new ArchiveStatus(described, [.. Problems.Prepend(catalog.Conflict).OfType<string>()]);
+        TimelineContent? current = catalog.Current is { } newest ? this[newest.Number] : null;
+        string? problem = catalog.Conflict ?? (current is null ? null : ProblemOf(current));
+        return new ArchiveStatus(described, [.. Damage.Prepend(problem).OfType<string>()])
+        {
+            IsHealthy = problem is null && current?.Complete is not null,
+            UploadedAt = timelines.Where(t => t.LastChunk > 0).Max(t => (DateTimeOffset?)t.ChangedAt),
+        };
     }
 
     /// <summary>The given timeline, or else the current one and those before it, newest first.</summary>
     public TimelineContent[] Select(int? number) =>
-        number is { } given ? [timelines[catalog.Numbered(given).Number - 1]]
+        number is { } given ? [this[given]]
         : catalog.Conflict is { } conflict
             ? throw new ArchiveException(ArchiveFailure.Conflict, $"{conflict} {Restorable}")
-        : [.. catalog.History().Select(timeline => timelines[timeline.Number - 1])];
-
-    /// <exception cref="ArchiveException">The target cannot be restored.</exception>
-    public async Task<RestorePlan> PlanAsync(ArchiveRestoreOptions target, CancellationToken token)
-    {
-        TimelineContent[] candidates = Select(target.Timeline);
-        ulong? index = target.Index;
-        if (target.Mark is { } name)
-        {
-            (TimelineContent marked, index) = await FindMarkAsync(candidates, name, token).ConfigureAwait(false);
-            candidates = [marked];
-        }
-        else if (target.Time is null && index is null)
-        {
-            return PlanNewest(candidates);
-        }
-
-        bool IsReached(RestorePoint point) => index is null ? point.At <= target.Time : point.Index <= index;
-        bool Holds(BaseRange range) =>
-            IsReached(range.Base.Point) && (target.Time <= range.LastPoint.At || index <= range.LastIndex);
-
-        TimelineContent timeline = candidates.FirstOrDefault(t => t.Ranges.Any(Holds)) ?? throw Failure(
-            $"The archive does not hold {(target.Time is { } time ? ArchiveRange.Format(time) : $"index {index}")}.");
-        BaseRange from = timeline.Ranges.Last(Holds);
-        ulong number = await timeline.Reader.SeekAsync(from.Base.PointChunk, from.LastChunk, IsReached, token)
-            .ConfigureAwait(false);
-        RestorePoint reached = from.Base.Point;
-        for (; number <= from.LastChunk; number++)
-        {
-            ChunkObject chunk = await ReadChunkAsync(timeline, number, reached, token).ConfigureAwait(false);
-            reached = chunk.Points.LastOrDefault(IsReached) ?? reached;
-            if (index is null ? chunk.Points[^1].At >= target.Time : chunk.LastIndex >= index)
-            {
-                break;
-            }
-        }
-
-        return new RestorePlan(timeline.Reader, from.Base, number, index ?? reached.Index, reached);
-    }
+        : [.. catalog.History().Select(timeline => this[timeline.Number])];
 
     /// <summary>Adds to a damaged object's error what can still be restored.</summary>
     /// <param name="damage">The error.</param>
-    /// <param name="reached">The last point before the object; null if the object belongs to a base.</param>
-    /// <param name="manifest">The base in use.</param>
-    public ArchiveException Explain(ArchiveException damage, RestorePoint? reached, BaseObject? manifest = null)
-    {
-        string from = ArchiveRange.Format((reached ?? manifest!.Point).At);
-        string remedy = reached is null ? " To replay from an older base, move this one's manifest away." : "";
-        string text = $"{damage.Message} {Restorable} That excludes the time from {from} to the next base.{remedy}";
-        return new ArchiveException(damage.Failure, text, damage);
-    }
+    /// <param name="from">Where the loss begins.</param>
+    /// <param name="remedy">What else can be tried.</param>
+    public ArchiveException Explain(ArchiveException damage, string from, string remedy = "") => new(
+        damage.Failure,
+        $"{damage.Message} {Restorable} That excludes the time from {from} to the next base.{remedy} If the cluster "
+        + "still runs, upload a new one: harmony archive base.",
+        damage);
+
+    /// <summary>The error for a target that is not there, with the damage that may be the cause.</summary>
+    public ArchiveException Failure(string text) => new(
+        timelines.SelectMany(t => t.Reader.Problems).FirstOrDefault()?.Failure ?? ArchiveFailure.NotRestorable,
+        string.Join(' ', [text, .. Damage.Take(5), Restorable]));
 
     private static ArchiveRange[] RangesOf(TimelineContent timeline) =>
     [
-        .. from range in timeline.Ranges.DistinctBy(range => range.LastChunk)
+        .. from range in timeline.Spans
            select new ArchiveRange(range.Base.Point.At, range.LastPoint.At, range.Base.Point.Index, range.LastIndex),
     ];
 
-    private static async Task<ArchiveMark[]> MarksAsync(TimelineContent timeline, CancellationToken token) =>
-    [
-        .. from stored in await timeline.Reader.MarksAsync(token).ConfigureAwait(false)
-           group stored.Content by stored.Content.Id into attempts
-           let mark = attempts.Last()
-           where timeline.Ranges.Any(range => range.Base.Point.Index <= mark.Index && mark.Index <= range.LastIndex)
-           orderby mark.Index
-           select new ArchiveMark(mark.Name, mark.Index, DateTimeOffset.FromUnixTimeMilliseconds(mark.Time)),
-    ];
-
-    // An older state must be asked for: it may be the very one that an operator has just undone.
-    private RestorePlan PlanNewest(TimelineContent[] candidates)
+    private string? ProblemOf(TimelineContent current)
     {
-        TimelineContent newest = candidates.FirstOrDefault() ?? throw Failure("The archive is empty.");
-        return newest.Complete is { } range
-            ? new RestorePlan(newest.Reader, range.Base, range.LastChunk, range.LastIndex, range.LastPoint)
-            : throw Failure($"The newest writes cannot be restored: timeline {newest.Reader.Number} has no base with "
-                + "an unbroken log. To accept an older state, name a time, an index or a timeline. To undo a takeover: "
-                + "harmony archive choose URL --timeline N.");
-    }
-
-    private async Task<ChunkObject> ReadChunkAsync(
-        TimelineContent timeline, ulong number, RestorePoint reached, CancellationToken token)
-    {
-        try
+        if (current.IsWholeThrough(current.LastChunk))
         {
-            return await timeline.Reader.ReadChunkAsync(number, token).ConfigureAwait(false);
-        }
-        catch (ArchiveException e) when (e.Failure == ArchiveFailure.Damaged)
-        {
-            throw Explain(e, reached);
-        }
-    }
-
-    private async Task<(TimelineContent Timeline, ulong Index)> FindMarkAsync(
-        TimelineContent[] candidates, string name, CancellationToken token)
-    {
-        List<(TimelineContent Timeline, ArchiveMark Mark)> found = [];
-        foreach (TimelineContent timeline in candidates)
-        {
-            ArchiveMark[] marks = await MarksAsync(timeline, token).ConfigureAwait(false);
-            found.AddRange(marks.Where(mark => mark.Name == name).Select(mark => (timeline, mark)));
+            return current.Ranges[^1].EndsUndated ? UndatedProblem : null;
         }
 
-        IEnumerable<string> places = found.Select(
-            f => $"timeline {f.Timeline.Reader.Number} index {f.Mark.Index} at {ArchiveRange.Format(f.Mark.Time)}");
-        return found is [var only] ? (only.Timeline, only.Mark.Index) : throw Failure(found is []
-            ? $"The archive has no mark \"{name}\"; its status lists the marks."
-            : $"The mark \"{name}\" was set {found.Count} times. Restore one by index: {string.Join(", ", places)}.");
+        bool awaitsFirstBase = timelines.All(timeline => timeline.NewestBaseIndex == 0);
+        string finding = current.Complete is null
+            ? $"The newest writes cannot be restored: timeline {current.Number} has no base with an unbroken log."
+            : $"The newest base of timeline {current.Number} is damaged.";
+        return awaitsFirstBase ? null : $"{finding} If its cluster runs, upload a new base: harmony archive base.";
     }
-
-    private ArchiveException Failure(string text) => new(
-        timelines.SelectMany(t => t.Reader.Problems).FirstOrDefault()?.Failure ?? ArchiveFailure.NotRestorable,
-        string.Join(' ', [text, .. Problems.Take(5), Restorable]));
 }
-
-/// <summary>What a restore reads.</summary>
-/// <param name="Timeline">The timeline.</param>
-/// <param name="Base">The base.</param>
-/// <param name="LastChunk">No later chunk is needed.</param>
-/// <param name="Index">The last entry to apply.</param>
-/// <param name="Check">The point at which the state hash is compared; at most <paramref name="Index"/>.</param>
-internal sealed record RestorePlan(
-    TimelineReader Timeline, BaseObject Base, ulong LastChunk, ulong Index, RestorePoint Check);

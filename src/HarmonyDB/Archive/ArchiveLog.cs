@@ -1,16 +1,11 @@
 using System.Runtime.CompilerServices;
-using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
-using HarmonyDB.Raft;
 
 namespace HarmonyDB.Archive;
 
 /// <summary>Streams the archived writes that may have happened in a period, oldest first.</summary>
 internal sealed class ArchiveLog(ArchiveContent archive, DateTimeOffset? since, DateTimeOffset? until)
 {
-    // Even an idle leader sets a point each minute.
-    private static readonly TimeSpan MaxPointInterval = TimeSpan.FromMinutes(2);
-
     /// <summary>Reads a timeline, or else the current one and those before it.</summary>
     /// <exception cref="ArchiveException">Writes are missing. For a gap, it follows the last write.</exception>
     public async IAsyncEnumerable<LoggedWrite> ReadAsync(int? number, [EnumeratorCancellation] CancellationToken token)
@@ -18,8 +13,9 @@ internal sealed class ArchiveLog(ArchiveContent archive, DateTimeOffset? since, 
         TimelineContent[] timelines = archive.Select(number);
         foreach ((TimelineReader reader, BaseRange range) in
             from timeline in Enumerable.Reverse(timelines)
-            from based in timeline.Ranges.DistinctBy(each => each.LastChunk)
-            where !(based.LastPoint.At + MaxPointInterval < since || based.Base.Point.At - MaxPointInterval > until)
+            from based in timeline.Spans
+            where based.LastChunk > 0 && !(based.Base.Point.At - TimeSearch.MaxPointInterval > until)
+            where based.EndsUndated || !(based.LastPoint.At + TimeSearch.MaxPointInterval < since)
             select (timeline.Reader, based))
         {
             await foreach (LoggedWrite write in ReadAsync(reader, range, token).ConfigureAwait(false))
@@ -42,15 +38,14 @@ internal sealed class ArchiveLog(ArchiveContent archive, DateTimeOffset? since, 
         TimelineReader reader, BaseRange range, [EnumeratorCancellation] CancellationToken token)
     {
         var waiting = new Queue<LoggedWrite>();
-        DateTimeOffset? before = null, latest = null;
+        DateTimeOffset? before = null;
         ulong first = await FirstChunkAsync(reader, range, token).ConfigureAwait(false);
         await foreach (ChunkObject chunk in reader.ReadChunksAsync(first, range.LastChunk, token).ConfigureAwait(false))
         {
-            WritesIn(reader.Number, chunk).ToList().ForEach(waiting.Enqueue);
-            foreach (RestorePoint point in chunk.Points)
+            LoggedWrite.AllIn(reader.Number, chunk).ToList().ForEach(waiting.Enqueue);
+            foreach (LoggedPoint logged in LoggedPoint.AllIn(chunk))
             {
-                // Points share a time while a leader's clock is behind, and a restore takes the last of them.
-                (before, latest) = (point.At == latest ? before : latest, point.At);
+                RestorePoint point = logged.Point;
                 if (before > until)
                 {
                     yield break;
@@ -59,17 +54,19 @@ internal sealed class ArchiveLog(ArchiveContent archive, DateTimeOffset? since, 
                 while (waiting.TryPeek(out LoggedWrite? write) && write.Index <= point.Index)
                 {
                     waiting.Dequeue();
-                    if (!(point.At < since))
+                    if (!(logged.IsDated && point.At < since))
                     {
                         yield return write with { Before = before >= range.Base.Point.At ? before : null };
                     }
                 }
+
+                before = logged.IsDated ? point.At : before;
             }
         }
 
-        foreach (LoggedWrite write in waiting.Where(_ => !(latest > until)))
+        foreach (LoggedWrite write in waiting.Where(_ => !(before > until)))
         {
-            yield return write with { Before = latest };
+            yield return write with { Before = before };
         }
     }
 
@@ -79,11 +76,11 @@ internal sealed class ArchiveLog(ArchiveContent archive, DateTimeOffset? since, 
         ulong number = since is null ? oldest
             : await reader.SeekAsync(oldest, range.LastChunk, point => point.At < since, token).ConfigureAwait(false);
 
-        // The writes after that chunk's first point begin in an earlier chunk.
+        // The writes after the last dated point before the period begin in an earlier chunk.
         for (ulong? covered = null; number > oldest; number--)
         {
             ChunkObject chunk = await reader.ReadChunkAsync(number, token).ConfigureAwait(false);
-            covered ??= chunk.Points.FirstOrDefault()?.Index;
+            covered ??= LoggedPoint.AllIn(chunk).FindLast(p => p.IsDated && p.Point.At < since)?.Point.Index;
             if (chunk.FirstIndex <= covered + 1)
             {
                 break;
@@ -92,12 +89,4 @@ internal sealed class ArchiveLog(ArchiveContent archive, DateTimeOffset? since, 
 
         return number;
     }
-
-    private static IEnumerable<LoggedWrite> WritesIn(int timeline, ChunkObject chunk) =>
-        from entry in chunk.Entries.Index()
-        where entry.Item.Kind == (uint)EntryKind.Command
-        let index = chunk.FirstIndex + (ulong)entry.Index
-        from write in CommandBatchDecoder.Decode(index, entry.Item.Payload.Span).Commands.Select(LoggedWrite.Of)
-        where write is not null
-        select write with { Timeline = timeline, Index = index };
 }

@@ -15,6 +15,7 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
     private const long MaxUnwrittenBytes = 96 << 20;
 
     private readonly SystemDisk _disk = new();
+    private readonly RestorePlan[] _stages = plan.Stages;
 
     // The last point that the chunks so far have reached; null while the base is read.
     private RestorePoint? _reached;
@@ -24,7 +25,7 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
     public static async Task<ArchiveRestoreResult> RunAsync(
         ArchiveContent archive, string directory, ArchiveRestoreOptions options, CancellationToken token)
     {
-        RestorePlan plan = await archive.PlanAsync(options, token).ConfigureAwait(false);
+        RestorePlan plan = await new RestorePlanner(archive, options, token).PlanAsync().ConfigureAwait(false);
         var restore = new ArchiveRestore(archive, plan, options);
         try
         {
@@ -34,7 +35,9 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
         }
         catch (ArchiveException e) when (e.Failure == ArchiveFailure.Damaged)
         {
-            throw archive.Explain(e, restore._reached, plan.Base);
+            string from = ArchiveRange.Format((restore._reached ?? plan.Stages[0].Base.Point).At);
+            string remedy = " To replay from an older base, move this one's manifest away.";
+            throw archive.Explain(e, from, restore._reached is null ? remedy : "");
         }
         catch (Exception e) when (e is InvalidDataException or KeyspaceCorruptException or NotSupportedException)
         {
@@ -56,13 +59,17 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
         var cluster = NewCluster.OfOne(member, Guid.NewGuid());
         StoredIdentity identity = cluster.Identity;
         using var target = new RestoreTarget(_disk, directory);
+        TakeoverGuard? guard = options is { TakeOver: true, Force: false } ? new(archive, token) : null;
+        guard?.WatchAsync(options.Notice).GetAwaiter().GetResult();
         string path = NodeFiles.StorePath(directory);
-        using (var parts = new PartStream(plan.Timeline.ReadPartsAsync(plan.Base, token).Select(Count)))
+        using (var parts = new PartStream(_stages[0].Timeline.ReadPartsAsync(_stages[0].Base, token).Select(Count)))
         {
             StoreBackup.Restore(parts, path, _disk, identity.BirthId, null, token);
         }
 
         SnapshotContent content;
+        RestorePoint point = plan.LastCheck;
+        var source = new TimelineSource { Timeline = plan.Timeline.Number, Index = plan.Index, Time = point.Time };
         var storeOptions = new StoreOptions
         {
             Disk = _disk,
@@ -73,43 +80,50 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
         using (Store store = Store.Open(path, storeOptions))
         using (SegmentedLog log = NewCluster.OpenLog(_disk, directory, identity.BirthId))
         {
-            Replay(new KeyspaceStateMachine(store), token);
-            cluster.Found(store, log, ClusterVersion.Newest);
+            Array.ForEach(_stages, stage => Replay(stage, store, token));
+            source.Founding = cluster.Found(store, log, ClusterVersion.Newest);
             content = SnapshotFile.Describe(store, store.Statistics.FileBytes);
         }
 
         token.ThrowIfCancellationRequested();
         if (options.TakeOver)
         {
-            archive.Catalog.TakeOverAsync(identity.ClusterId, plan.Timeline.Record, CancellationToken.None)
-                .GetAwaiter().GetResult();
+            guard?.CheckAsync().GetAwaiter().GetResult();
+            archive.Catalog.TakeOverAsync(identity.ClusterId, source, token).GetAwaiter().GetResult();
         }
 
         target.Finish(identity);
         options.Progress?.Invoke(1);
-        return new ArchiveRestoreResult(
-            plan.Timeline.Number, plan.Index, plan.Check.At, new(identity.ClusterId, identity.MemberId, content));
+        var restored = new RestoredMember(identity.ClusterId, identity.MemberId, content);
+        return new ArchiveRestoreResult(source.Timeline, source.Index, point.At, restored) { Source = source };
     }
 
-    private void Replay(KeyspaceStateMachine keyspace, CancellationToken token)
+    private void Replay(RestorePlan stage, Store store, CancellationToken token)
     {
+        if (stage is { Source: not null, Timeline.Record.Source.Founding: { } founding })
+        {
+            NewCluster.Apply(new KeyspaceStateMachine(store), founding);
+        }
+
+        var keyspace = new KeyspaceStateMachine(store);
         var applier = new EntryApplier(keyspace);
-        _reached = plan.Base.Point;
+        _reached = stage.Base.Point;
         IAsyncEnumerable<ChunkObject> chunks =
-            plan.Timeline.ReadChunksAsync(plan.Base.FirstChunk, plan.LastChunk, token);
+            stage.Timeline.ReadChunksAsync(stage.Base.FirstChunk, stage.LastChunk, token);
         foreach (ChunkObject chunk in chunks.Select(Count).ToBlockingEnumerable(token))
         {
-            ApplyThrough(chunk, plan.Check.Index);
-            if (keyspace.AppliedIndex == plan.Check.Index && keyspace.StateHash.Value != plan.Check.Hash)
+            ApplyThrough(chunk, stage.Check?.Index ?? 0);
+            if (stage.Check is { } check && keyspace.AppliedIndex == check.Index
+                && keyspace.StateHash.Value != check.Hash)
             {
                 _reached = null;
                 throw ArchiveException.Damaged(
-                    ObjectNames.Base(plan.Timeline.Number, plan.Base),
-                    $"and its log give the state hash {keyspace.StateHash.Value:x16} at index {plan.Check.Index}, "
-                    + $"where the leader had {plan.Check.Hash:x16}");
+                    ObjectNames.Base(_stages[0].Timeline.Number, _stages[0].Base),
+                    $"and its log give the state hash {keyspace.StateHash.Value:x16} at index {check.Index}, "
+                    + $"where the leader had {check.Hash:x16}");
             }
 
-            ApplyThrough(chunk, plan.Index);
+            ApplyThrough(chunk, stage.Index);
             _reached = chunk.Points.LastOrDefault(point => point.Index > _reached.Index) ?? _reached;
         }
 
@@ -118,7 +132,7 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
             List<Entry> entries = [];
             for (ulong index = keyspace.AppliedIndex + 1; index <= Math.Min(last, chunk.LastIndex); index++)
             {
-                ChunkObject.Types.Entry entry = chunk.Entries[(int)(index - chunk.FirstIndex)];
+                ChunkObject.Types.Entry entry = chunk.EntryAt(index);
                 entries.Add(new Entry(new(index), new Term(entry.Term), (EntryKind)entry.Kind, entry.Payload.Memory));
             }
 
@@ -133,7 +147,8 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
 
     private T Count<T>(T read)
     {
-        options.Progress?.Invoke(_objectsRead++ / (plan.Base.Parts + plan.LastChunk - plan.Base.FirstChunk + 1));
+        double all = _stages.Sum(stage => (double)(stage.Base.Parts + stage.LastChunk - stage.Base.FirstChunk + 1));
+        options.Progress?.Invoke(_objectsRead++ / all);
         return read;
     }
 }

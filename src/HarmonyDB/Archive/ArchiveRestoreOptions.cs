@@ -1,4 +1,5 @@
 using HarmonyDB.DataFolder;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Archive;
 
@@ -7,6 +8,7 @@ public sealed record ArchiveRestoreOptions
 {
     /// <summary>
     /// A target by the leader's clock. The result holds no later write, and may lack those of the second before.
+    /// It is refused if a wrong clock or a failed leader leaves the state in doubt.
     /// </summary>
     public DateTimeOffset? Time { get; init; }
 
@@ -16,7 +18,10 @@ public sealed record ArchiveRestoreOptions
     /// <summary>A target: the name of a mark, which must be unique.</summary>
     public string? Mark { get; init; }
 
-    /// <summary>The timeline. By default it is the current one, or the newest before it that has the target.</summary>
+    /// <summary>
+    /// The timeline. By default it is the current one, or one before it that has the target. It is required for a time
+    /// or an index that has different states in two timelines.
+    /// </summary>
     public int? Timeline { get; init; }
 
     /// <summary>
@@ -24,6 +29,12 @@ public sealed record ArchiveRestoreOptions
     /// result is a copy that writes nothing to this archive.
     /// </summary>
     public bool TakeOver { get; init; }
+
+    /// <summary>
+    /// Whether a takeover proceeds beside a cluster that still uploads, which then forks the archive. Otherwise the
+    /// restore first watches a recently written archive for two upload intervals and 2 seconds, and refuses that.
+    /// </summary>
+    public bool Force { get; init; }
 
     /// <summary>The member's <c>harmony.name</c>. The default suits a local node and Akka.Cluster.</summary>
     public string Name { get; init; } = "local";
@@ -41,6 +52,9 @@ public sealed record ArchiveRestoreOptions
 
     /// <summary>Called from time to time, on any thread, with the share of the work that is done: 0 to 1.</summary>
     public Action<double>? Progress { get; init; }
+
+    /// <summary>Called on any thread with a sentence for the operator, such as why the restore waits.</summary>
+    public Action<string>? Notice { get; init; }
 }
 
 /// <summary>What was restored from an archive.</summary>
@@ -48,4 +62,8 @@ public sealed record ArchiveRestoreOptions
 /// <param name="Index">The last log entry that it includes.</param>
 /// <param name="Time">The last restore point that it includes. Its state hash was checked.</param>
 /// <param name="Member">The first member of the new cluster.</param>
-public sealed record ArchiveRestoreResult(int Timeline, ulong Index, DateTimeOffset Time, RestoredMember Member);
+public sealed record ArchiveRestoreResult(int Timeline, ulong Index, DateTimeOffset Time, RestoredMember Member)
+{
+    /// <summary>What a takeover records, so that its timeline can build on this state.</summary>
+    internal TimelineSource? Source { get; init; }
+}

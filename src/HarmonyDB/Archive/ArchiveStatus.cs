@@ -4,8 +4,18 @@ namespace HarmonyDB.Archive;
 
 /// <summary>What an archive holds, from its listings. Only a restore reads and verifies every object.</summary>
 /// <param name="Timelines">Its timelines, oldest first; none if it is empty.</param>
-/// <param name="Problems">A fork, and the objects that were found missing or damaged.</param>
-public sealed record ArchiveStatus(IReadOnlyList<ArchiveTimeline> Timelines, IReadOnlyList<string> Problems);
+/// <param name="Problems">What makes it unhealthy, and the objects that were found missing or damaged.</param>
+public sealed record ArchiveStatus(IReadOnlyList<ArchiveTimeline> Timelines, IReadOnlyList<string> Problems)
+{
+    /// <summary>
+    /// Whether the newest state can be restored from the newest base, has a time, and has no rival in a fork. Damage
+    /// before that base is still among the problems.
+    /// </summary>
+    public bool IsHealthy { get; init; }
+
+    /// <summary>When log entries were last uploaded, by the store's clock; null if never.</summary>
+    public DateTimeOffset? UploadedAt { get; init; }
+}
 
 /// <summary>One unbroken history of one cluster. A takeover, a gap or a fork begins the next.</summary>
 /// <param name="Number">Its number, from 1.</param>

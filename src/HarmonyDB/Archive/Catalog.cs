@@ -20,7 +20,7 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
     /// <summary>Describes the timelines that compete, with the remedy; null if none do.</summary>
     public string? Conflict => Timelines.Any(timeline => timeline.State == State.Forked)
         ? "The archive has forked: timelines "
-            + string.Join(" and ", Timelines.Where(IsLive).Select(timeline => timeline.Number))
+            + string.Join(" and ", Timelines.Where(timeline => timeline.IsLive).Select(timeline => timeline.Number))
             + " hold different histories, as after cloning or reverting volumes. Pruning and automatic restores are "
             + "suspended. Choose production's: harmony archive choose URL --timeline N."
         : null;
@@ -54,9 +54,11 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
         {
             // It may have been created since this version was read.
             string next = ObjectNames.Catalog(version + 1);
-            _ = await objects.FindAsync(next, token).ConfigureAwait(false)
-                ?? throw ArchiveException.Damaged(
+            if (!await objects.ExistsAsync(next, token).ConfigureAwait(false))
+            {
+                throw ArchiveException.Damaged(
                     next, $"is missing, although {orphan.Name} exists. Put it back, or begin in an empty archive");
+            }
         }
     }
 
@@ -68,26 +70,36 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
             ArchiveFailure.NotRestorable, $"The archive has no timeline {number}: it has {Timelines.Count}.");
 
     /// <summary>The current timeline and those that it follows, newest first.</summary>
-    public IEnumerable<TimelineRecord> History()
+    public IEnumerable<TimelineRecord> History() => HistoryOf(Current);
+
+    /// <summary>A timeline and those that it follows, newest first.</summary>
+    public IEnumerable<TimelineRecord> HistoryOf(TimelineRecord? last)
     {
-        for (TimelineRecord? next = Current; next is not null; next = Timelines.ElementAtOrDefault(next.Follows - 1))
+        for (TimelineRecord? next = last; next is not null; next = Timelines.ElementAtOrDefault(next.Follows - 1))
         {
             yield return next;
         }
     }
 
-    /// <summary>Adds a cluster's next timeline. It takes the place of its parent only after a gap.</summary>
-    public Task AddAsync(ArchiveProgress progress, uint restores, CancellationToken token)
+    /// <summary>Adds a cluster's next timeline.</summary>
+    /// <param name="progress">The timeline, as the cluster has committed it.</param>
+    /// <param name="restores">Of the cluster's lineage.</param>
+    /// <param name="follows">The timeline whose place it takes; null for a fork, and in an empty archive.</param>
+    /// <param name="source">The state that it begins from; null if the archive lacks that.</param>
+    /// <param name="token">Cancels it.</param>
+    public Task AddAsync(
+        ArchiveProgress progress,
+        uint restores,
+        TimelineRecord? follows,
+        TimelineSource? source,
+        CancellationToken token)
     {
-        TimelineRecord? follows = Find(progress.ParentId) is { } parent && IsLive(parent) && !progress.IsFork
-            && parent.ClusterId == progress.ClusterId
-            ? parent
-            : null;
         var added = new TimelineRecord
         {
             Id = progress.TimelineId,
             ClusterId = progress.ClusterId,
             Restores = restores,
+            Source = source,
             Follows = follows?.Number ?? 0,
             Origin = Current is null ? Origin.First : follows is null ? Origin.Fork : Origin.Gap,
             State = Current is null ? State.Current : follows?.State ?? State.Forked,
@@ -96,34 +108,58 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
     }
 
     /// <summary>Ends all timelines, and adds an empty one that a cluster may write to.</summary>
-    public Task TakeOverAsync(ulong clusterId, TimelineRecord? source, CancellationToken token)
+    public Task TakeOverAsync(ulong clusterId, TimelineSource? source, CancellationToken token)
     {
+        bool isInHistory = source is null || History().Any(timeline => timeline.Number == source.Timeline);
         var added = new TimelineRecord
         {
             Id = ArchiveObjects.NewId(),
             ClusterId = clusterId,
             Restores = Restores + 1,
-            Follows = (source is null || History().Contains(source) ? Current : source)?.Number ?? 0,
+            Source = source,
+            Follows = (isInHistory ? Current?.Number : source?.Timeline) ?? 0,
             Origin = Origin.Takeover,
         };
-        return ChangeAsync(timeline => IsLive(timeline) ? State.Ended : timeline.State, added, token);
+        return ChangeAsync(timeline => timeline.IsLive ? State.Ended : timeline.State, added, token);
     }
 
     /// <summary>Makes a timeline the current one, and rejects those that compete with it.</summary>
-    public Task ChooseAsync(TimelineRecord chosen, CancellationToken token) => ChangeAsync(
-        timeline => timeline.Id == chosen.Id ? State.Current : IsLive(timeline) ? State.Rejected : timeline.State,
-        null,
-        token);
+    public Task ChooseAsync(TimelineRecord chosen, CancellationToken token) =>
+        MakeCurrentAsync(chosen, others: State.Rejected, token);
+
+    /// <summary>Undoes takeovers whose clusters never uploaded. One that starts after all forks.</summary>
+    public Task ResumeAsync(TimelineRecord ended, CancellationToken token) =>
+        MakeCurrentAsync(ended, others: State.Ended, token);
+
+    /// <summary>Records that a timeline's database does not descend from those before it.</summary>
+    public Task MarkNewDatabaseAsync(TimelineRecord timeline, CancellationToken token)
+    {
+        CatalogObject next = content.Clone();
+        next.Timelines[timeline.Number - 1].IsNewDatabase = true;
+        return WriteAsync(next, token);
+    }
+
+    /// <summary>The number of the timeline with which a timeline's database entered the archive.</summary>
+    public int DatabaseOf(TimelineRecord timeline)
+    {
+        while (!timeline.IsNewDatabase && timeline.Number > 1)
+        {
+            int parent = timeline.Source?.Timeline ?? timeline.Follows;
+            timeline = Numbered(parent > 0 ? parent : timeline.Number - 1);
+        }
+
+        return timeline.Number;
+    }
 
     /// <summary>Writes the same content under the newest key, so that older keys can be retired.</summary>
     public Task RewriteAsync(CancellationToken token) =>
         objects.CreateAsync(ObjectNames.Catalog(version + 1), content, token);
 
-    private static bool IsLive(TimelineRecord timeline) => timeline.State is State.Current or State.Forked;
+    private Task MakeCurrentAsync(TimelineRecord chosen, State others, CancellationToken token) => ChangeAsync(
+        timeline => timeline.Id == chosen.Id ? State.Current : timeline.IsLive ? others : timeline.State, null, token);
 
-    private async Task ChangeAsync(Func<TimelineRecord, State> stateOf, TimelineRecord? added, CancellationToken token)
+    private Task ChangeAsync(Func<TimelineRecord, State> stateOf, TimelineRecord? added, CancellationToken token)
     {
-        await CheckIsCompleteAsync(token).ConfigureAwait(false);
         CatalogObject next = content.Clone();
         foreach (TimelineRecord timeline in next.Timelines)
         {
@@ -136,9 +172,16 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
             next.Timelines.Add(added);
         }
 
+        return WriteAsync(next, token);
+    }
+
+    private async Task WriteAsync(CatalogObject next, CancellationToken token)
+    {
+        await CheckIsCompleteAsync(token).ConfigureAwait(false);
+
         // An equal object is this change, whose response was lost.
         string name = ObjectNames.Catalog(version + 1);
-        if (!await objects.CreateAsync(name, next, token).ConfigureAwait(false)
+        if (!(await objects.CreateAsync(name, next, token).ConfigureAwait(false)).IsNew
             && !next.Equals(await objects.ReadAsync(name, CatalogObject.Parser, token).ConfigureAwait(false)))
         {
             throw new ArchiveException(

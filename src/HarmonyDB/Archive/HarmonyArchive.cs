@@ -4,7 +4,10 @@ using HarmonyDB.DataFolder;
 namespace HarmonyDB.Archive;
 
 /// <summary>Inspects, restores and prunes an archive. It needs no running database.</summary>
-/// <remarks>Thread-safe. Every method throws <see cref="ArchiveException"/> if the archive prevents it.</remarks>
+/// <remarks>
+/// Thread-safe. Every method throws <see cref="ArchiveException"/> if the archive prevents it. Once the store has
+/// responded, a restore and pruning retry a failed request for five minutes, and the other methods for seconds.
+/// </remarks>
 public sealed class HarmonyArchive
 {
     private readonly TimeSpan _retention;
@@ -14,11 +17,13 @@ public sealed class HarmonyArchive
     public HarmonyArchive(ArchiveOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        Objects = new ArchiveObjects(options);
+        Objects = new ArchiveObjects(options).Retrying(StoreRequests.BriefRetryTime);
         _retention = options.Retention;
     }
 
     internal ArchiveObjects Objects { get; }
+
+    internal TimeSpan RetryTime { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Lists what can be restored. It only reads.</summary>
     public async Task<ArchiveStatus> StatusAsync(CancellationToken cancellationToken = default)
@@ -47,7 +52,8 @@ public sealed class HarmonyArchive
             throw new ArgumentException("Give only one of a time, an index and a mark.", nameof(options));
         }
 
-        ArchiveContent content = await ArchiveContent.ReadAsync(Objects, cancellationToken).ConfigureAwait(false);
+        ArchiveObjects objects = Objects.Retrying(RetryTime, options.Notice);
+        ArchiveContent content = await ArchiveContent.ReadAsync(objects, cancellationToken).ConfigureAwait(false);
         return await ArchiveRestore.RunAsync(content, Path.GetFullPath(dataDirectory), options, cancellationToken)
             .ConfigureAwait(false);
     }
@@ -74,7 +80,7 @@ public sealed class HarmonyArchive
     /// </summary>
     /// <returns>The number of deleted objects.</returns>
     public Task<int> PruneAsync(CancellationToken cancellationToken = default) =>
-        ArchivePruner.RunAsync(Objects, _retention, cancellationToken);
+        ArchivePruner.RunAsync(Objects.Retrying(RetryTime), _retention, cancellationToken);
 
     /// <summary>Ends a fork: a timeline becomes the current one, and the other clusters stop uploading.</summary>
     /// <param name="timeline">The timeline's number. Each cluster's health names its own.</param>
@@ -86,16 +92,31 @@ public sealed class HarmonyArchive
     }
 
     /// <summary>Lets another cluster continue the archive, such as one that was recovered or restored.</summary>
+    /// <remarks>It is refused while the old cluster still uploads. Finding that out takes seconds.</remarks>
     /// <param name="clusterId">The cluster. It begins to upload within a minute.</param>
     /// <param name="cancellationToken">Cancels the request, which may still take effect.</param>
     /// <exception cref="ArgumentOutOfRangeException">The id is 0.</exception>
-    public async Task TakeOverAsync(ulong clusterId, CancellationToken cancellationToken = default)
+    public Task TakeOverAsync(ulong clusterId, CancellationToken cancellationToken = default) =>
+        TakeOverAsync(clusterId, force: false, cancellationToken);
+
+    /// <summary>Lets another cluster continue the archive, if forced also beside one that still uploads.</summary>
+    /// <param name="clusterId">The cluster. It begins to upload within a minute.</param>
+    /// <param name="force">As <see cref="ArchiveRestoreOptions.Force"/>.</param>
+    /// <param name="cancellationToken">Cancels the request, which may still take effect.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The id is 0.</exception>
+    public async Task TakeOverAsync(ulong clusterId, bool force, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfZero(clusterId);
         Catalog catalog = await Catalog.ReadAsync(Objects, cancellationToken).ConfigureAwait(false);
         if (catalog.Current is null)
         {
             throw new ArchiveException(ArchiveFailure.NotRestorable, "The archive is empty. Check its URL.");
+        }
+
+        if (!force && catalog.Current.ClusterId != clusterId)
+        {
+            ArchiveContent content = await ArchiveContent.ReadAsync(Objects, cancellationToken).ConfigureAwait(false);
+            await new TakeoverGuard(content, cancellationToken).WatchAsync(null).ConfigureAwait(false);
         }
 
         await catalog.TakeOverAsync(clusterId, null, cancellationToken).ConfigureAwait(false);

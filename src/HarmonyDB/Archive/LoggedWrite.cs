@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Google.Protobuf;
+using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Raft;
 using StreamAction = HarmonyDB.Messages.StreamCommand.ActionOneofCase;
 
 namespace HarmonyDB.Archive;
@@ -23,6 +25,15 @@ internal sealed record LoggedWrite(string Kind, string Detail = "")
     public string Journal { get; init; } = "";
 
     public string Stream { get; init; } = "";
+
+    /// <summary>The writes of a chunk, in order.</summary>
+    public static IEnumerable<LoggedWrite> AllIn(int timeline, ChunkObject chunk) =>
+        from entry in chunk.Entries.Index()
+        where entry.Item.Kind == (uint)EntryKind.Command
+        let index = chunk.FirstIndex + (ulong)entry.Index
+        from write in CommandBatchDecoder.Decode(index, entry.Item.Payload.Span).Commands.Select(Of)
+        where write is not null
+        select write with { Timeline = timeline, Index = index };
 
     /// <summary>Describes a command; null for reads and housekeeping.</summary>
     public static LoggedWrite? Of(Command command) => command switch

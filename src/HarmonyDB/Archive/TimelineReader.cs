@@ -7,6 +7,8 @@ namespace HarmonyDB.Archive;
 /// <summary>Reads the bases, chunks and marks of one timeline.</summary>
 internal sealed class TimelineReader(ArchiveObjects objects, TimelineRecord record)
 {
+    public ArchiveObjects Objects => objects;
+
     public TimelineRecord Record => record;
 
     public int Number => record.Number;
@@ -25,10 +27,17 @@ internal sealed class TimelineReader(ArchiveObjects objects, TimelineRecord reco
     /// <summary>The readable objects under a prefix, sorted by name.</summary>
     public async Task<List<(T Content, ArchiveObject Stored)>> ReadAllAsync<T>(
         string prefix, MessageParser<T> parser, CancellationToken token)
+        where T : class, IMessage<T> =>
+        await ReadAllAsync(await objects.ListAsync(prefix, token).ConfigureAwait(false), parser, token)
+            .ConfigureAwait(false);
+
+    /// <summary>The readable objects of a listing.</summary>
+    public async Task<List<(T Content, ArchiveObject Stored)>> ReadAllAsync<T>(
+        List<ArchiveObject> listed, MessageParser<T> parser, CancellationToken token)
         where T : class, IMessage<T>
     {
         List<(T, ArchiveObject)> all = [];
-        foreach (ArchiveObject stored in await objects.ListAsync(prefix, token).ConfigureAwait(false))
+        foreach (ArchiveObject stored in listed)
         {
             if (await TolerateAsync(objects.ReadAsync(stored.Name, parser, token)).ConfigureAwait(false) is { } content)
             {
@@ -40,50 +49,35 @@ internal sealed class TimelineReader(ArchiveObjects objects, TimelineRecord reco
     }
 
     /// <summary>The chunks, in order.</summary>
-    public async Task<List<(ulong Number, DateTimeOffset CreatedAt)>> ListChunksAsync(CancellationToken token)
+    public async Task<List<ListedChunk>> ListChunksAsync(CancellationToken token)
     {
-        List<(ulong Number, DateTimeOffset)> chunks = await objects.ListAsync(
+        List<ListedChunk> chunks = await objects.ListAsync(
             ObjectNames.Chunks(Number),
-            all => all.Select(chunk => (Number: ObjectNames.NumberOf(chunk.Name), chunk.CreatedAt)),
+            all => all.Select(chunk => new ListedChunk(ObjectNames.NumberOf(chunk.Name), chunk.Bytes, chunk.CreatedAt)),
             token).ConfigureAwait(false);
         chunks.RemoveAll(chunk => chunk.Number == 0);
-        chunks.Sort();
+        chunks.Sort((a, b) => a.Number.CompareTo(b.Number));
         return chunks;
     }
 
-    /// <summary>Finds how far each base can be replayed, from the listings and the last chunks.</summary>
-    public async Task<TimelineContent> ScanAsync(CancellationToken token)
+    public async Task<ChunkObject> ReadChunkAsync(ulong number, CancellationToken token) =>
+        (await ReadStoredAsync(number, token).ConfigureAwait(false)).Content;
+
+    /// <summary>Reads a chunk; null if it is unreadable, which is added to <see cref="Problems"/>.</summary>
+    public Task<ChunkObject?> TryReadChunkAsync(ulong number, CancellationToken token) =>
+        TolerateAsync(ReadChunkAsync(number, token));
+
+    /// <summary>Reads a chunk; null if it is missing or damaged. A wrong key is an error.</summary>
+    public async Task<StoredChunk?> FindChunkAsync(ulong number, CancellationToken token)
     {
-        // Bases first: a manifest is written after the chunks that it needs.
-        var bases = await BasesAsync(token).ConfigureAwait(false);
-        var chunks = await ListChunksAsync(token).ConfigureAwait(false);
-        (ulong newest, DateTimeOffset changedAt) = chunks.LastOrDefault();
-        List<BaseRange> ranges = [];
-        foreach ((BaseObject manifest, ArchiveObject stored) in bases)
+        try
         {
-            ulong last = chunks.Aggregate(manifest.FirstChunk - 1, (end, c) => c.Number == end + 1 ? c.Number : end);
-            if (last < Math.Max(newest, manifest.PointChunk))
-            {
-                Problems.Add(ArchiveException.Damaged(ObjectNames.Chunk(Number, last + 1), "is missing"));
-            }
-
-            for (; last >= manifest.PointChunk; last--)
-            {
-                if (await TolerateAsync(ReadChunkAsync(last, token)).ConfigureAwait(false) is { } end)
-                {
-                    ranges.Add(new BaseRange(manifest, stored.CreatedAt, last, end.LastIndex, end.Points[^1]));
-                    break;
-                }
-            }
+            return await ReadStoredAsync(number, token).ConfigureAwait(false);
         }
-
-        return new TimelineContent(this, ranges, newest, changedAt);
-    }
-
-    public async Task<ChunkObject> ReadChunkAsync(ulong number, CancellationToken token)
-    {
-        string name = ObjectNames.Chunk(Number, number);
-        return Parse(name, await objects.ReadAsync(name, token).ConfigureAwait(false), previous: null);
+        catch (ArchiveException e) when (e.Failure == ArchiveFailure.Damaged)
+        {
+            return null;
+        }
     }
 
     /// <summary>Reads consecutive chunks, and checks that each continues the one before.</summary>
@@ -98,14 +92,6 @@ internal sealed class TimelineReader(ArchiveObjects objects, TimelineRecord reco
         }
     }
 
-    /// <summary>Whether all parts of a base are listed.</summary>
-    public async Task<bool> HasAllPartsAsync(BaseObject manifest, CancellationToken token)
-    {
-        string prefix = ObjectNames.Parts(Number) + ObjectNames.Attempt(manifest);
-        List<ArchiveObject> parts = await objects.ListAsync(ObjectNames.Parts(Number), token).ConfigureAwait(false);
-        return parts.Count(part => part.Name.StartsWith(prefix, StringComparison.Ordinal)) >= (int)manifest.Parts;
-    }
-
     /// <summary>Reads the parts of a base.</summary>
     public IAsyncEnumerable<byte[]> ReadPartsAsync(BaseObject manifest, CancellationToken token) => objects
         .ReadAheadAsync(
@@ -113,32 +99,22 @@ internal sealed class TimelineReader(ArchiveObjects objects, TimelineRecord reco
         .Select(part => part.Content);
 
     /// <summary>
-    /// Finds by bisection the last readable chunk whose first point meets a condition, or else the first chunk.
+    /// Finds the last chunk whose first point meets a condition, or else the first chunk. A damaged chunk is judged by
+    /// the next readable one, so it does not hide the others.
     /// </summary>
     public async Task<ulong> SeekAsync(
         ulong first, ulong last, Func<RestorePoint, bool> isEarly, CancellationToken token)
     {
-        while (first < last)
-        {
-            // A damaged chunk counts as late, so it does not prevent a restore to a time before it.
-            ulong middle = last - ((last - first) / 2);
-            ChunkObject? chunk = await TolerateAsync(ReadChunkAsync(middle, token)).ConfigureAwait(false);
-            (first, last) =
-                chunk is not null && chunk.Points.Take(1).All(isEarly) ? (middle, last) : (first, middle - 1);
-        }
+        return await Bisection.LastAsync(first, last, IsEarlyAsync).ConfigureAwait(false);
 
-        return first;
+        async Task<bool> IsEarlyAsync(ulong number) =>
+            await TryReadChunkAsync(number, token).ConfigureAwait(false) is { } chunk
+                ? chunk.Points.Take(1).All(isEarly)
+                : number < last && await IsEarlyAsync(number + 1).ConfigureAwait(false);
     }
 
-    private ChunkObject Parse(string name, byte[] content, ChunkObject? previous)
-    {
-        ChunkObject chunk = ChunkObject.Parser.ParseFrom(content);
-        return chunk.TimelineId == record.Id && (previous is null || previous.Id == chunk.PreviousId)
-            ? chunk
-            : throw ArchiveException.Damaged(name, "belongs to another history");
-    }
-
-    private async Task<T?> TolerateAsync<T>(Task<T> read)
+    /// <summary>Awaits a read; null if the object is unreadable, which is added to <see cref="Problems"/>.</summary>
+    public async Task<T?> TolerateAsync<T>(Task<T> read)
         where T : class
     {
         try
@@ -151,20 +127,30 @@ internal sealed class TimelineReader(ArchiveObjects objects, TimelineRecord reco
             return null;
         }
     }
+
+    private async Task<StoredChunk> ReadStoredAsync(ulong number, CancellationToken token)
+    {
+        string name = ObjectNames.Chunk(Number, number);
+        (byte[] content, int bytes) = await objects.ReadWithSizeAsync(name, token).ConfigureAwait(false);
+        return new StoredChunk(number, Parse(name, content, previous: null), bytes);
+    }
+
+    private ChunkObject Parse(string name, byte[] content, ChunkObject? previous)
+    {
+        ChunkObject chunk = ChunkObject.Parser.ParseFrom(content);
+        return chunk.TimelineId == record.Id && (previous is null || previous.Id == chunk.PreviousId)
+            ? chunk
+            : throw ArchiveException.Damaged(name, "belongs to another history");
+    }
 }
 
-/// <summary>What a timeline holds.</summary>
-/// <param name="Reader">Reads it.</param>
-/// <param name="Ranges">Its usable bases, oldest first.</param>
-/// <param name="LastChunk">The highest number of a chunk; 0 for none.</param>
-/// <param name="ChangedAt">When that chunk was written, by the store's clock.</param>
-internal sealed record TimelineContent(
-    TimelineReader Reader, IReadOnlyList<BaseRange> Ranges, ulong LastChunk, DateTimeOffset ChangedAt)
+/// <summary>A chunk with its number and its stored size.</summary>
+internal sealed record StoredChunk(ulong Number, ChunkObject Content, int Bytes)
 {
-    /// <summary>The newest base, if its log reaches the end of the timeline.</summary>
-    public BaseRange? Complete => Ranges.LastOrDefault(range => range.LastChunk == LastChunk);
+    /// <summary>The size of the log through it, which the next chunk records.</summary>
+    public LogSize SizeThrough => new()
+    {
+        FromChunk = Content.SizeBefore?.FromChunk ?? Number,
+        Bytes = (Content.SizeBefore?.Bytes ?? 0) + Bytes,
+    };
 }
-
-/// <summary>A base, and the end of the unbroken log after it.</summary>
-internal sealed record BaseRange(
-    BaseObject Base, DateTimeOffset CreatedAt, ulong LastChunk, ulong LastIndex, RestorePoint LastPoint);

@@ -14,6 +14,7 @@ public sealed class ArchiveOptions
         (TimeSpan.FromSeconds(0.1), TimeSpan.FromMinutes(1));
     private static readonly (TimeSpan Min, TimeSpan Max) RestoreDelays =
         (TimeSpan.FromMilliseconds(1), TimeSpan.FromDays(1));
+    private static readonly (TimeSpan Min, TimeSpan Max) Skews = (TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
 
     /// <summary>
     /// An existing directory that all members share, <c>s3://BUCKET/PREFIX</c> or <c>azblob://CONTAINER/PREFIX</c>.
@@ -60,6 +61,15 @@ public sealed class ArchiveOptions
     /// </summary>
     public long MaxBacklogBytes { get; set; } = 4L << 30;
 
+    /// <summary>
+    /// How far a member's clock may differ from the store's: 1 second to 1 day, and 2 seconds by default. Beyond that
+    /// its health is Degraded, and the writes that it leads cannot be restored by time. Null trusts the member's clock.
+    /// </summary>
+    public TimeSpan? MaxClockSkew { get; set; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>The wall clock that dates restore points.</summary>
+    internal Func<DateTimeOffset> WallClock { get; set; } = TimeProvider.System.GetUtcNow;
+
     /// <summary>The assembly-qualified name of a store with a constructor that takes the URL; empty for none.</summary>
     internal string StoreClass { get; set; } = "";
 
@@ -96,6 +106,7 @@ public sealed class ArchiveOptions
             RestoreAfter = reader.Duration("harmony.archive.restore-after", RestoreDelays.Min, RestoreDelays.Max),
             UploadInterval = reader.Duration("harmony.archive.upload-interval", Intervals.Min, Intervals.Max),
             MaxBacklogBytes = reader.Bytes("harmony.archive.max-backlog-bytes", 1, long.MaxValue),
+            MaxClockSkew = reader.DurationOrOff("harmony.archive.max-clock-skew", Skews.Min, Skews.Max),
         };
         try
         {
@@ -153,6 +164,7 @@ public sealed class ArchiveOptions
             (IsOutside(Retention, Retentions), "harmony.archive.retention must be from 1h to 3650d."),
             (IsOutside(RestoreAfter, RestoreDelays), "harmony.archive.restore-after must be from 1ms to 1d."),
             (IsOutside(UploadInterval, Intervals), "harmony.archive.upload-interval must be from 100ms to 1m."),
+            (IsOutside(MaxClockSkew ?? Skews.Min, Skews), "harmony.archive.max-clock-skew must be from 1s to 1d."),
             (MaxBacklogBytes < 1, "harmony.archive.max-backlog-bytes must be positive."),
         ];
         return checks.Where(check => check.IsWrong).Select(check => check.Text);

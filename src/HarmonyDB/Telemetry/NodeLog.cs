@@ -234,6 +234,13 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 45, Level = LogLevel.Error, Message = "{Reason} This cluster begins a new timeline.")]
     public partial void ArchiveTimelineEnded(string reason);
 
+    /// <summary>The last upload of a graceful stop has failed.</summary>
+    [LoggerMessage(
+        EventId = 47, Level = LogLevel.Error,
+        Message = "This node stops, and could not upload entries {First} to {Last} to the archive. {Cause} Keep its "
+            + "data directory until it or another member has uploaded them.")]
+    public partial void ArchiveIncomplete(ulong first, ulong last, string cause);
+
     /// <summary>A base is complete.</summary>
     [LoggerMessage(
         EventId = 46, Level = LogLevel.Information,

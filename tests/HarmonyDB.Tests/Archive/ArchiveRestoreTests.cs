@@ -74,7 +74,23 @@ public sealed class ArchiveRestoreTests(RecordedArchive recorded) : IClassFixtur
             };
             _ = content is not null && _bucket.Objects.TryAdd(name, (content, intact.CreatedAt));
 
-            await FailsAsync(new(), ArchiveFailure.Damaged, name);
+            ArchiveStatus status = await _scenario.Open(_bucket).StatusAsync();
+            if (damage is "truncated" or "removed")
+            {
+                Assert.False(status.IsHealthy);
+                Assert.Contains(status.Problems, problem => problem.Contains(name, StringComparison.Ordinal));
+            }
+
+            // The older base takes the place of one whose damage shows in the listing.
+            if (name.Contains("part", StringComparison.Ordinal) && damage != "flipped")
+            {
+                Assert.Equal(6, await CountAsync(new()));
+            }
+            else
+            {
+                await FailsAsync(new(), ArchiveFailure.Damaged, name);
+            }
+
             Assert.Equal(2, await CountAsync(new() { Time = recorded.Marks[1].Time }));
             _bucket.Objects[name] = intact;
         }

@@ -16,6 +16,9 @@ internal sealed class ArchiveScenario : IDisposable
 
     public MemoryBucket Bucket { get; } = new();
 
+    /// <summary>How long restores and pruning retry a request.</summary>
+    public TimeSpan RetryTime { get; init; }
+
     public HarmonyArchive Archive => Open(Bucket);
 
     public static Readiness HealthOf(TestNode node) => ((HarmonyDb)node.Database).Readiness;
@@ -39,7 +42,10 @@ internal sealed class ArchiveScenario : IDisposable
     }
 
     public HarmonyArchive Open(MemoryBucket bucket, params string[] keys) =>
-        new(new ArchiveOptions { Store = new MemoryArchiveStore(bucket.Url), Keys = keys is [] ? [Key] : keys });
+        new(new ArchiveOptions { Store = new MemoryArchiveStore(bucket.Url), Keys = keys is [] ? [Key] : keys })
+        {
+            RetryTime = RetryTime,
+        };
 
     public string Hocon(string more = "") => $$"""
         harmony.archive {

@@ -161,8 +161,8 @@ public sealed class ArchiveUploadTests : IDisposable
         Assert.Equal("first current, fork rejected", await _scenario.TimelinesAsync());
         Assert.Equal(1, await _scenario.CountAsync());
 
-        // Even a takeover by mistake does not end production's backups.
-        await _scenario.Archive.TakeOverAsync(copy.Member.ClusterId);
+        // Even a forced takeover does not end production's backups.
+        await _scenario.Archive.TakeOverAsync(copy.Member.ClusterId, force: true, default);
         await DegradedAsync(live, "writes timeline 4");
         await live.Database.MarkArchiveAsync("still-live");
         Assert.Equal(1, await _scenario.CountAsync(new() { Timeline = 4 }));

@@ -6,20 +6,23 @@ using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Archive;
 
-/// <summary>An archive's store, with encryption and timeouts. Thread-safe.</summary>
+/// <summary>An archive's store, with encryption and deadlines. Thread-safe.</summary>
 /// <remarks>Every failure is an <see cref="ArchiveException"/>.</remarks>
 internal sealed class ArchiveObjects
 {
     /// <summary>The content of a part, and about that of a full chunk. Encoded, it fits a buffer of 4 MiB.</summary>
     public const int TargetBytes = 4_000_000;
 
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
+    /// <summary>How many parts of a base are uploaded at once. Each takes a buffer.</summary>
+    public const int ParallelParts = 4;
 
-    // The shared pool would keep a large buffer for each thread.
-    private readonly ArrayPool<byte> _buffers = ArrayPool<byte>.Create(4 << 20, maxArraysPerBucket: 2);
+    private readonly ArrayPool<byte> _buffers;
     private readonly IArchiveStore _store;
     private readonly ObjectCodec _codec;
+    private readonly StoreRequests _requests;
+    private readonly StoreRequests _singleRequests;
 
+    /// <summary>Opens a store for callers that report a failure at once, and try again by themselves.</summary>
     /// <exception cref="ConfigurationProblemException">The options are invalid.</exception>
     public ArchiveObjects(ArchiveOptions options)
     {
@@ -27,48 +30,76 @@ internal sealed class ArchiveObjects
             ? throw new ConfigurationProblemException(problems)
             : ArchiveStores.Open(options);
         _codec = new ObjectCodec(options);
+        _requests = _singleRequests = new StoreRequests(TimeSpan.Zero, null, TimeProvider.System);
+
+        // The shared pool would keep a large buffer for each thread. A chunk takes two.
+        _buffers = ArrayPool<byte>.Create(4 << 20, maxArraysPerBucket: ParallelParts + 2);
+    }
+
+    private ArchiveObjects(ArchiveObjects other, StoreRequests requests)
+    {
+        (_buffers, _store, _codec) = (other._buffers, other._store, other._codec);
+        (_requests, _singleRequests) = (requests, other._singleRequests);
     }
 
     /// <summary>A random id, never 0.</summary>
     public static ulong NewId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
 
-    /// <returns>False if the name exists.</returns>
-    public Task<bool> CreateAsync(string name, IMessage content, CancellationToken token)
+    /// <summary>The same store, for long work that must outlast an outage.</summary>
+    /// <param name="retryTime">How long each request is retried.</param>
+    /// <param name="notice">Learns of retries.</param>
+    public ArchiveObjects Retrying(TimeSpan retryTime, Action<string>? notice = null) =>
+        new(this, new StoreRequests(retryTime, notice, TimeProvider.System));
+
+    public Task<Creation> CreateAsync(string name, IMessage content, CancellationToken token)
     {
         int length = content.CalculateSize();
         byte[] buffer = _buffers.Rent(length);
         content.WriteTo(buffer.AsSpan(0, length));
-        Task<bool> created = CreateAsync(name, buffer.AsSpan(0, length), token);
+        Task<Creation> created = CreateAsync(name, buffer.AsSpan(0, length), token);
         _buffers.Return(buffer);
         return created;
     }
 
-    /// <returns>False if the name exists.</returns>
-    public Task<bool> CreateAsync(string name, ReadOnlySpan<byte> content, CancellationToken token)
+    /// <summary>Encodes the content before it returns, and then uploads it.</summary>
+    public Task<Creation> CreateAsync(string name, ReadOnlySpan<byte> content, CancellationToken token)
     {
-        byte[] stored = _buffers.Rent(ObjectCodec.MaxEncodedBytes(content.Length));
-        int length = _codec.Encode(name, content, stored);
-        return RequestAsync($"create {name}", CreateEncodedAsync, token);
+        byte[] buffer = _buffers.Rent(ObjectCodec.MaxEncodedBytes(content.Length));
+        return UploadAsync(buffer.AsMemory(0, _codec.Encode(name, content, buffer)));
 
-        async Task<bool> CreateEncodedAsync(CancellationToken limited)
+        async Task<Creation> UploadAsync(ReadOnlyMemory<byte> stored)
         {
-            bool isCreated = await _store.CreateAsync(name, stored.AsMemory(0, length), limited).ConfigureAwait(false);
+            int attempts = 0;
+            bool isNew = await _requests.RunAsync(
+                $"create {name}",
+                stored.Length,
+                attempt =>
+                {
+                    Interlocked.Increment(ref attempts);
+                    return _store.CreateAsync(name, stored, attempt.Token);
+                },
+                token).ConfigureAwait(false);
 
-            // A request that failed may still read the buffer.
-            _buffers.Return(stored);
-            return isCreated;
+            // An attempt that failed may still read the buffer.
+            if (attempts == 1)
+            {
+                _buffers.Return(buffer);
+            }
+
+            return new Creation(isNew, stored.Length);
         }
     }
 
-    /// <returns>Null if the object does not exist.</returns>
-    public async Task<byte[]?> FindAsync(string name, CancellationToken token) =>
-        await RequestAsync($"read {name}", limited => _store.ReadAsync(name, limited), token).ConfigureAwait(false)
-            is { } stored
-            ? _codec.Decode(name, stored)
-            : null;
+    public async Task<bool> ExistsAsync(string name, CancellationToken token) =>
+        await DownloadAsync(name, token).ConfigureAwait(false) is not null;
+
+    public async Task<(byte[] Content, int StoredBytes)> ReadWithSizeAsync(string name, CancellationToken token) =>
+        await DownloadAsync(name, token).ConfigureAwait(false) is { } stored
+            ? (_codec.Decode(name, stored), stored.Length)
+            : throw ArchiveException.Damaged(name, "is missing");
 
     public async Task<byte[]> ReadAsync(string name, CancellationToken token) =>
-        await FindAsync(name, token).ConfigureAwait(false) ?? throw ArchiveException.Damaged(name, "is missing");
+        (await ReadWithSizeAsync(name, token).ConfigureAwait(false)).Content;
 
     public async Task<T> ReadAsync<T>(string name, MessageParser<T> parser, CancellationToken token)
         where T : IMessage<T> => parser.ParseFrom(await ReadAsync(name, token).ConfigureAwait(false));
@@ -113,58 +144,75 @@ internal sealed class ArchiveObjects
     /// <summary>The result of a query over the objects under a prefix.</summary>
     public Task<List<T>> ListAsync<T>(
         string prefix, Func<IAsyncEnumerable<ArchiveObject>, IAsyncEnumerable<T>> query, CancellationToken token) =>
-        RequestAsync(
+        _requests.RunAsync(
             prefix.Length == 0 ? "list its objects" : $"list {prefix}",
-            limited => query(_store.ListAsync(prefix, limited).Where(found => ObjectNames.IsValid(found.Name)))
-                .ToListAsync(limited).AsTask(),
-            token,
-            timeouts: prefix.EndsWith("/log/", StringComparison.Ordinal) ? 30 : 1);
+            bytes: 0,
+            attempt => query(EnumerateAsync(prefix, attempt)).ToListAsync(attempt.Token).AsTask(),
+            token);
 
     public async Task<bool> AnyAsync(string prefix, CancellationToken token) =>
         await ListAsync(prefix, all => all.Take(1), token).ConfigureAwait(false) is [_];
 
-    public Task DeleteAsync(string name, CancellationToken token) => RequestAsync(
+    public Task DeleteAsync(string name, CancellationToken token) => DeleteAsync(_requests, name, token);
+
+    /// <summary>Deletes an object that may be immutable, or that these credentials may not delete.</summary>
+    public async Task<bool> TryDeleteAsync(string name, CancellationToken token)
+    {
+        Task deletion = DeleteAsync(_singleRequests, name, token);
+        await deletion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return deletion.IsCompletedSuccessfully;
+    }
+
+    /// <summary>Checks that the store refuses to overwrite an object, and reads its clock.</summary>
+    public async Task<StoreTime> ProbeAsync(CancellationToken token)
+    {
+        string name = $"{ObjectNames.Scratch}{NewId():x16}";
+        long sentAt = TimeProvider.System.GetTimestamp();
+        await CreateAsync(name, "first"u8, token).ConfigureAwait(false);
+        long respondedAt = TimeProvider.System.GetTimestamp();
+        bool overwrites = (await CreateAsync(name, "second"u8, token).ConfigureAwait(false)).IsNew;
+        List<ArchiveObject> listed = await ListAsync(ObjectNames.Scratch, all => all.Where(o => o.Name == name), token)
+            .ConfigureAwait(false);
+
+        // Pruning removes the probes that remain.
+        await TryDeleteAsync(name, token).ConfigureAwait(false);
+        return !overwrites && listed is [var probe] ? new(probe.CreatedAt, sentAt, respondedAt) : throw Unsuitable();
+    }
+
+    private static ArchiveException Unsuitable() => new(
+        ArchiveFailure.Unavailable,
+        "The archive's store overwrites objects, or does not list new ones. Use one that supports If-None-Match.");
+
+    private Task<byte[]?> DownloadAsync(string name, CancellationToken token) => _requests.RunAsync(
+        $"read {name}",
+        ObjectNames.IsLarge(name) ? TargetBytes : 0,
+        attempt => _store.ReadAsync(name, attempt.Token),
+        token);
+
+    private Task<bool> DeleteAsync(StoreRequests requests, string name, CancellationToken token) => requests.RunAsync(
         $"delete {name}",
-        async limited =>
+        bytes: 0,
+        async attempt =>
         {
-            await _store.DeleteAsync(name, limited).ConfigureAwait(false);
+            await _store.DeleteAsync(name, attempt.Token).ConfigureAwait(false);
             return true;
         },
         token);
 
-    /// <summary>Checks that the store refuses to overwrite an object.</summary>
-    /// <returns>The time by the store's clock.</returns>
-    public async Task<DateTimeOffset> ProbeAsync(CancellationToken token)
+    private async IAsyncEnumerable<ArchiveObject> EnumerateAsync(string prefix, StoreRequests.Attempt attempt)
     {
-        string name = $"{ObjectNames.Scratch}{NewId():x16}";
-        await CreateAsync(name, "first"u8, token).ConfigureAwait(false);
-        bool overwrites = await CreateAsync(name, "second"u8, token).ConfigureAwait(false);
-        List<ArchiveObject> listed = await ListAsync(ObjectNames.Scratch, all => all.Where(o => o.Name == name), token)
-            .ConfigureAwait(false);
-
-        // Nodes need no right to delete. Pruning removes the probes that remain.
-        await DeleteAsync(name, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !overwrites && listed is [var probe] ? probe.CreatedAt : throw new ArchiveException(
-            ArchiveFailure.Unavailable,
-            "The archive's store overwrites objects, or does not list new ones. Use one that supports If-None-Match.");
-    }
-
-    // On the pool, because a store may block or ignore its token: a mounted directory can hang.
-    private static async Task<T> RequestAsync<T>(
-        string action, Func<CancellationToken, Task<T>> request, CancellationToken token, int timeouts = 1)
-    {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
-        timeout.CancelAfter(timeouts * RequestTimeout);
-        CancellationToken limited = timeout.Token;
-        try
+        await foreach (ArchiveObject found in _store.ListAsync(prefix, attempt.Token).ConfigureAwait(false))
         {
-            return await Task.Run(() => request(limited), limited).WaitAsync(limited).ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            token.ThrowIfCancellationRequested();
-            string cause = limited.IsCancellationRequested ? "The request timed out." : e.Message;
-            throw new ArchiveException(ArchiveFailure.Unavailable, $"The archive cannot {action}: {cause}", e);
+            attempt.Renew();
+            if (ObjectNames.IsValid(found.Name))
+            {
+                yield return found;
+            }
         }
     }
+
+    /// <summary>The result of creating an object.</summary>
+    /// <param name="IsNew">False if the name existed, also because an earlier attempt's response was lost.</param>
+    /// <param name="StoredBytes">The size of what was sent.</param>
+    internal readonly record struct Creation(bool IsNew, int StoredBytes);
 }

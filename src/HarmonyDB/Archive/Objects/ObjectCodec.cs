@@ -8,6 +8,9 @@ namespace HarmonyDB.Archive;
 /// <summary>Compresses, encrypts and authenticates objects. docs/format.md has the layout. Thread-safe.</summary>
 internal sealed class ObjectCodec(ArchiveOptions options)
 {
+    /// <summary>No stored object is smaller.</summary>
+    public const int MinBytes = HeaderBytes + TagBytes;
+
     private const byte Version = 1;
     private const int VersionAt = 4;
     private const int HeaderBytes = 49;
@@ -66,7 +69,7 @@ internal sealed class ObjectCodec(ArchiveOptions options)
     /// <exception cref="ArchiveException">It is damaged, or no key fits.</exception>
     public byte[] Decode(string name, Span<byte> stored)
     {
-        if (stored.Length < HeaderBytes + TagBytes || !stored.StartsWith(Magic))
+        if (stored.Length < MinBytes || !stored.StartsWith(Magic))
         {
             throw ArchiveException.Damaged(name, "is truncated, or was not written by HarmonyDB");
         }

@@ -8,7 +8,7 @@ internal static class ObjectNames
 {
     public const string Catalogs = "catalog/";
 
-    /// <summary>Probes and unfinished files.</summary>
+    /// <summary>Probes, pings and unfinished files.</summary>
     public const string Scratch = "scratch/";
 
     public static string Catalog(ulong number) => $"{Catalogs}{number:d6}";
@@ -31,6 +31,12 @@ internal static class ObjectNames
     public static string Mark(int timeline, MarkObject mark) => $"{Marks(timeline)}{mark.Index:d15}-{mark.Id:x16}";
 
     public static string Expiries(int timeline) => $"{timeline}/expired/";
+
+    /// <summary>Asks the cluster that uploaded this point last for another upload.</summary>
+    public static string Ping(int timeline, RestorePoint? last) => $"{Scratch}ping-{timeline}-{last?.Index ?? 0}";
+
+    /// <summary>Whether it names a chunk or a part, which can have megabytes.</summary>
+    public static bool IsLarge(string name) => name.Split('/') is [_, "log" or "part", _];
 
     public static string Attempt(BaseObject manifest) => $"{manifest.Index:d15}-{manifest.Attempt:x16}";
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Google.Protobuf;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Files;
@@ -52,13 +53,25 @@ internal sealed class NewCluster
         NodeFiles.LogPath(directory),
         new LogOptions { OwnerId = StoredIdentity.LogOwnerOf(birthId), SegmentBytes = SegmentBytes });
 
+    /// <summary>Makes a state that of a new cluster. Archives replay this, so its effect must never change.</summary>
+    public static void Apply(KeyspaceStateMachine keyspace, Founding founding)
+    {
+        ulong index = keyspace.AppliedIndex + 1;
+        using ApplyBatch batch = keyspace.BeginApply();
+        batch.ApplyConfiguration(index, founding.Configuration.Span);
+        batch.RaiseRevision(founding.RevisionStep, founding.Compacts);
+        batch.BeginCluster(founding.ClusterId);
+        batch.Commit();
+    }
+
     /// <summary>
     /// Applies the new configuration as the store's next entry, makes that durable, and starts the log after it.
     /// </summary>
     /// <param name="store">The store.</param>
     /// <param name="log">The log. Its entries are discarded.</param>
     /// <param name="clusterVersion">The cluster version to start at.</param>
-    public void Found(Store store, SegmentedLog log, int clusterVersion)
+    /// <returns>What it applied.</returns>
+    public Founding Found(Store store, SegmentedLog log, int clusterVersion)
     {
         var keyspace = new KeyspaceStateMachine(store);
         ulong index = keyspace.AppliedIndex + 1;
@@ -68,14 +81,14 @@ internal sealed class NewCluster
         Lineage lineage = source.Restored(index, keyspace.StateHash.Value);
         ClusterConfiguration configuration = _configuration.WithVersion(clusterVersion)
             .WithLineage(lineage with { Restores = Math.Max(lineage.Restores, _options.MinRestores) });
-        long bump = _options.BumpRevision + (_options.AdvanceRevision ? StepToClock(keyspace.Revision) : 0);
-        using (ApplyBatch batch = keyspace.BeginApply())
+        var founding = new Founding
         {
-            batch.ApplyConfiguration(index, configuration.ToPayload());
-            batch.RaiseRevision(bump, _options.MarkCompacted || _options.AdvanceRevision);
-            batch.BeginCluster(_configuration.ClusterId);
-            batch.Commit();
-        }
+            ClusterId = _configuration.ClusterId,
+            Configuration = ByteString.CopyFrom(configuration.ToPayload()),
+            RevisionStep = _options.BumpRevision + (_options.AdvanceRevision ? StepToClock(keyspace.Revision) : 0),
+            Compacts = _options.MarkCompacted || _options.AdvanceRevision,
+        };
+        Apply(keyspace, founding);
 
         // Into both meta pages: the log will not reach back to an older state.
         store.Checkpoint();
@@ -87,6 +100,7 @@ internal sealed class NewCluster
         ulong term = log.HardState.Term + 1;
         log.Reset(keyspace.AppliedIndex, term, new LogHardState(term, 0, keyspace.AppliedIndex));
         log.Close();
+        return founding;
     }
 
     // No cluster makes a revision each microsecond. So only a clock that is behind can be below the revision.

@@ -31,6 +31,9 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
     /// <summary>How often a member reads the catalog and the manifests: each minute by default.</summary>
     public TimeSpan SurveyInterval => 12 * options.UploadInterval;
 
+    /// <summary>The store for a base or a restore. It retries each request, for five minutes by default.</summary>
+    public ArchiveObjects RetryingObjects() => objects.Retrying(60 * options.UploadInterval, log.ArchiveDegraded);
+
     /// <summary>Reads the store.</summary>
     public AppliedState Read() => node.Read(read =>
     {
@@ -47,9 +50,13 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
         await node.Gateway.WriteAsync(new Command { Mark = mark }, request, token).ConfigureAwait(false);
         if (!node.View.IsLeader)
         {
-            await node.Gateway.ReadIndexAsync(request.Timeout, token).ConfigureAwait(false);
+            await CatchUpAsync(token).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Waits until this member has applied all that is committed.</summary>
+    public async Task CatchUpAsync(CancellationToken token) =>
+        await node.Gateway.ReadIndexAsync(node.Settings.Limits.RequestTimeout, token).ConfigureAwait(false);
 
     /// <summary>Reads applied entries, about as many bytes as given and at least one entry.</summary>
     /// <returns>Fewer or none if the log no longer has them.</returns>
@@ -85,6 +92,9 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
 /// </param>
 internal sealed record AppliedState(ulong Index, ulong Hash, ArchiveRecord Record, ArchiveProgress? Progress)
 {
+    /// <summary>Whether the data has changed since the last uploaded point.</summary>
+    public bool HasUnarchivedWrites => Hash != Progress?.Point?.Hash;
+
     /// <summary>Whether the log has a restore point that is not uploaded.</summary>
     public bool IsUploadDue => Record.Point?.Index > (Progress?.Point?.Index ?? 0);
 

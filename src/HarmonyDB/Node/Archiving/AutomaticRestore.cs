@@ -29,7 +29,7 @@ internal sealed class AutomaticRestore(ArchiveSource source)
             return;
         }
 
-        ArchiveContent archive = await ArchiveContent.ReadAsync(source.Objects, token).ConfigureAwait(false);
+        ArchiveContent archive = await ArchiveContent.ReadAsync(source.RetryingObjects(), token).ConfigureAwait(false);
         if (archive.Timelines is [] && Settings.Joins)
         {
             throw new ArchiveException(
@@ -43,7 +43,7 @@ internal sealed class AutomaticRestore(ArchiveSource source)
             return;
         }
 
-        TimeSpan quiet = await source.Objects.ProbeAsync(token).ConfigureAwait(false) - archive.ChangedAt;
+        TimeSpan quiet = (await source.Objects.ProbeAsync(token).ConfigureAwait(false)).At - archive.ChangedAt;
         if (quiet < source.Options.RestoreAfter)
         {
             throw new ArchiveException(
@@ -90,10 +90,11 @@ internal sealed class AutomaticRestore(ArchiveSource source)
             .RunAsync(archive, StagedDirectory.PathIn(Settings.DataDirectory), options, token).ConfigureAwait(false);
 
         // A node with data may have appeared meanwhile, or the old cluster may have returned.
-        ArchiveContent after = await ArchiveContent.ReadAsync(source.Objects, token).ConfigureAwait(false);
+        ArchiveContent after = await ArchiveContent.ReadAsync(archive.Objects, token).ConfigureAwait(false);
         if (source.Node.View.AwaitsArchive && after.ChangedAt == archive.ChangedAt)
         {
-            await archive.Catalog.TakeOverAsync(restored.Member.ClusterId, null, token).ConfigureAwait(false);
+            await archive.Catalog.TakeOverAsync(restored.Member.ClusterId, restored.Source, token)
+                .ConfigureAwait(false);
             MarkOf(restored.Member.ClusterId).Set();
             StagedDirectory.Commit(new SystemDisk(), Settings.DataDirectory);
             source.Node.Fail(new PartFailed("All data directories were empty", new RestoredException(

@@ -17,34 +17,35 @@ internal sealed class NodeArchive
     /// <summary>How often the loops look for work.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(200);
 
-    private static readonly TimeSpan PointInterval = TimeSpan.FromMilliseconds(900);
-    private static readonly TimeSpan IdlePointInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PruneInterval = TimeSpan.FromHours(6);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LastPointTimeout = TimeSpan.FromSeconds(1);
 
+    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _flushed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string?[] _failures = new string?[Enum.GetValues<Job>().Length];
     private readonly LocalNode _node;
     private readonly ArchiveSource _source;
+    private readonly ArchiveClock _clock;
+    private readonly PointWriter _points;
+    private readonly UploadMonitor _monitor;
     private readonly TimelineKeeper _timelines;
     private readonly LogUploader _log;
-    private readonly BaseUploader _bases;
+    private readonly BaseScheduler _bases;
     private readonly AutomaticRestore _restore;
-    private volatile AppliedState? _state;
-    private volatile bool _isStalled;
-    private volatile bool _isStopping;
-    private TimeSpan _advancedAt;
-    private TimeSpan _pointAt;
     private TimeSpan _nextPrune;
     private TimeSpan _nextWarning;
 
     public NodeArchive(ArchiveSource source)
     {
         (_source, _node) = (source, source.Node);
-        _timelines = new TimelineKeeper(source);
-        _log = new LogUploader(source, _timelines);
-        _bases = new BaseUploader(source);
+        _clock = new ArchiveClock(source);
+        _points = new PointWriter(source, _clock);
+        _monitor = new UploadMonitor(source, _clock);
+        _timelines = new TimelineKeeper(source, _clock);
+        _log = new LogUploader(source, _timelines, _clock);
+        _bases = new BaseScheduler(source, _timelines, _clock);
         _restore = new AutomaticRestore(source);
         _nextPrune = 10 * source.SurveyInterval;
         Hold = new LogHold(0, source.Options.MaxBacklogBytes);
@@ -67,26 +68,28 @@ internal sealed class NodeArchive
     public int? Timeline => _timelines.Timeline?.Number;
 
     /// <summary>What can be restored from that timeline; null if nothing, or if that is not known yet.</summary>
-    public ArchiveRange? Restorable => _bases.Oldest is { } first && BasedProgress is { Point: { } last } progress
+    public ArchiveRange? Restorable => _bases.Oldest is { } first
+        && _monitor.State is { Record.HasBase: true, Progress: { Point: { } last } progress }
         && first.TimelineId == progress.TimelineId
         ? new ArchiveRange(first.Point.At, last.At, first.Point.Index, progress.Through)
         : null;
 
     /// <summary>What is wrong, with the remedy; null if nothing.</summary>
-    public string? Problem => _restore.Activity ?? Fault
-        ?? (Restorable is null ? "No base of the archive is known yet, so nothing can be restored." : null);
+    public string? Problem => _restore.Activity ?? Fault ?? (Restorable is null ? MissingBase : null);
 
-    private ArchiveProgress? BasedProgress => _state is { Record.HasBase: true } state ? state.Progress : null;
+    private string MissingBase => _monitor.State is { Record: { HasBase: false, LostIndex: > 0 } }
+        ? "The archive has lost objects. The newest writes can be restored again once a new base is uploaded."
+        : "No base of the archive is known yet, so nothing can be restored.";
+
+    private bool IsInCharge => _node.View.IsLeader || _points.IsStandingIn;
+
+    private bool CanUpload => _node.Incarnation.IsServing && _node.Versions.KnownVersion >= ClusterVersion.V4;
 
     private string? Fault =>
         _node.Incarnation.IsServing && _node.View.Configuration is { Version: < ClusterVersion.V4 }
             ? "The archive needs cluster version 4. Upgrade all members, then run: harmony upgrade finalize."
-            : _timelines.Problem ?? _failures.FirstOrDefault(failure => failure is not null) ?? Lag;
-
-    private string? Lag => _state is { Progress.Point: { } uploaded } state
-        && (_isStalled || state.Record.Point.At - uploaded.At > IdlePointInterval + _source.Patience)
-            ? $"The archive lags: it ends at {ArchiveRange.Format(uploaded.At)}. See the leader's health."
-            : null;
+            : _timelines.Problem ?? _failures.FirstOrDefault(failure => failure is not null)
+                ?? _clock.Problem ?? _monitor.Problem;
 
     /// <summary>Adds the archive to a node's health. It never takes a node that serves out of service.</summary>
     public Readiness Judge(ReplicaView view)
@@ -110,9 +113,7 @@ internal sealed class NodeArchive
         using var meter = new Meter(NodeMetrics.MeterName, null, [new("node", _node.Settings.Name)]);
         meter.CreateObservableGauge(
             "harmonydb.archive.age",
-            () => new Measurement<double>(
-                (TimeProvider.System.GetUtcNow() - BasedProgress?.Point?.At ?? _node.Clock()).TotalSeconds,
-                _source.Log.Metrics.Tags),
+            () => new Measurement<double>(_monitor.Age.TotalSeconds, _source.Log.Metrics.Tags),
             "s",
             "Age of the archive's newest restorable point; without one, the time since the node started.");
         meter.CreateObservableGauge(
@@ -122,28 +123,50 @@ internal sealed class NodeArchive
             "1 while the archive needs attention. The node's health and log say why.");
         CancellationToken token = stopping.Token;
         TimeSpan retry = _source.Options.UploadInterval;
+        var auditor = new ArchiveAuditor(_source);
         var loops = Task.WhenAll(
             LoopAsync(Job.Restore, _restore.StepAsync, 2 * retry, token),
             LoopAsync(Job.Points, ObserveAsync, Tick, token),
-            LoopAsync(Job.Log, UploadAsync, retry, token),
-            LoopAsync(Job.Bases, stop => _bases.StepAsync(_timelines.Timeline, stop), _source.Patience, token),
-            LoopAsync(Job.Audit, new ArchiveAuditor(_source).StepAsync, retry, token),
+            LoopAsync(Job.Log, stop => _log.StepAsync(IsInCharge, _monitor.IsStalled, stop), retry, token),
+            LoopAsync(Job.Bases, _bases.StepAsync, _source.Patience, token),
+            LoopAsync(Job.Audit, stop => auditor.StepAsync(IsInCharge, stop), retry, token),
             LoopAsync(Job.Pruning, PruneAsync, 10 * _source.SurveyInterval, token));
-        await _node.Completion.ConfigureAwait(false);
+        await Task.WhenAny(_node.Completion, _stopping.Task).ConfigureAwait(false);
         await stopping.CancelAsync().ConfigureAwait(false);
         await loops.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_node.Completion.IsCompleted && CanUpload && !_timelines.IsExcluded)
+        {
+            await UploadLastAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        _flushed.SetResult();
     }
 
-    /// <summary>Uploads all that is applied, before a graceful stop. It gives up after a few seconds.</summary>
+    /// <summary>Ends the jobs and uploads all that is applied, before a graceful stop. It takes seconds.</summary>
     public async Task FlushAsync()
     {
-        if (_timelines.Timeline is not null && _failures[(int)Job.Log] is null)
+        _stopping.TrySetResult();
+        await _flushed.Task.WaitAsync(StopTimeout + LastPointTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Uploads a base from this member, and returns once it is restorable.</summary>
+    /// <param name="token">Ends the wait, but not the upload.</param>
+    /// <exception cref="ArchiveException">The archive cannot be written, or the node stops.</exception>
+    public async Task<BaseObject> UploadBaseAsync(CancellationToken token)
+    {
+        if (_timelines.Timeline is null)
         {
-            using var timeout = new CancellationTokenSource(StopTimeout / 3);
-            await SetPointAsync(isForced: true, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _isStopping = true;
-            await _flushed.Task.WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new ArchiveException(
+                _timelines.IsExcluded ? ArchiveFailure.Conflict : ArchiveFailure.Unavailable,
+                Fault ?? "This member has not found its timeline in the archive yet. Try again in a few seconds.");
         }
+
+        Task<BaseObject> upload = _bases.RequestAsync();
+        await Task.WhenAny(upload, _flushed.Task).WaitAsync(token).ConfigureAwait(false);
+        return upload is { IsCompleted: true, IsCanceled: false }
+            ? await upload.ConfigureAwait(false)
+            : throw new ArchiveException(ArchiveFailure.Unavailable, "This member stops. Use another.");
     }
 
     private async Task LoopAsync(Job job, Func<CancellationToken, Task> step, TimeSpan retry, CancellationToken token)
@@ -155,8 +178,7 @@ internal sealed class NodeArchive
             pause = Tick;
             try
             {
-                if (job == Job.Restore
-                    || (_node.Incarnation.IsServing && _node.Versions.KnownVersion >= ClusterVersion.V4))
+                if (job == Job.Restore || CanUpload)
                 {
                     await step(token).ConfigureAwait(false);
                     _failures[(int)job] = null;
@@ -192,48 +214,54 @@ internal sealed class NodeArchive
 
     private Task ObserveAsync(CancellationToken token)
     {
-        (AppliedState state, TimeSpan now) = (_source.Read(), _node.Clock());
-        _advancedAt = state.IsUploadDue && Equals(state.Progress, _state?.Progress) ? _advancedAt : now;
-        (_state, _isStalled) = (state, now - _advancedAt > _source.Patience);
+        AppliedState state = _source.Read();
+        _monitor.Observe(state);
+
+        // A restored cluster's timeline may begin with its first entry.
+        ulong through = state.Progress?.Through
+            ?? (_node.View.Configuration?.Lineage.RestoredIndex is { } restored and > 0 ? restored : state.Index);
 
         // The free space falls as the log grows, so the log stops at half of what it could take.
         long maxBytes = Math.Min(_source.Options.MaxBacklogBytes, _node.Files.MeasureSpace().DiskFreeBytes);
-        Hold = _timelines.IsExcluded ? null : new LogHold((state.Progress?.Through ?? state.Index) + 1, maxBytes);
-        return SetPointAsync(isForced: false, token);
+        Hold = _timelines.IsExcluded ? null : new LogHold(through + 1, maxBytes);
+        return _timelines.IsExcluded ? Task.CompletedTask : _points.StepAsync(isStopping: false, token);
     }
 
-    private async Task SetPointAsync(bool isForced, CancellationToken token)
+    private async Task UploadLastAsync()
     {
-        if (!_node.View.IsLeader || _timelines.IsExcluded)
+        using var timeout = new CancellationTokenSource(StopTimeout);
+        using var pointTimeout = new CancellationTokenSource(LastPointTimeout);
+        await _points.StepAsync(isStopping: true, pointTimeout.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        AppliedState state = _source.Read();
+        Exception? failure = null;
+        for (TimeSpan pause = TimeSpan.Zero; !timeout.IsCancellationRequested; pause = Tick)
         {
-            return;
+            await Task.Delay(pause).ConfigureAwait(false);
+            Task upload = _log.FinishAsync(timeout.Token);
+            await upload.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            failure = upload.Exception?.InnerException ?? failure;
+            if (_log.Through >= state.Index || _timelines.IsExcluded || !state.HasUnarchivedWrites)
+            {
+                return;
+            }
+
+            // Only the leader can begin a timeline, which takes several steps.
+            if (upload.IsFaulted ? StoreRequests.IsPermanent(failure?.InnerException) : !_node.View.IsLeader)
+            {
+                break;
+            }
         }
 
-        (AppliedState state, TimeSpan now) = (_source.Read(), _node.Clock());
-        if (isForced || state.Record.Point is not { } last || state.Record.FlushIndex > last.Index
-            || now - _pointAt >= (state.Hash == last.Hash ? IdlePointInterval : PointInterval))
-        {
-            // The time is taken after the state, and rounded up: a point holds nothing that is later than its time.
-            long time = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() + 1;
-            var point = new RestorePoint { Index = state.Index, Hash = state.Hash, Time = time };
-            await _source.MarkAsync(new MarkCommand { Point = point }, token).ConfigureAwait(false);
-            _pointAt = now;
-        }
-    }
-
-    private async Task UploadAsync(CancellationToken token)
-    {
-        bool isLast = _isStopping && !_flushed.Task.IsCompleted;
-        await _log.StepAsync(_isStalled, isLast, token).ConfigureAwait(false);
-        if (isLast)
-        {
-            _flushed.SetResult();
-        }
+        _source.Log.ArchiveIncomplete(
+            Math.Max(_log.Through, state.Progress?.Through ?? 0) + 1,
+            state.Index,
+            failure?.Message ?? Fault ?? "The upload did not finish in time.");
     }
 
     private async Task PruneAsync(CancellationToken token)
     {
-        if (_source.Options.Prune && _node.View.IsLeader && _node.Clock() >= _nextPrune
+        if (_source.Options.Prune && IsInCharge && _node.Clock() >= _nextPrune
             && _timelines is { Timeline: not null, Problem: null })
         {
             await ArchivePruner.RunAsync(_source.Objects, _source.Options.Retention, token).ConfigureAwait(false);

@@ -6,11 +6,10 @@ namespace HarmonyDB.Node;
 
 /// <summary>Finds the timeline that this cluster may write to. The leader begins one where that is allowed.</summary>
 /// <remarks>One call at a time. Any thread may read the properties.</remarks>
-internal sealed class TimelineKeeper(ArchiveSource source)
+internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
 {
     private TimeSpan _nextSurvey;
-    private (ulong? TimelineId, bool IsLeader) _surveyedAs;
-    private bool _isProbed;
+    private (ulong? TimelineId, bool IsInCharge) _surveyedAs;
 
     /// <summary>The timeline, as a new object after each reading of the catalog; null if there is none.</summary>
     public TimelineRecord? Timeline { get; private set; }
@@ -23,93 +22,190 @@ internal sealed class TimelineKeeper(ArchiveSource source)
 
     private ulong ClusterId => source.Node.View.Identity.ClusterId;
 
+    private uint Restores => source.Node.View.Configuration?.Lineage.Restores ?? 0;
+
     /// <summary>Makes the next call read the catalog.</summary>
     public void Invalidate() => _nextSurvey = TimeSpan.Zero;
 
     /// <summary>Reads the catalog if that is due, and takes the next step towards a timeline.</summary>
-    public async Task SurveyAsync(AppliedState state, CancellationToken token)
+    /// <param name="state">The applied state.</param>
+    /// <param name="isInCharge">Whether this member leads, or stands in for the leader.</param>
+    /// <param name="token">Cancels it.</param>
+    public async Task SurveyAsync(AppliedState state, bool isInCharge, CancellationToken token)
     {
-        (ArchiveProgress? progress, bool isLeader) = (state.Progress, source.Node.View.IsLeader);
-        if (source.Node.Clock() < _nextSurvey && _surveyedAs == (progress?.TimelineId, isLeader))
+        ArchiveProgress? progress = state.Progress;
+        if (source.Node.Clock() < _nextSurvey && _surveyedAs == (progress?.TimelineId, isInCharge))
         {
+            await ProbeIfDueAsync(token).ConfigureAwait(false);
             return;
         }
 
         Catalog catalog = await Catalog.ReadAsync(source.Objects, token).ConfigureAwait(false);
         TimelineRecord? own = catalog.Find(progress?.TimelineId ?? 0);
-        TimelineRecord? granted = await FindGrantAsync(catalog, own, token).ConfigureAwait(false);
+        TimelineRecord? granted = await FindGrantAsync(catalog, state, token).ConfigureAwait(false);
         IsExcluded = granted is null && catalog.Current is not null
             && (own is { State: State.Rejected } || catalog.Timelines.All(timeline => timeline.ClusterId != ClusterId));
-        if (!IsExcluded && !_isProbed)
-        {
-            await source.Objects.ProbeAsync(token).ConfigureAwait(false);
-            _isProbed = true;
-        }
-
-        Timeline = own is { State: State.Current or State.Forked } ? own : null;
-        Problem = Describe(catalog, own, progress);
-        _surveyedAs = (progress?.TimelineId, isLeader);
+        await ProbeIfDueAsync(token).ConfigureAwait(false);
+        Timeline = own is { IsLive: true } ? own : null;
+        Problem = IsExcluded ? DescribeExclusion(own) : Describe(catalog, own, progress);
+        _surveyedAs = (progress?.TimelineId, isInCharge);
         bool isSettled = IsExcluded || Timeline is not null;
         _nextSurvey = source.Node.Clock() + (isSettled ? source.SurveyInterval : source.Options.UploadInterval / 5);
-        if (isSettled || !isLeader)
+        if (!isSettled && isInCharge)
         {
-            return;
+            Invalidate();
+            Task step = granted is null
+                ? AcquireAsync(catalog, own, state, token)
+                : AcceptAsync(catalog, granted, state, token);
+            await step.ConfigureAwait(false);
         }
-
-        Invalidate();
-        if (granted is null && own is null && progress is { Chunk: 0 })
-        {
-            uint restores = source.Node.View.Configuration?.Lineage.Restores ?? 0;
-            await catalog.AddAsync(progress, restores, token).ConfigureAwait(false);
-            return;
-        }
-
-        string? loss = granted is not null || progress is null ? null
-            : own is null ? "The archive no longer has this cluster's timeline."
-            : "Another cluster has taken over the archive while this one runs.";
-        await BeginAsync(state, isFork: true, loss, token, granted?.Id).ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Commits that the cluster goes on in another timeline, unless it has changed timelines meanwhile.
+    /// Commits that the cluster goes on in another timeline, unless it has changed timelines meanwhile. If its log
+    /// reaches back to where the archive ends, the new one begins there.
     /// </summary>
-    /// <param name="state">The state that it begins after.</param>
-    /// <param name="isFork">False only if no other cluster has written to the present timeline.</param>
+    /// <param name="state">The applied state.</param>
     /// <param name="loss">What went wrong, for the log; null if nothing.</param>
     /// <param name="token">Cancels it.</param>
-    /// <param name="id">The timeline, if the catalog has it already.</param>
-    public Task BeginAsync(AppliedState state, bool isFork, string? loss, CancellationToken token, ulong? id = null)
+    public async Task BeginAsync(AppliedState state, string? loss, CancellationToken token)
     {
+        Catalog catalog = await Catalog.ReadAsync(source.Objects, token).ConfigureAwait(false);
+        TimelineRecord? parent = ParentIn(catalog, state.Progress?.TimelineId ?? 0);
+        TimelineEnd? end = await TimelineEnd.FindAsync(source, catalog, parent, token).ConfigureAwait(false);
+
+        // Without the entries to compare, the timeline must hold no chunk but those that this cluster has recorded.
+        bool isAsRecorded = state.Progress is { } recorded && parent?.Id == recorded.TimelineId
+            && (end?.Timeline.Id != recorded.TimelineId || end.Chunk.Number < recorded.Chunk
+                || end.Chunk.Content.Id == recorded.ChunkId);
+        ulong through = end is { IsOwnHistory: true } ? end.Index : state.Index;
+        await CommitAsync(state, ArchiveObjects.NewId(), through, !(end?.IsOwnHistory ?? isAsRecorded), token)
+            .ConfigureAwait(false);
         if (loss is not null)
         {
             source.Log.ArchiveTimelineEnded(loss);
         }
-
-        var next = new ArchiveProgress
-        {
-            ClusterId = ClusterId,
-            TimelineId = id ?? ArchiveObjects.NewId(),
-            ParentId = state.Record.Progress?.TimelineId ?? 0,
-            IsFork = isFork,
-            Through = state.Index,
-        };
-        return source.MarkAsync(new MarkCommand { Progress = next, Flush = true }, token);
     }
 
-    private async Task<TimelineRecord?> FindGrantAsync(Catalog catalog, TimelineRecord? own, CancellationToken token) =>
+    private static string? Describe(Catalog catalog, TimelineRecord? own, ArchiveProgress? progress)
+    {
+        if (own is null && progress is { Chunk: > 0 })
+        {
+            return "This member's archive lacks the cluster's timeline. All members must use the same bucket or "
+                + "directory.";
+        }
+
+        return catalog.Conflict is { } conflict ? $"{conflict} This cluster writes timeline {own?.Number}." : null;
+    }
+
+    private string DescribeExclusion(TimelineRecord? own)
+    {
+        const string Finding = "This cluster writes nothing to the archive, which belongs to another.";
+        if (own is null && Restores == 0)
+        {
+            return $"{Finding} This database began empty. If the other's volumes were lost, restore it: stop all "
+                + "nodes, move their data directories away, and run harmony archive restore URL --take-over. Otherwise "
+                + "give this database an archive of its own.";
+        }
+
+        return $"{Finding} Give it an archive of its own. Or, if it replaces that cluster: harmony archive choose URL "
+            + (own is null ? $"--cluster-id {ClusterId:x16}." : $"--timeline {own.Number}.");
+    }
+
+    private Task ProbeIfDueAsync(CancellationToken token) =>
+        IsExcluded ? Task.CompletedTask : clock.CompareIfDueAsync(token);
+
+    // A takeover's timeline for this cluster, which it has not begun or left.
+    private async Task<TimelineRecord?> FindGrantAsync(Catalog catalog, AppliedState state, CancellationToken token) =>
         catalog.Current is { Origin: Origin.Takeover } current && current.ClusterId == ClusterId
-        && current.Id != own?.Id
-        && !await source.Objects.AnyAsync(ObjectNames.Chunks(current.Number), token).ConfigureAwait(false)
+        && current.Id != state.Progress?.TimelineId && current.Id != state.Progress?.ParentId
+        && await IsEmptyAsync(current, token).ConfigureAwait(false)
             ? current
             : null;
 
-    private string? Describe(Catalog catalog, TimelineRecord? own, ArchiveProgress? progress) =>
-        IsExcluded
-            ? "This cluster writes nothing to the archive, which belongs to another. Give it an archive of its own. "
-                + "Or, if it replaces that cluster: harmony archive choose URL "
-                + (own is null ? $"--cluster-id {ClusterId:x16}." : $"--timeline {own.Number}.")
-        : own is null && progress is { Chunk: > 0 }
-            ? "This member's archive lacks the cluster's timeline. All members must use the same bucket or directory."
-        : catalog.Conflict is { } conflict ? $"{conflict} This cluster writes timeline {own?.Number}."
-        : null;
+    private async Task AcceptAsync(Catalog catalog, TimelineRecord granted, AppliedState state, CancellationToken token)
+    {
+        // A store that comes from an archived cluster still names that cluster's timeline.
+        if (granted is { Source: null, IsNewDatabase: false }
+            && catalog.Find(state.Record.Progress?.TimelineId ?? 0) is null)
+        {
+            await catalog.MarkNewDatabaseAsync(granted, token).ConfigureAwait(false);
+        }
+
+        await CommitAsync(state, granted.Id, granted.Source?.StartIndex ?? state.Index, isFork: true, token)
+            .ConfigureAwait(false);
+    }
+
+    private async Task AcquireAsync(Catalog catalog, TimelineRecord? own, AppliedState state, CancellationToken token)
+    {
+        if (own is null && state.Progress is { Chunk: 0 } committed)
+        {
+            await AddAsync(catalog, committed, token).ConfigureAwait(false);
+        }
+        else if (own is null)
+        {
+            string? loss = state.Progress is null ? null : "The archive no longer has this cluster's timeline.";
+            await BeginAsync(state, loss, token).ConfigureAwait(false);
+        }
+        else if (await AreLaterOnesAbandonedAsync(catalog, own, token).ConfigureAwait(false))
+        {
+            await catalog.ResumeAsync(own, token).ConfigureAwait(false);
+        }
+        else
+        {
+            await BeginAsync(state, "Another cluster has taken over the archive while this one runs.", token)
+                .ConfigureAwait(false);
+        }
+    }
+
+    // The end is found again, because the member that began the timeline may have used another copy of the archive.
+    private async Task AddAsync(Catalog catalog, ArchiveProgress progress, CancellationToken token)
+    {
+        TimelineRecord? parent = ParentIn(catalog, progress.ParentId);
+        TimelineEnd? end = await TimelineEnd.FindAsync(source, catalog, parent, token).ConfigureAwait(false);
+        bool continues = end?.IsOwnHistory ?? (!progress.IsFork && parent?.Id == progress.ParentId);
+        TimelineSource? from = end is { IsOwnHistory: true } && end.Index >= progress.Through
+            ? new TimelineSource
+            {
+                Timeline = end.Timeline.Number,
+                Index = progress.Through,
+                Time = end.Chunk.Content.Points.LastOrDefault()?.Time ?? 0,
+            }
+            : null;
+        await catalog.AddAsync(progress, Restores, continues ? parent : null, from, token).ConfigureAwait(false);
+    }
+
+    // The timeline whose place the cluster's next one can take.
+    private TimelineRecord? ParentIn(Catalog catalog, ulong lastId) => new[] { catalog.Find(lastId), catalog.Current }
+        .FirstOrDefault(timeline => timeline is { IsLive: true } && timeline.ClusterId == ClusterId);
+
+    // Whether a timeline was ended only by restores whose clusters never uploaded.
+    private async Task<bool> AreLaterOnesAbandonedAsync(Catalog catalog, TimelineRecord own, CancellationToken token)
+    {
+        foreach (TimelineRecord later in catalog.History().TakeWhile(timeline => timeline.Id != own.Id))
+        {
+            if (later.Source?.Founding is null || !await IsEmptyAsync(later, token).ConfigureAwait(false))
+            {
+                return false;
+            }
+        }
+
+        return catalog.Conflict is null && catalog.History().Contains(own);
+    }
+
+    private async Task<bool> IsEmptyAsync(TimelineRecord timeline, CancellationToken token) =>
+        !await source.Objects.AnyAsync(ObjectNames.Chunks(timeline.Number), token).ConfigureAwait(false);
+
+    private Task CommitAsync(AppliedState state, ulong id, ulong through, bool isFork, CancellationToken token)
+    {
+        var next = new ArchiveProgress
+        {
+            ClusterId = ClusterId,
+            TimelineId = id,
+            ParentId = state.Record.Progress?.TimelineId ?? 0,
+            IsFork = isFork,
+            Through = through,
+        };
+        return source.MarkAsync(new MarkCommand { Progress = next, Flush = true }, token);
+    }
 }
