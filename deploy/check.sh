@@ -76,6 +76,7 @@ check_helm() {
   [ "$(pod_template)" = "$(pod_template --set replicas=4,join=true)" ] || fail "scaling would restart the pods"
   [ "$(pod_template)" != "$(pod_template --set extraConfig=a=b)" ] || fail "new settings would not restart the pods"
   ! helm template db helm/harmonydb --set replicas=8 >/dev/null 2>&1 || fail "the chart allows 8 replicas"
+  chart_pod_values
 
   # A node must accept the largest cluster that the chart allows.
   local harmony=../src/HarmonyDB.Cli/bin/${CONFIGURATION:-Release}/net10.0/harmony
@@ -85,16 +86,69 @@ check_helm() {
   grep -qx 'harmony.server.insecure = off' "$work/settings" || fail "the chart sets insecure beside TLS"
   grep -q '^harmony.server.console.hosts = .*"db-harmonydb.default.svc"' "$work/settings" ||
     fail "the console does not know the Service's name"
+  chart_archive "$harmony"
+}
+
+# has_lines FILE LINE...: the file has each line, at any indentation.
+has_lines() {
+  local line
+  for line in "${@:2}"; do
+    grep -qxF -- "$line" <(sed 's/^ *//' "$1") || fail "the $(basename "$1") lacks: $line"
+  done
+}
+
+# chart_rejects VALUES REASON
+chart_rejects() {
+  ! helm template db helm/harmonydb --set "$1" >"$work/error" 2>&1 && grep -qF "$2" "$work/error" ||
+    fail "the chart does not reject $1 because of $2"
+}
+
+chart_pod_values() {
+  local values=(--values helm/test-values.yaml)
+  helm lint --strict --quiet helm/harmonydb "${values[@]}" || fail "helm lint with test-values.yaml"
+  pod_template "${values[@]}" >"$work/pod"
+  has_lines "$work/pod" 'azure.workload.identity/use: "true"' 'serviceAccountName: "db-harmonydb"' \
+    '- name: AWS_REGION' 'envFrom:' 'name: store-credentials' 'claimName: shared' '- mountPath: /mnt/shared' \
+    'secretName: "archive-keys"' '- { key: "current", path: key }' \
+    '- { name: archive-key, mountPath: /etc/harmony-archive, readOnly: true }' \
+    '- { name: HARMONY_ARCHIVE_KEY_FILE, value: "/etc/harmony-archive/key" }'
+  ! grep -q not-selected "$work/pod" || fail "podLabels can take the pods out of the selector"
+  helm template db helm/harmonydb "${values[@]}" --show-only templates/serviceaccount.yaml >"$work/account"
+  has_lines "$work/account" 'name: "db-harmonydb"' 'eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/harmony'
+
+  helm template db helm/harmonydb --set serviceAccount.name=own >"$work/chart"
+  has_lines "$work/chart" 'serviceAccountName: "own"'
+  ! grep -qx 'kind: ServiceAccount' "$work/chart" || fail "the chart creates an account that exists"
+
+  [ "$(pod_template)" = "$(pod_template --set archive=null,serviceAccount=null,podLabels=null)" ] ||
+    fail "an upgrade that reuses the values of an earlier chart would fail"
+  chart_rejects archive.url=/mnt/shared archive.keySecret
+  chart_rejects archive.url=/mnt/shared,archive.keySecret=a,archive.keyFile=b "only one"
+  chart_rejects archive.restoreIfEmpty=true archive.url
+  chart_rejects archive.retension=1d retension
+  chart_rejects serviceAccount.annotations.a=b serviceAccount.create
+}
+
+# chart_archive HARMONY: a node accepts the archive's values. With these variables the SDK looks up no credentials.
+chart_archive() {
+  export AWS_ACCESS_KEY_ID=unused AWS_SECRET_ACCESS_KEY=unused AWS_EC2_METADATA_DISABLED=true
+  mkdir "$work/archive"
+  "$1" archive new-key >"$work/archive/key" 2>/dev/null
+  chart_settings "$1" tls.enabled=false,join=true --values helm/test-values.yaml
+  has_lines "$work/settings" harmony.archive.{'retention = 30d','prune = false','restore-if-empty = true'} \
+    harmony.archive.{'restore-after = 5m','upload-interval = 1s','max-backlog-bytes = 2GiB'}
+  chart_settings "$1" "tls.enabled=false,archive.url=$work/archive,archive.keyFile=$work/archive/key"
+  chart_settings "$1" "tls.enabled=false,archive.url=$work/archive,archive.unencrypted=true"
 }
 
 pod_template() {
   helm template db helm/harmonydb --show-only templates/statefulset.yaml "$@" | sed -n '/^  template:/,$p'
 }
 
-# chart_settings HARMONY VALUES: checks the files that a pod would mount, and writes its settings to $work/settings.
+# chart_settings HARMONY VALUES [OPTION...]: checks the files that a pod would mount, and writes $work/settings.
 chart_settings() {
   local role file
-  helm template db helm/harmonydb --namespace default --set "$2" >"$work/chart" || fail "helm template with $2"
+  helm template db helm/harmonydb --namespace default --set "$2" "${@:3}" >"$work/chart" || fail "helm template with $2"
   for role in server peer; do
     mkdir -p "$work/tls/$role"
     for file in ca.crt tls.crt tls.key; do
@@ -102,7 +156,7 @@ chart_settings() {
     done
   done
   sed -n '/^  node.conf:/,/^---/s/^    //p' "$work/chart" |
-    sed "s|/etc/harmony-tls|$work/tls|; s|/var/lib/harmony|$work|" >"$work/node.conf"
+    sed "s|/etc/harmony-|$work/|; s|/var/lib/harmony|$work|" >"$work/node.conf"
   export POD_NAME=db-harmonydb-0
   "$1" config check --config "$work/node.conf" || fail "a node rejects the chart's settings with $2"
   "$1" config show --config "$work/node.conf" >"$work/settings"

@@ -28,6 +28,27 @@ storage:
   # Default: the cluster's default class. Write latency is this volume's fsync latency.
   className: ""
 
+# The continuous archive; see docs/backups.md. The store's credentials come from envFrom or serviceAccount.
+archive:
+  # s3://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or a directory on a volume that all pods share. Default: no archive.
+  url: ""
+  # Your Secret, and its entry with the encryption keys, one on each line. harmony archive new-key prints one.
+  keySecret: ""
+  keySecretKey: key
+  # In place of a Secret: such a file on one of extraVolumes.
+  keyFile: ""
+  # Allows an archive without a key.
+  unencrypted: false
+  # How far back every second stays restorable, and whether the leader deletes what is older.
+  retention: 7d
+  prune: true
+  # Whether pods that all have empty volumes restore the archive.
+  restoreIfEmpty: false
+  # These default to the program's harmony.archive.restore-after, upload-interval and max-backlog-bytes.
+  # restoreAfter: 5m
+  # uploadInterval: 1s
+  # maxBacklogBytes: 2GiB
+
 # Scheduled backups to a second volume of each pod. Kubernetes cannot add a volume to an existing StatefulSet.
 backup:
   enabled: false
@@ -49,6 +70,20 @@ podMonitor:
   enabled: false
   labels: {}
 
+# The pods' identity, for IRSA or a workload identity.
+serviceAccount:
+  create: false
+  # Default: the StatefulSet's name with create, and otherwise the namespace's default account.
+  name: ""
+  annotations: {}
+
+# Added to the container and the pod, in Kubernetes' own form.
+env: []
+envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -31,6 +31,18 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
+{{/* The chart's own labels win, because its selectors need them. */}}
+{{- define "harmonydb.podLabels" -}}
+{{ merge (include "harmonydb.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml }}
+{{- end -}}
+
+{{/* Empty for the namespace's default account. */}}
+{{- define "harmonydb.serviceAccount" -}}
+{{- with .Values.serviceAccount -}}
+{{ if .name }}{{ .name }}{{ else if .create }}{{ include "harmonydb.name" $ }}{{ end }}
+{{- end -}}
+{{- end -}}
+
 {{/* A TLS Secret. One that exists keeps its content, so that an upgrade does not replace the CA. */}}
 {{- define "harmonydb.secret" -}}
 {{- $name := printf "%s-%s-tls" (include "harmonydb.name" .root) .role -}}

@@ -24,6 +24,9 @@ harmony {
   {{- else }}
   server.insecure = on
   {{- end }}
+  {{- if or (.Values.archive).url (.Values.archive).restoreIfEmpty }}
+  {{- include "harmonydb.archive" .Values.archive | nindent 2 }}
+  {{- end }}
   {{- if .Values.backup.enabled }}
   backup {
     dir = "/var/backups/harmony"
@@ -35,4 +38,30 @@ harmony {
 {{- with .Values.extraConfig }}
 {{ . }}
 {{- end }}
+{{- end -}}
+
+{{/* Any value can be missing: "helm upgrade --reuse-values" does not add the defaults of a newer chart. */}}
+{{- define "harmonydb.archive" -}}
+{{- if not .url }}
+{{- fail "archive.restoreIfEmpty needs archive.url." }}
+{{- end }}
+{{- if not (or .keySecret .keyFile .unencrypted) }}
+{{- fail "archive.url needs archive.keySecret, archive.keyFile or archive.unencrypted=true. See docs/deployment.md." }}
+{{- end }}
+{{- if and .keySecret .keyFile }}
+{{- fail "Set only one of archive.keySecret and archive.keyFile." }}
+{{- end -}}
+archive {
+  url = {{ .url | quote }}
+  {{- with include "harmonydb.archiveKeyFile" . }}
+  key-file = {{ . | quote }}
+  {{- end }}
+  {{- range $name, $value := omit . "url" "keySecret" "keySecretKey" "keyFile" }}
+  {{ kebabcase $name }} = {{ toJson $value }}
+  {{- end }}
+}
+{{- end -}}
+
+{{- define "harmonydb.archiveKeyFile" -}}
+{{ if .keySecret }}/etc/harmony-archive/key{{ else if .keyFile }}{{ .keyFile }}{{ end }}
 {{- end -}}

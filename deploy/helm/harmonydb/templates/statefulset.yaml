@@ -1,4 +1,5 @@
 {{- $name := include "harmonydb.name" . -}}
+{{- $archive := .Values.archive | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,13 +15,17 @@ spec:
     matchLabels: {{- include "harmonydb.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "harmonydb.labels" . | nindent 8 }}
+      labels: {{- include "harmonydb.podLabels" . | nindent 8 }}
       annotations:
         checksum/config: {{ include "harmonydb.settings" . | sha256sum }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
+      {{- with include "harmonydb.serviceAccount" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
+      # A node does not call Kubernetes. A workload identity mounts a token of its own.
       automountServiceAccountToken: false
       enableServiceLinks: false
       # A node that cannot stop exits by itself after 25 s.
@@ -65,7 +70,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # The rest is for harmony commands in kubectl exec.
+            # The HARMONY_ variables are for harmony commands in kubectl exec.
             - name: HARMONY_ENDPOINTS
               value: {{ include "harmonydb.scheme" . }}://$(POD_NAME).{{ include "harmonydb.domain" . }}:2379
             {{- if .Values.tls.enabled }}
@@ -73,6 +78,15 @@ spec:
             - { name: HARMONY_CERT, value: /etc/harmony-tls/server/tls.crt }
             - { name: HARMONY_KEY, value: /etc/harmony-tls/server/tls.key }
             {{- end }}
+            {{- with include "harmonydb.archiveKeyFile" $archive }}
+            - { name: HARMONY_ARCHIVE_KEY_FILE, value: {{ . | quote }} }
+            {{- end }}
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - { name: client, containerPort: 2379 }
             - { name: metrics, containerPort: 2381 }
@@ -111,6 +125,12 @@ spec:
             - { name: server-tls, mountPath: /etc/harmony-tls/server, readOnly: true }
             - { name: peer-tls, mountPath: /etc/harmony-tls/peer, readOnly: true }
             {{- end }}
+            {{- if $archive.keySecret }}
+            - { name: archive-key, mountPath: /etc/harmony-archive, readOnly: true }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           configMap:
@@ -126,6 +146,17 @@ spec:
           secret:
             secretName: {{ .Values.tls.peerSecret | default (printf "%s-peer-tls" $name) }}
             defaultMode: 0440
+        {{- end }}
+        {{- if $archive.keySecret }}
+        - name: archive-key
+          secret:
+            secretName: {{ $archive.keySecret | quote }}
+            defaultMode: 0440
+            items:
+              - { key: {{ $archive.keySecretKey | default "key" | quote }}, path: key }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
