@@ -219,6 +219,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     [InlineData("0.1.0")]
     [InlineData("0.2.0")]
     [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
     public async Task BackupOfARelease_IsReadWhole_AndRejectedIfTruncated(string release)
     {
         string folder = cluster.Root.CreateSubdirectory(release).FullName;

@@ -10,9 +10,7 @@ public static class ReleasedArchive
     /// <summary>All files, by their paths in the archive.</summary>
     public static IEnumerable<(string Path, byte[] Bytes)> Read(string release)
     {
-        using Stream archive =
-            typeof(ReleasedArchive).Assembly.GetManifestResourceStream(Path.Combine(release, "files.tar.gz"))!;
-        using var reader = new TarReader(new GZipStream(archive, CompressionMode.Decompress));
+        using var reader = new TarReader(Open(release));
         while (reader.GetNextEntry() is { } entry)
         {
             if (entry.EntryType != TarEntryType.Directory)
@@ -24,14 +22,15 @@ public static class ReleasedArchive
         }
     }
 
-    /// <summary>Writes all files into a directory. The data directory among them is <c>data</c>.</summary>
+    /// <summary>Writes all files, with their times, into a directory. The data directory is <c>data</c>.</summary>
     public static void Extract(string release, string directory)
     {
         new SystemDisk().CreateDirectory(Path.Combine(directory, "data"));
-        Directory.CreateDirectory(Path.Combine(directory, "data", "log"));
-        foreach ((string path, byte[] bytes) in Read(release))
-        {
-            File.WriteAllBytes(Path.Combine(directory, path), bytes);
-        }
+        using GZipStream archive = Open(release);
+        TarFile.ExtractToDirectory(archive, directory, overwriteFiles: true);
     }
+
+    private static GZipStream Open(string release) => new(
+        typeof(ReleasedArchive).Assembly.GetManifestResourceStream(Path.Combine(release, "files.tar.gz"))!,
+        CompressionMode.Decompress);
 }

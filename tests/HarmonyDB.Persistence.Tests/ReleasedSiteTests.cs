@@ -1,0 +1,188 @@
+using System.Globalization;
+using Akka.Actor;
+using Akka.Hosting;
+using HarmonyDB.Archive;
+using HarmonyDB.Collections;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Fixtures;
+using HarmonyDB.Hosting;
+using HarmonyDB.Testing;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace HarmonyDB.Persistence.Tests;
+
+/// <summary>
+/// The application that release 0.4.0 ran by <c>tests/Fixtures/0.4.0/make.sh</c> finds all its data, and its archive
+/// restores and continues. Timeline 1 has the events "abcx", timeline 2 "abcd", and the data directory "abcde".
+/// </summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+public sealed class ReleasedSiteTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    private readonly TestNodes _nodes = new();
+    private readonly FakeTimeProvider _cacheClock = new();
+
+    private HarmonyArchive SiteArchive => new(new ArchiveOptions().Under(_nodes.Root));
+
+    private DateTimeOffset TimeAfterA => DateTimeOffset.Parse(TextOf("time"), CultureInfo.InvariantCulture);
+
+    private ulong IndexAfterB => ulong.Parse(TextOf("index"), CultureInfo.InvariantCulture);
+
+    public Task InitializeAsync()
+    {
+        ReleasedArchive.Extract("0.4.0", _nodes.Root);
+        return Task.CompletedTask;
+    }
+
+    public async Task DisposeAsync() => await _nodes.DisposeAsync();
+
+    [Fact]
+    public Task DataDirectory_AfterAKill_IsWholeAndContinues() => AssertSiteAsync(PathOf("data"), "abcde");
+
+    [Fact]
+    public async Task Snapshot_Restored_IsWholeAndContinues()
+    {
+        SnapshotFile.Restore(PathOf("snapshot.db"), PathOf("restored"));
+
+        await AssertSiteAsync(PathOf("restored"), "abcde");
+    }
+
+    [Fact]
+    public async Task Archive_Restored_IsWholeAndContinues() =>
+        await AssertSiteAsync(await RestoreAsync(new()), "abcd");
+
+    [Theory]
+    [InlineData("time", "a")]
+    [InlineData("index", "ab")]
+    [InlineData("mark", "abc")]
+    [InlineData("replaced timeline", "abcx")]
+    public async Task Archive_RestoredToATarget_HasTheEventsUntilThen(string target, string events)
+    {
+        ArchiveRestoreOptions options = target switch
+        {
+            "time" => new() { Time = TimeAfterA },
+            "index" => new() { Index = IndexAfterB, Timeline = 1 },
+            "mark" => new() { Mark = "before-mistake" },
+            _ => new() { Timeline = 1 },
+        };
+
+        Assert.Equal(events, await RestoredEventsAsync(options));
+    }
+
+    [Fact]
+    public async Task Archive_IsContinuedByItsDataDirectory_InTheSameTimeline()
+    {
+        await ArchiveEventAsync(PathOf("data"), "f");
+
+        await AssertTimelinesAsync(1, 2);
+        Assert.Equal("abcdef", await RestoredEventsAsync(new()));
+        Assert.Equal("abcd", await RestoredEventsAsync(new() { Mark = "uploaded" }));
+    }
+
+    [Theory]
+    [InlineData(null, "abcdf")]
+    [InlineData("before-mistake", "abcf")]
+    public async Task Archive_IsContinuedByATakeover_InANewTimeline(string? mark, string events)
+    {
+        await ArchiveEventAsync(await RestoreAsync(new() { Mark = mark, TakeOver = true }), "f");
+
+        await AssertTimelinesAsync(1, 2, 3);
+        Assert.Equal(events, await RestoredEventsAsync(new()));
+        Assert.Equal("a", await RestoredEventsAsync(new() { Time = TimeAfterA }));
+    }
+
+    private async Task AssertSiteAsync(string directory, string events)
+    {
+        ActorSystem system = await _nodes.StartAsync(
+            akka => akka.WithSite(directory), added => added.AddSingleton<TimeProvider>(_cacheClock).AddSite());
+        IServiceProvider services = _nodes.HostOf(system).Services;
+        IActorRef account = system.ActorOf(Props.Create<ReleasedShop.Account>());
+
+        Assert.Equal(events, await EventsAsync(system));
+        Assert.Equal("ada", services.GetDataProtector("login").Unprotect(TextOf("cookie")));
+        await AssertCacheAsync(services.GetRequiredService<IDistributedCache>());
+        await account.Ask("f", Timeout);
+        await AssertOutboxAsync(services, $"{events}f").WaitAsync(Timeout);
+        await FireReminderAsync(system, account);
+        Assert.Equal(events + "f" + "leap day", await EventsAsync(system));
+    }
+
+    // Both kinds of expiry are ten days.
+    private async Task AssertCacheAsync(IDistributedCache cache)
+    {
+        string[] keys = ["forever", "absolute", "sliding"];
+        foreach ((int day, string values) in new[] { (9, "1,2,3"), (18, "1,,3"), (30, "1,,") })
+        {
+            _cacheClock.SetUtcNow(TimeAfterA.AddDays(day));
+            Assert.Equal(values, string.Join(',', await Task.WhenAll(keys.Select(key => cache.GetStringAsync(key)))));
+        }
+    }
+
+    // The rebuild handles every event again. Only the release's record of the outbox prevents a second item.
+    private static async Task AssertOutboxAsync(IServiceProvider services, string events)
+    {
+        var projections = services.GetRequiredService<HarmonyProjections>();
+        await projections.WaitAsync("receipts");
+        Assert.True(await projections.DropAsync("receipts", 1));
+        await projections.WaitAsync("receipts");
+
+        HarmonyQueue<string> mail = services.GetRequiredService<HarmonyCollections>().Open(ReleasedSite.Mail);
+        Assert.Equal(events.Length, await mail.CountAsync());
+        string[] items = await mail.ReceiveAsync(Timeout).Take(events.Length).Select(sent => sent.Item).ToArrayAsync();
+        Assert.Equal(events.Order(), string.Concat(items).Order());
+    }
+
+    private static async Task FireReminderAsync(ActorSystem system, IActorRef account)
+    {
+        ActorReminders reminders = system.GetHarmonyReminders().ForActor<ReleasedShop.Account>();
+        var missed = new DateTimeOffset(2024, 2, 29, 2, 30, 0, TimeSpan.Zero);
+        Reminder stored = (await reminders.GetAsync("report"))!;
+        Assert.Equal((missed, ReleasedSite.LeapDays), (stored.Due, stored.Cron));
+
+        ActorRegistry.For(system).Register<ReleasedShop.Account>(account);
+
+        await Poll.UntilAsync("the reminder is due on a later leap day", async () =>
+            await reminders.GetAsync("report") is { Attempts: 0, Due: { Year: > 2024, Month: 2, Day: 29 } });
+    }
+
+    private async Task ArchiveEventAsync(string directory, string text)
+    {
+        ActorSystem system = await _nodes.StartAsync(
+            akka => akka.WithSite(directory).WithHarmonyArchive(archive => archive.Under(_nodes.Root)));
+        await system.ActorOf(Props.Create<ReleasedShop.Account>()).Ask(text, Timeout);
+        await HarmonyDb.Connect(system).MarkArchiveAsync("continued");
+        await _nodes.HostOf(system).StopAsync();
+    }
+
+    private async Task AssertTimelinesAsync(params int[] numbers)
+    {
+        ArchiveStatus status = await SiteArchive.StatusAsync();
+        Assert.Empty(status.Problems);
+        Assert.Equal(numbers, status.Timelines.Select(timeline => timeline.Number).Order());
+    }
+
+    private async Task<string> RestoreAsync(ArchiveRestoreOptions target)
+    {
+        string directory = PathOf(Path.GetRandomFileName());
+        await SiteArchive.RestoreAsync(directory, target);
+        return directory;
+    }
+
+    private async Task<string> RestoredEventsAsync(ArchiveRestoreOptions target)
+    {
+        string directory = await RestoreAsync(target);
+        return await EventsAsync(await _nodes.StartAsync(akka => akka.WithSite(directory)));
+    }
+
+    private static async Task<string> EventsAsync(ActorSystem system) =>
+        string.Concat(await new Plugins(system).PayloadsAsync("account"));
+
+    private string PathOf(string name) => Path.Combine(_nodes.Root, name);
+
+    private string TextOf(string name) => File.ReadAllText(PathOf(name));
+}
