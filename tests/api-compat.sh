@@ -13,7 +13,7 @@ frameworks=$(dotnet --list-runtimes | sed -nE 's/^(Microsoft\.[A-Za-z.]+) (10\.[
 dotnet tool restore >/dev/null
 
 # Libraries that no release has yet, so there is nothing to compare them with.
-unreleased=(HarmonyDB.{Archive.Azure,Archive.S3,AspNetCore})
+unreleased=()
 compared=()
 
 # compare RELEASE ASSEMBLY...
@@ -35,6 +35,8 @@ compare 0.1.0 HarmonyDB HarmonyDB.{Hosting,Raft,Server,Storage}
 compare 0.2.0 HarmonyDB HarmonyDB.{Abstractions,Client,Hosting,Persistence,Raft,Server,Server.Hosting,Storage,TestKit}
 compare 0.3.0 HarmonyDB HarmonyDB.{Abstractions,Client,Collections,Hosting,Persistence,Raft,Server,Server.Hosting} \
   HarmonyDB.{Storage,TestKit}
+compare 0.4.0 HarmonyDB HarmonyDB.{Abstractions,Archive.Azure,Archive.S3,AspNetCore,Client,Collections,Hosting} \
+  HarmonyDB.{Persistence,Raft,Server,Server.Hosting,Storage,TestKit}
 
 for project in src/*/*.csproj; do
   name=$(basename "$project" .csproj)
@@ -43,4 +45,4 @@ for project in src/*/*.csproj; do
     exit 1
   fi
 done
-echo "not released yet: ${unreleased[*]}"
+echo "not released yet: ${unreleased[*]:-none}"

@@ -11,8 +11,9 @@ case ${1:-} in
   0.1.0) commit=e4d80a2 projects=(src/HarmonyDB.Cli src/HarmonyDB.Hosting) ;;
   0.2.0) commit=1d08a17b projects=(tests/HarmonyDB.Faults src/HarmonyDB.Server.Hosting src/HarmonyDB.TestKit) ;;
   0.3.0) commit=79e4b6db projects=(tests/HarmonyDB.Faults src/HarmonyDB.Server.Hosting src/HarmonyDB.TestKit) ;;
+  0.4.0) commit=50fa1591 projects=(tests/HarmonyDB.Faults src/HarmonyDB.{Server.Hosting,TestKit,AspNetCore}) ;;
   *)
-    echo "usage: $0 0.1.0|0.2.0|0.3.0" >&2
+    echo "usage: $0 0.1.0|0.2.0|0.3.0|0.4.0" >&2
     exit 2
     ;;
 esac
@@ -36,12 +37,22 @@ if [ ! -d "$build" ]; then
   trap 'rm -rf "$sources"' EXIT
   git archive "$commit" | tar -x -C "$sources"
   rm -rf "$build.partial"
-  for project in "${projects[@]}"; do
-    # Into a file: a build server would keep the caller's pipe open.
-    dotnet build "$sources/$project" -o "$build.partial" --nologo -v q -clp:ErrorsOnly -m:1 \
-      -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
-      -p:CopyLocalLockFileAssemblies=true >"$sources/log" 2>&1 || { cat "$sources/log" >&2 && exit 1; }
-  done
+
+  # As one solution, so that the projects that they share are restored and visited once.
+  {
+    echo '<Solution>'
+    for project in "${projects[@]}"; do
+      echo "<Project Path=\"$project/${project##*/}.csproj\" />"
+    done
+    echo '</Solution>'
+  } >"$sources/Release.slnx"
+
+  # Into a file: a build server would keep the caller's pipe open.
+  dotnet build "$sources/Release.slnx" -o "$build.partial" --nologo -v q -clp:ErrorsOnly -m:1 \
+    -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
+    -p:GenerateDocumentationFile=false -p:ProduceReferenceAssembly=false -p:NuGetAudit=false \
+    -p:ShouldUnsetParentConfigurationAndPlatform=false \
+    -p:CopyLocalLockFileAssemblies=true >"$sources/log" 2>&1 || { cat "$sources/log" >&2 && exit 1; }
   mv "$build.partial" "$build"
 fi
 echo "$build"

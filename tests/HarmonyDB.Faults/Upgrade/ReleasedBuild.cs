@@ -7,10 +7,14 @@ namespace HarmonyDB.Faults.Upgrade;
 /// <param name="ClusterVersion">The newest cluster version that it supports.</param>
 internal sealed record ReleasedBuild(string Name, int ClusterVersion)
 {
-    public static IReadOnlyList<ReleasedBuild> All { get; } = [new("0.1.0", 1), new("0.2.0", 2), new("0.3.0", 3)];
+    public static IReadOnlyList<ReleasedBuild> All { get; } =
+        [new("0.1.0", 1), new("0.2.0", 2), new("0.3.0", 3), new("0.4.0", 4)];
 
     /// <summary>Whether it has Akka.Persistence and nodes without data.</summary>
     public bool HasJournal => ClusterVersion >= 2;
+
+    /// <summary>Whether it has the continuous archive.</summary>
+    public bool HasArchive => ClusterVersion >= 4;
 
     /// <summary>The directory of the build, which is kept under <c>artifacts/</c>; null without the history.</summary>
     /// <exception cref="InvalidOperationException">The build failed.</exception>

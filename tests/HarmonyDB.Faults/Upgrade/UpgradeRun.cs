@@ -41,9 +41,17 @@ internal sealed class UpgradeRun(
         deadline.CancelAfter(TimeSpan.FromMinutes(8));
         var history = new WriteHistory();
         var registers = new RegisterHistory();
+        using UpgradeArchive? archive = release.HasArchive ? new UpgradeArchive() : null;
+        string settings = $"{ShortLog}\n{archive?.Settings}";
         await using var cluster = new ClusterProcesses(
-            new ClusterProcessesOptions { ProgramFolder = released, ExtraConfiguration = ShortLog, JoiningNodes = 1 });
+            new ClusterProcessesOptions { ProgramFolder = released, ExtraConfiguration = settings, JoiningNodes = 1 });
         await cluster.StartAsync(deadline.Token);
+        if (archive is not null)
+        {
+            // The base is the old release's, so a restore replays the whole run.
+            await archive.UploadedAsync(cluster, deadline.Token);
+        }
+
         var run = new UpgradeRun(cluster, history, released, release.ClusterVersion, deadline.Token);
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, Pause))
         await using (var clients = new RegisterClients(registers, cluster.Nodes, 1, Timeout, Pause, seed))
@@ -60,6 +68,11 @@ internal sealed class UpgradeRun(
             {
                 await run.FinishAndGoBackAsync(order[1], order[2]);
             }
+        }
+
+        if (archive is not null)
+        {
+            await run.RestoreAsync(archive);
         }
 
         return await Judgement.RunAsync(cluster, history, registers, new Figures(), deadline.Token);
@@ -118,6 +131,18 @@ internal sealed class UpgradeRun(
         member.Start();
         await ExpectStopAsync(member, $"The keyspace has format {Keyspace.KeyspaceLayout.NewestFormat}");
         await ReplaceAsync(member, _current);
+    }
+
+    // As long as a member can go back, the old release must also restore what the new one has uploaded.
+    private async Task RestoreAsync(UpgradeArchive archive)
+    {
+        await archive.UploadedAsync(cluster, cancellationToken);
+        string[] programs = oldVersion == NewVersion ? [_current, released] : [_current];
+        foreach (string program in programs)
+        {
+            await archive.CheckRestoreAsync(program, history, cancellationToken);
+            Console.WriteLine($"  the {(program == released ? "old" : "new")} release restored every write");
+        }
     }
 
     private async Task ReplaceAsync(NodeProcess node, string program, bool bySnapshot = false)
