@@ -9,6 +9,8 @@ namespace HarmonyDB.Cli.Tests;
 
 public sealed class AzureStoreTests : ObjectStoreContract
 {
+    private const string AzureVariable = "AZURE_STORAGE_CONNECTION_STRING";
+
     protected override string Origin => new Uri(Endpoint).GetLeftPart(UriPartial.Authority);
 
     private static string Endpoint => Server("HARMONY_TEST_AZURE");
@@ -31,6 +33,10 @@ public sealed class AzureStoreTests : ObjectStoreContract
         Assert.False(await store.CreateAsync("a", new byte[1], default));
         await AssertFailsAsync(store.DeleteAsync("a", default), code, isTransient: false);
     }
+
+    [SkippableFact]
+    public Task Program_ServesAndArchives() =>
+        AssertProgramArchivesAsync(origin => new() { [AzureVariable] = Server(AzureVariable).Replace(Origin, origin) });
 
     protected override Task CreateBucketAsync() => Connect().CreateAsync();
 

@@ -23,9 +23,9 @@ internal sealed class MockStore : IDisposable
         _ = AcceptAsync();
     }
 
-    public MockStore(Uri relayed)
+    public MockStore(Uri relayed, int pauseMilliseconds = 20)
     {
-        _serve = client => RelayAsync(client, relayed);
+        _serve = client => RelayAsync(client, relayed, pauseMilliseconds);
         _ = AcceptAsync();
     }
 
@@ -56,7 +56,7 @@ internal sealed class MockStore : IDisposable
         }
     }
 
-    private async Task RelayAsync(NetworkStream client, Uri target)
+    private async Task RelayAsync(NetworkStream client, Uri target, int pauseMilliseconds)
     {
         using var server = new TcpClient { NoDelay = true };
         await server.ConnectAsync(target.Host, target.Port);
@@ -79,7 +79,7 @@ internal sealed class MockStore : IDisposable
             Interlocked.Add(ref _relayedBytes, bytes.Length);
             int first = Math.Max(0, bytes.Length - 32);
             await client.WriteAsync(bytes[..first]);
-            await Task.Delay(20);
+            await Task.Delay(pauseMilliseconds);
             await client.WriteAsync(bytes[first..]);
             if (!bytes.Span.StartsWith("HTTP/1.1 100"u8) && uploads.TryDequeue(out string? upload))
             {

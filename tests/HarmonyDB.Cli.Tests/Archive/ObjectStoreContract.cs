@@ -8,8 +8,6 @@ namespace HarmonyDB.Cli.Tests;
 /// <summary>What a store behind HTTP must also do.</summary>
 public abstract class ObjectStoreContract : ArchiveStoreContract
 {
-    protected const string AzureVariable = "AZURE_STORAGE_CONNECTION_STRING";
-
     /// <summary>The real server's scheme, host and port.</summary>
     protected abstract string Origin { get; }
 
@@ -66,14 +64,15 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
         await Poll.UntilAsync("the connections are closed", () => mock.Connections == 0);
     }
 
-    [SkippableFact]
-    public async Task Program_WithThousandsOfObjectsAndResponsesInPieces_ServesAndArchivesAfterARestart()
+    /// <summary>Runs the program with responses in pieces, and restarts it with thousands of objects.</summary>
+    /// <param name="environmentOf">The program's variables, for the origin at which it finds the store.</param>
+    protected async Task AssertProgramArchivesAsync(Func<string, Dictionary<string, string?>> environmentOf)
     {
         await CreateBucketAsync();
         Node.Url = UrlOf("shop");
         using var relay = new MockStore(new Uri(Origin));
         IArchiveStore store = OpenAt(Origin);
-        await WriteWithProgramAsync(relay, "key1", "/1/base/");
+        await RunProgramAsync(relay.Endpoint, environmentOf(relay.Endpoint), () => PutAsync("key1", relay, "/1/base/"));
 
         // A node lists these when it probes the store.
         await Parallel.ForAsync(
@@ -82,7 +81,7 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
             new ParallelOptions { MaxDegreeOfParallelism = 16 },
             async (number, token) => await store.CreateAsync($"scratch/{number:x16}", new byte[1], token));
         using var later = new MockStore(new Uri(Origin));
-        await WriteWithProgramAsync(later, "key2", "/1/log/");
+        await RunProgramAsync(later.Endpoint, environmentOf(later.Endpoint), () => PutAsync("key2", later, "/1/log/"));
         Assert.True(later.RelayedBytes > 2000 * 100, "The node did not list the objects.");
         Assert.StartsWith("2 keys", await Node.OutputAsync("verify"));
     }
@@ -90,39 +89,39 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
     /// <summary>The store that a URL gives, at another server.</summary>
     protected abstract IArchiveStore OpenAt(string origin);
 
-    private static string Unfinished(int status) =>
-        MockStore.Response(status, "<Result>".PadRight(1000), $"ETag: \"{Guid.Empty:n}\"\r\n")[..^990];
-
     // In its own process, because harmony start changes how the process's sockets work.
-    private async Task WriteWithProgramAsync(MockStore relay, string key, string awaitedUpload)
+    protected async Task RunProgramAsync(string origin, Dictionary<string, string?> environment, Func<Task> meanwhile)
     {
         await File.WriteAllTextAsync(Node.PathOf("node.conf"), $$"""
             harmony {
               name = n0, data-dir = "{{Node.PathOf("data")}}", server.listen = "{{Node.Address(2)}}"
               cluster.members = [{ name = n0, raft-address = "{{Node.Address(0)}}" }]
-              archive { url = "{{Node.Url.Replace(Origin, relay.Endpoint)}}", keys = ["{{Node.Key}}"] }
+              archive { url = "{{UrlOf("shop").Replace(Origin, origin)}}", keys = ["{{Node.Key}}"] }
             }
             """);
         var log = new ConcurrentQueue<string>();
         string program = Path.Combine(AppContext.BaseDirectory, "harmony.dll");
         using var node = new ChildProcess(
             ["dotnet", program, "start", "--config", Node.PathOf("node.conf")],
-            new ChildProcessOptions
-            {
-                OnLine = log.Enqueue,
-                Environment = { [AzureVariable] = Server(AzureVariable).Replace(Origin, relay.Endpoint) },
-            });
+            new ChildProcessOptions { OnLine = log.Enqueue, Environment = environment });
         await Poll.UntilAsync("it listens", () => !node.IsRunning || log.Any(line => line.Contains("Ctrl+C")));
-        Assert.True(node.IsRunning, string.Join('\n', log));
 
-        using var http = new HttpClient { Timeout = RealCluster.Timeout };
-        http.BaseAddress = new($"http://{Node.Address(2)}");
-        using var put = new StringContent($$"""{"key": "{{key}}"}""");
-        (await http.PostAsync("/v3/kv/put", put)).EnsureSuccessStatusCode();
-        await Poll.UntilAsync(
-            $"it uploads to {awaitedUpload}", () => relay.Requests.Any(line => line.Contains(awaitedUpload)));
-        await http.GetStringAsync("/livez");
+        Exception? failure = await Record.ExceptionAsync(meanwhile);
+        Assert.True(failure is null, $"{failure?.Message}\n{string.Join('\n', log)}");
         node.Signal("TERM");
         Assert.Equal(0, await node.EndedAsync().WaitAsync(RealCluster.Timeout));
+    }
+
+    private static string Unfinished(int status) =>
+        MockStore.Response(status, "<Result>".PadRight(1000), $"ETag: \"{Guid.Empty:n}\"\r\n")[..^990];
+
+    private async Task PutAsync(string key, MockStore relay, string awaitedUpload)
+    {
+        using var http = new HttpClient { Timeout = RealCluster.Timeout };
+        using var put = new StringContent($$"""{"key": "{{key}}"}""");
+        (await http.PostAsync($"http://{Node.Address(2)}/v3/kv/put", put)).EnsureSuccessStatusCode();
+        await Poll.UntilAsync(
+            $"it uploads to {awaitedUpload}", () => relay.Requests.Any(line => line.Contains(awaitedUpload)));
+        await http.GetStringAsync($"http://{Node.Address(2)}/livez");
     }
 }

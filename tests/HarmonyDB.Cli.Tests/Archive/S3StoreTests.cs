@@ -2,6 +2,7 @@ using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using HarmonyDB.Archive;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -73,6 +74,36 @@ public sealed class S3StoreTests : ObjectStoreContract
     {
         var store = new S3ArchiveStore(new TestClient { Page = new() { IsTruncated = isTruncated } }, Bucket);
         await Assert.ThrowsAsync<ArchiveStoreException>(() => NamesAsync(store, ""));
+    }
+
+    [SkippableFact]
+    public Task Program_ServesAndArchives() => AssertProgramArchivesAsync(_ => []);
+
+    // The SDK reads the token service's response with blocking calls, on a client that the store cannot configure.
+    [SkippableFact]
+    public async Task Program_WhoseWebIdentityArrivesInPieces_ReachesTheStore()
+    {
+        using var tokenService = new MockStore(_ => MockStore.Response(200, $"""
+            <AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
+              <AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>
+              <Expiration>{DateTime.UtcNow.AddHours(1):s}Z</Expiration>
+            </Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>
+            """));
+        using var relay = new MockStore(new Uri(tokenService.Endpoint), pauseMilliseconds: 500);
+        await File.WriteAllTextAsync(Node.PathOf("token"), "token");
+        using var store = new MockStore(_ => MockStore.Error(403, "AccessDenied"));
+        var environment = new Dictionary<string, string?>
+        {
+            ["AWS_ACCESS_KEY_ID"] = null,
+            ["AWS_SECRET_ACCESS_KEY"] = null,
+            ["AWS_ENDPOINT_URL_STS"] = relay.Endpoint,
+            ["AWS_ROLE_ARN"] = "arn:aws:iam::123456789012:role/test",
+            ["AWS_WEB_IDENTITY_TOKEN_FILE"] = Node.PathOf("token"),
+            ["DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS"] = "1",
+        };
+        await RunProgramAsync(
+            store.Endpoint, environment, () => Poll.UntilAsync("it reaches the store", () => !store.Requests.IsEmpty));
+        Assert.Contains("Credential=a/", store.Requests.First());
     }
 
     protected override Task CreateBucketAsync() => new TestClient().PutBucketAsync(Bucket);
