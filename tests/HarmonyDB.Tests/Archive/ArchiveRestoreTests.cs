@@ -194,6 +194,64 @@ public sealed class ArchiveRestoreTests(RecordedArchive recorded) : IClassFixtur
     }
 
     [Fact]
+    public async Task Prune_UnderAnImmutabilityPolicyBelowTheRetention_NeverFails_AndLeavesNothingBehind()
+    {
+        _bucket.Before = (action, name) => action == "delete"
+            && _bucket.Objects[name].CreatedAt.AddDays(6) > TimeProvider.System.GetUtcNow() + _bucket.ClockAhead
+                ? throw new ArchiveStoreException("409 BlobImmutableDueToPolicy", isTransient: false)
+                : Task.CompletedTask;
+
+        for (int day = 0; day < 20; day++)
+        {
+            _bucket.Age(TimeSpan.FromHours(25));
+            await _scenario.Open(_bucket).PruneAsync();
+        }
+
+        Assert.Single(_bucket.Names("1/part/"));
+        Assert.Single(_bucket.Names("1/expired/"));
+        Assert.InRange(_bucket.Names("scratch/").Length, 1, 6);
+        Assert.Equal(6, await CountAsync(new()));
+    }
+
+    [Fact]
+    public async Task Prune_WithoutTheRightToDelete_Fails()
+    {
+        _bucket.Before = (action, _) => action == "delete" ? throw new IOException("403") : Task.CompletedTask;
+        _bucket.Age(TimeSpan.FromDays(100));
+
+        await Assert.ThrowsAsync<ArchiveException>(() => _scenario.Open(_bucket).PruneAsync());
+    }
+
+    [Fact]
+    public async Task Restore_ThroughAnOutage_SaysSo_AndFinishes()
+    {
+        (string part, int failures, string notice) = (_bucket.Names("1/part/")[^1], 4, "");
+        _bucket.Before = (_, name) =>
+            name == part && failures-- > 0 ? throw new ArchiveStoreException("503", true) : Task.CompletedTask;
+        var archive = new HarmonyArchive(new() { Store = new MemoryArchiveStore(_bucket.Url), Keys = [_scenario.Key] });
+
+        ArchiveRestoreResult result =
+            await archive.RestoreAsync(_scenario.NewDirectory(), new() { Notice = text => notice = text });
+
+        Assert.Equal(6, result.Member.Content.Keys);
+        Assert.Contains("503", notice, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task TakeOver_ThatWasAbandoned_BlocksNoOtherRestore()
+    {
+        await _scenario.Open(_bucket).RestoreAsync(_scenario.NewDirectory(), new() { Mark = "m1", TakeOver = true });
+
+        string notice = "";
+        Assert.Equal(1, await CountAsync(new() { Notice = text => notice = text }));
+        Assert.Contains("name timeline 1", notice, StringComparison.Ordinal);
+        Assert.Equal(1, await CountAsync(new() { Index = recorded.Marks[0].Index + 1 }));
+        await _scenario.Open(_bucket)
+            .RestoreAsync(_scenario.NewDirectory(), new() { Time = recorded.Marks[4].Time, TakeOver = true });
+        Assert.Equal(5, await CountAsync(new()));
+    }
+
+    [Fact]
     public async Task TakeOver_OfAMistypedUrl_IsRefused() =>
         await Assert.ThrowsAsync<ArchiveException>(() => _scenario.Open(new MemoryBucket()).TakeOverAsync(7));
 

@@ -1,8 +1,10 @@
 using System.Text;
 using HarmonyDB.Archive;
 using HarmonyDB.Client;
+using HarmonyDB.Node;
 using HarmonyDB.Replication;
 using HarmonyDB.Testing;
+using Xunit;
 
 namespace HarmonyDB.Tests.Archive;
 
@@ -16,12 +18,16 @@ internal sealed class ArchiveScenario : IDisposable
 
     public MemoryBucket Bucket { get; } = new();
 
-    /// <summary>How long restores and pruning retry a request.</summary>
-    public TimeSpan RetryTime { get; init; }
-
     public HarmonyArchive Archive => Open(Bucket);
 
     public static Readiness HealthOf(TestNode node) => ((HarmonyDb)node.Database).Readiness;
+
+    public static NodeArchive ArchiveOf(TestNode node) => ((HarmonyDb)node.Database).Archive!;
+
+    public static Task<ArchiveException> Refused(Task request) => Assert.ThrowsAsync<ArchiveException>(() => request);
+
+    public static void SetClock(TestNode node, TimeSpan ahead) =>
+        ((HarmonyDb)node.Database).Settings.Archive!.WallClock = () => TimeProvider.System.GetUtcNow() + ahead;
 
     public static Task HealthyAsync(TestCluster cluster) => Poll.UntilAsync(
         "all members are healthy",
@@ -44,7 +50,7 @@ internal sealed class ArchiveScenario : IDisposable
     public HarmonyArchive Open(MemoryBucket bucket, params string[] keys) =>
         new(new ArchiveOptions { Store = new MemoryArchiveStore(bucket.Url), Keys = keys is [] ? [Key] : keys })
         {
-            RetryTime = RetryTime,
+            RetryTime = TimeSpan.Zero,
         };
 
     public string Hocon(string more = "") => $$"""
@@ -74,6 +80,20 @@ internal sealed class ArchiveScenario : IDisposable
         await node.Database.PutAsync(text, new byte[bytes]);
         await node.Database.Streams().AppendAsync(new($"s{_written}", [new StreamEvent(1, text) { Tags = ["t"] }]));
         return _written;
+    }
+
+    /// <summary>Writes one more key and event, and waits until they are restorable.</summary>
+    public async Task<(ulong Index, DateTimeOffset Time)> WriteAndUploadAsync(TestNode node) =>
+        (await node.Database.MarkArchiveAsync($"m{await WriteAsync(node)}"), TimeProvider.System.GetUtcNow());
+
+    /// <summary>Prunes twice, when everything that exists is far beyond the retention.</summary>
+    public async Task PruneAllAsync()
+    {
+        foreach (int days in (int[])[100, 2])
+        {
+            Bucket.Age(TimeSpan.FromDays(days));
+            await Archive.PruneAsync();
+        }
     }
 
     public string NewDirectory() => _folder.File($"{Guid.NewGuid():n}");

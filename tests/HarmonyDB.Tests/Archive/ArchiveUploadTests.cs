@@ -170,8 +170,6 @@ public sealed class ArchiveUploadTests : IDisposable
 
     public void Dispose() => _scenario.Dispose();
 
-    private static Task<ArchiveException> Refused(Task request) => Assert.ThrowsAsync<ArchiveException>(() => request);
-
     private static void Copy(string from, string to)
     {
         Directory.CreateDirectory(Path.Combine(to, "log"));

@@ -24,8 +24,8 @@ public sealed class RecordedArchive : IAsyncLifetime, IDisposable
             Marks.Add((index, TimeProvider.System.GetUtcNow(), bucket.Names("1/log/")[^1]));
             if (count == 3)
             {
-                await Task.WhenAll(
-                    Enumerable.Range(0, 2).Select(_ => cluster["n1"].Database.MarkArchiveAsync("twice")));
+                await cluster["n1"].Database.MarkArchiveAsync("twice");
+                await cluster["n1"].Database.MarkArchiveAsync("twice");
                 bucket.ClockAhead = TimeSpan.FromDays(10);
                 string first = bucket.Names("1/base/").Single();
                 bucket.Objects.TryRemove(first, out var manifest);
