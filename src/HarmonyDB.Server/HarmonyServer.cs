@@ -292,7 +292,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
             Startup = startup,
         };
         var browsers = new BrowserPolicy(options.ServesConsole, [options.Host, .. options.ConsoleHosts]);
-        var endpoints = new HttpEndpoints(database, options.HealthTimeout, invoker.Metrics);
+        var endpoints = new HttpEndpoints(database, options.HealthTimeout, invoker.Metrics, methods.Gate);
         return new RequestApplication(invoker, endpoints, browsers);
     }
 

@@ -120,6 +120,9 @@ internal sealed class GlobalOptions
     /// <summary>The bound of each request.</summary>
     public TimeSpan Timeout(ParseResult result) => result.GetValue(_timeout, DefaultTimeout);
 
+    /// <summary>The bound of a request that has another default.</summary>
+    public TimeSpan Timeout(ParseResult result, TimeSpan standard) => result.GetValue(_timeout, standard);
+
     /// <summary>How results are to be printed.</summary>
     public OutputFormat Format(ParseResult result) =>
         Enum.Parse<OutputFormat>(result.GetRequiredValue(_writeOut), ignoreCase: true);

@@ -32,6 +32,24 @@ internal static class ProgressDisplay
     public static Task<T> SpinAsync<T>(Terminal terminal, string title, Func<Task<T>> work) =>
         terminal.IsInteractive ? terminal.Ansi.Status().StartAsync(Markup.Escape(title), _ => work()) : work();
 
+    /// <inheritdoc cref="SpinAsync{T}"/>
+    public static Task SpinAsync(Terminal terminal, string title, Func<Task> work) =>
+        terminal.IsInteractive ? terminal.Ansi.Status().StartAsync(Markup.Escape(title), _ => work()) : work();
+
+    /// <summary>Prints a remark while progress is shown.</summary>
+    public static void WriteRemark(Terminal terminal, string text)
+    {
+        if (terminal is { IsInteractive: true, IsErrorInteractive: true })
+        {
+            // Both streams share the screen, and only Spectre can move its bar out of the way.
+            terminal.Ansi.WriteLine(ByteText.ForLine(text));
+        }
+        else
+        {
+            terminal.WriteRemark(ByteText.ForLine(text));
+        }
+    }
+
     private static Task<T> RunWithBarAsync<T>(
         Terminal terminal, string title, long totalBytes, Func<Action<TransferProgress>, Task<T>> work, string unit)
     {

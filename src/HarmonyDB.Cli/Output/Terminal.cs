@@ -48,6 +48,9 @@ internal sealed class Terminal
     /// <summary>Whether standard input is a terminal.</summary>
     public bool IsInputInteractive { get; init; }
 
+    /// <summary>Whether standard error is a terminal.</summary>
+    public bool IsErrorInteractive { get; init; }
+
     /// <summary>Standard output for Spectre.Console. It escapes nothing.</summary>
     public IAnsiConsole Ansi { get; }
 
@@ -58,6 +61,7 @@ internal sealed class Terminal
         return new Terminal(Console.Out, Console.Error, !Console.IsOutputRedirected)
         {
             IsInputInteractive = !Console.IsInputRedirected,
+            IsErrorInteractive = !Console.IsErrorRedirected,
         };
     }
 

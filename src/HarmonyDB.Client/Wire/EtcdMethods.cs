@@ -64,4 +64,6 @@ internal static class EtcdMethods
     public const string Resign = "/v3electionpb.Election/Resign";
 
     public const string FinalizeUpgrade = "/harmonydb.Upgrade/Finalize";
+    public const string ArchiveMark = "/harmonydb.Archive/Mark";
+    public const string ArchiveBase = "/harmonydb.Archive/Base";
 }

@@ -16,9 +16,11 @@ internal sealed class HttpEndpoints
     private readonly HealthChecks _checks;
     private readonly MetricsEndpoint _metrics;
     private readonly HarmonyDb? _node;
+    private readonly CallGate? _gate;
 
-    public HttpEndpoints(IHarmonyDb database, TimeSpan healthTimeout, RpcMetrics calls)
+    public HttpEndpoints(IHarmonyDb database, TimeSpan healthTimeout, RpcMetrics calls, CallGate? gate)
     {
+        _gate = gate;
         _node = database as HarmonyDb;
         _metrics = new MetricsEndpoint(database, calls);
         _checks = new HealthChecks(database, healthTimeout);
@@ -77,7 +79,8 @@ internal sealed class HttpEndpoints
         // All members share the archive, so a probe that failed with it would take them all out of service.
         if (_node?.Archive is { Problem: { } problem })
         {
-            body["archive"] = _node.View.AwaitsArchive ? _node.Readiness.IfNotReadable.Text : problem;
+            string text = _node.View.AwaitsArchive ? _node.Readiness.IfNotReadable.Text ?? problem : problem;
+            body["archive"] = ArchiveDisclosure.Filter(text, _node, () => _gate?.PassesLogin(http) == true);
         }
 
         await WriteAsync(

@@ -61,6 +61,8 @@ internal static class JsonRoute
         ["/maintenance/snapshot"] = EtcdMethods.Snapshot,
         ["/maintenance/transfer-leadership"] = EtcdMethods.MoveLeader,
         ["/upgrade/finalize"] = EtcdMethods.FinalizeUpgrade,
+        ["/archive/mark"] = EtcdMethods.ArchiveMark,
+        ["/archive/base"] = EtcdMethods.ArchiveBase,
         ["/journal/write"] = JournalMethods.Write,
         ["/journal/get"] = JournalMethods.Get,
         ["/journal/stats"] = JournalMethods.Statistics,

@@ -1,6 +1,7 @@
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Server.Grpc;
+using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Rpc;
 
@@ -10,6 +11,9 @@ internal abstract class CallGate
     /// <summary>Admits a call, or throws what it ends with.</summary>
     /// <returns>Its identity; null if it has none.</returns>
     public abstract ValueTask<CallIdentity?> AdmitAsync(RpcCall call, RpcMethod method);
+
+    /// <summary>Whether a plain HTTP request has a valid token, or needs none. It never waits.</summary>
+    public virtual bool PassesLogin(HttpContext http) => false;
 
     /// <summary>Follows the admission of the current, long-lived call.</summary>
     /// <param name="method">Its method.</param>

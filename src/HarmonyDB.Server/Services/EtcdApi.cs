@@ -119,6 +119,7 @@ internal static class EtcdApi
                 new UnaryMethod<FinalizeUpgradeRequest, FinalizeUpgradeResponse>(
                     FinalizeUpgrade, FinalizeUpgradeRequest.Parser, maintenance.FinalizeUpgradeAsync),
                 .. journal.Methods,
+                .. new ArchiveService(trusted).Methods,
             ])
         {
             Gate = access.Gate,

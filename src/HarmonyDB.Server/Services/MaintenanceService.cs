@@ -65,12 +65,12 @@ internal sealed class MaintenanceService
                 TotalBytes = snapshot.TotalBytes,
             },
         }));
-        if (_database is HarmonyDb { Archive: { Restorable: var range } archive })
+        if (_database is HarmonyDb { Archive: { Restorable: var range } archive } node)
         {
             response.ArchiveTimeline = archive.Timeline ?? 0;
             response.ArchiveFromMs = range?.From.ToUnixTimeMilliseconds() ?? 0;
             response.ArchiveToMs = range?.To.ToUnixTimeMilliseconds() ?? 0;
-            response.ArchiveProblem = archive.Problem ?? "";
+            response.ArchiveProblem = ArchiveDisclosure.Filter(archive.Problem ?? "", node, passesLogin: () => true);
         }
 
         if (status.Leader == 0)

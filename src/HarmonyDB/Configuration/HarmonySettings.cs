@@ -137,10 +137,13 @@ public sealed partial record HarmonySettings
     /// <summary>Reads the settings.</summary>
     /// <param name="config">A configuration with a <c>harmony</c> section; defaults need not be in it.</param>
     /// <exception cref="ConfigurationProblemException">With every problem that was found.</exception>
-    public static HarmonySettings From(Config config)
+    public static HarmonySettings From(Config config) => From(config, null);
+
+    /// <summary>Reads and checks the settings, with changes to the archive's before they are checked.</summary>
+    internal static HarmonySettings From(Config config, Func<ArchiveOptions, ArchiveOptions>? archive)
     {
         ArgumentNullException.ThrowIfNull(config);
-        var reader = new SettingsReader(config.WithFallback(HarmonyConfig.Reference));
+        var reader = new SettingsReader(config.WithFallback(HarmonyConfig.Reference)) { ConfigureArchive = archive };
         SettingNames.Check(config, reader.Problems);
         HarmonySettings settings = Read(reader);
         return reader.Problems.Count == 0

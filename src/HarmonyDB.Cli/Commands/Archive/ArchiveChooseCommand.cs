@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using HarmonyDB.Archive;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Output;
 
 namespace HarmonyDB.Cli.Commands.Archive;
 
@@ -16,24 +17,31 @@ internal sealed class ArchiveChooseCommand(CommandHost host, GlobalOptions globa
         HelpName = "HEX",
     };
 
+    private readonly Option<bool> _force =
+        new("--force") { Description = "With --cluster-id: do not check that the old cluster has stopped uploading." };
+
     public override string[] Examples =>
     [
         "harmony archive choose s3://backups/shop --timeline 2",
         "harmony archive choose s3://backups/shop --cluster-id 5d1c0e7a9b3f4a21",
     ];
 
-    public override string Notes => "Nothing is deleted. Stop the old cluster before you use --cluster-id.";
+    public override string Notes =>
+        "Nothing is deleted. --cluster-id watches the archive for some seconds, and fails if the old cluster uploads.";
 
     protected override Command DescribeOwn() =>
-        new("choose", "Choose the timeline or cluster that continues the archive.") { _timeline, _clusterId };
+        new("choose", "Choose the timeline or cluster that continues the archive.") { _timeline, _clusterId, _force };
 
-    protected override async Task RunAsync(ArchiveOptions options, ParseResult arguments, CancellationToken token)
+    protected override async Task RunAsync(GivenArchive given, ParseResult arguments, CancellationToken token)
     {
-        var archive = new HarmonyArchive(options);
+        var archive = new HarmonyArchive(given.Options);
+        bool isForced = arguments.GetValue(_force);
         await ((arguments.GetValue(_timeline), arguments.GetValue(_clusterId)) switch
         {
+            (_, null) when isForced => throw new ArgumentException("--force needs --cluster-id."),
             (not 0 and var timeline, null) => archive.ChooseAsync(timeline, token),
-            (0, { } hex) => archive.TakeOverAsync(ParseId(hex), token),
+            (0, { } hex) => ProgressDisplay.SpinAsync(
+                Terminal, "taking over", () => archive.TakeOverAsync(ParseId(hex), isForced, token)),
             _ => throw new ArgumentException("Give either --timeline or --cluster-id."),
         });
         var current = (await Catalog.ReadAsync(archive.Objects, token)).Current!;

@@ -9,22 +9,10 @@ using HarmonyDB.Keyspace;
 
 namespace HarmonyDB.Cli.Commands.Archive;
 
-/// <summary>What the commands under <c>harmony archive</c> share: the URL, the keys, and their errors.</summary>
+/// <summary>What the commands that open an archive themselves share: the URL, the keys, and their errors.</summary>
 internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
-    private const string KeyVariable = "HARMONY_ARCHIVE_KEY";
-    private const string KeyRemedy = $"--key-file FILE with one key on each line, {KeyVariable}, or --unencrypted";
-
-    private readonly Argument<string> _url =
-        new("URL") { Description = "A directory, s3://BUCKET/PREFIX or azblob://CONTAINER/PREFIX." };
-
-    private readonly Option<string> _keyFile = new("--key-file")
-    {
-        Description = $"The archive's keys, one on each line. Or set {KeyVariable} to a key. [env: {KeyVariable}_FILE]",
-        HelpName = "FILE",
-    };
-
-    private readonly Option<bool> _unencrypted = new("--unencrypted") { Description = "Accept unencrypted objects." };
+    private readonly ArchiveArguments _archive = new(host);
 
     /// <inheritdoc/>
     public abstract string[] Examples { get; }
@@ -37,6 +25,8 @@ internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) 
 
     protected Terminal Terminal => host.Terminal;
 
+    protected TimeProvider Clock => host.Time;
+
     /// <summary>The commands of the group.</summary>
     public static ICommand[] All(CommandHost host, GlobalOptions globals) =>
     [
@@ -44,6 +34,8 @@ internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) 
         new ArchiveLogCommand(host, globals),
         new ArchiveVerifyCommand(host, globals),
         new ArchiveRestoreCommand(host, globals),
+        new ArchiveMarkCommand(host, globals),
+        new ArchiveBaseCommand(host, globals),
         new ArchivePruneCommand(host, globals),
         new ArchiveChooseCommand(host, globals),
         new ArchiveNewKeyCommand(host, globals),
@@ -53,9 +45,7 @@ internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) 
     public Command Describe()
     {
         Command command = DescribeOwn();
-        command.Add(_url);
-        command.Add(_keyFile);
-        command.Add(_unencrypted);
+        _archive.AddTo(command);
         globals.RefuseClusterIn(command);
         return command;
     }
@@ -65,7 +55,7 @@ internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) 
     {
         try
         {
-            await RunAsync(ReadOptions(arguments), arguments, cancellationToken);
+            await RunAsync(_archive.Read(arguments, Overrides(arguments)), arguments, cancellationToken);
             return ExitCode.Success;
         }
         catch (Exception e) when (Explain(e, arguments.CommandResult.Command.Name) is (int code, string remedy))
@@ -78,12 +68,15 @@ internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) 
 
     protected abstract Command DescribeOwn();
 
-    protected abstract Task RunAsync(ArchiveOptions options, ParseResult arguments, CancellationToken token);
+    /// <summary>The settings of <c>--config</c> that the command's options replace.</summary>
+    protected virtual (string Path, string? Value)[] Overrides(ParseResult arguments) => [];
+
+    protected abstract Task RunAsync(GivenArchive given, ParseResult arguments, CancellationToken token);
 
     private static (int ExitCode, string Remedy)? Explain(Exception error, string command) => error switch
     {
         ArchiveException { Failure: ArchiveFailure.Unavailable } => (ExitCode.Unavailable, ""),
-        ArchiveException { Failure: ArchiveFailure.WrongKey } => (ExitCode.Failed, KeyRemedy),
+        ArchiveException { Failure: ArchiveFailure.WrongKey } => (ExitCode.Failed, ArchiveArguments.KeyRemedy),
         ArchiveException { Failure: ArchiveFailure.NotRestorable } => (ExitCode.NotFound, "harmony archive status URL"),
         ArchiveException => (ExitCode.Failed, "harmony archive status URL"),
         KeyspaceCorruptException => (ExitCode.Failed, "the release that wrote the archive, or a later one"),
@@ -93,24 +86,4 @@ internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) 
             (ExitCode.Failed, "a directory that this user may write, with space for the database"),
         _ => null,
     };
-
-    private ArchiveOptions ReadOptions(ParseResult arguments)
-    {
-        string? file = arguments.GetValue(_keyFile) ?? host.EnvironmentVariable($"{KeyVariable}_FILE");
-        string[] keys = host.EnvironmentVariable(KeyVariable) is { Length: > 0 } key ? [key] : [];
-        try
-        {
-            keys = string.IsNullOrEmpty(file) ? keys : [.. keys, .. ArchiveOptions.ReadKeyFile(file)];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The message would quote the path, which may be a key by mistake.
-            throw new CommandException(ExitCode.Usage, $"the key file cannot be read ({e.GetType().Name})", KeyRemedy);
-        }
-
-        (string url, bool isUnencrypted) = (arguments.GetRequiredValue(_url), arguments.GetValue(_unencrypted));
-        return url.Length == 0 ? throw new ArgumentException("URL is empty.")
-            : keys is [] && !isUnencrypted ? throw new CommandException(ExitCode.Usage, "no key was given", KeyRemedy)
-            : new ArchiveOptions { Url = url, Keys = keys, Unencrypted = isUnencrypted };
-    }
 }

@@ -36,7 +36,7 @@ internal sealed class ArchiveLogCommand(CommandHost host, GlobalOptions globals)
     protected override Command DescribeOwn() =>
         new("log", "List the archived writes, to find a mistake.") { _since, _until, _stream, _prefix, _timeline };
 
-    protected override async Task RunAsync(ArchiveOptions options, ParseResult arguments, CancellationToken token)
+    protected override async Task RunAsync(GivenArchive given, ParseResult arguments, CancellationToken token)
     {
         (DateTimeOffset? since, DateTimeOffset? until) = (arguments.GetValue(_since), arguments.GetValue(_until));
         if (since > until)
@@ -47,7 +47,8 @@ internal sealed class ArchiveLogCommand(CommandHost host, GlobalOptions globals)
         string? stream = arguments.GetValue(_stream);
         byte[]? prefix = arguments.GetValue(_prefix) is { } text ? Encoding.UTF8.GetBytes(text) : null;
         int? timeline = arguments.GetValue(_timeline) is > 0 and var number ? number : null;
-        var log = new ArchiveLog(await ArchiveContent.ReadAsync(new ArchiveObjects(options), token), since, until);
+        ArchiveContent content = await ArchiveContent.ReadAsync(new ArchiveObjects(given.Options), token);
+        var log = new ArchiveLog(content, since, until);
         bool isJson = IsJson(arguments);
         if (!isJson && Terminal.IsInteractive)
         {

@@ -11,9 +11,8 @@ internal sealed class ArchivePruneCommand(CommandHost host, GlobalOptions global
 {
     private readonly Option<TimeSpan> _retention = new("--retention")
     {
-        Description = "How far back every second stays restorable, such as 36h or 7d.",
+        Description = "How far back every second stays restorable, such as 36h or 7d. Optional with --config.",
         HelpName = "DURATION",
-        Required = true,
         CustomParser = result =>
         {
             if (result.Tokens[0].Value is [.. var digits, ('h' or 'd') and var unit]
@@ -36,10 +35,15 @@ internal sealed class ArchivePruneCommand(CommandHost host, GlobalOptions global
 
     protected override Command DescribeOwn() => new("prune", "Delete what is beyond a retention.") { _retention };
 
-    protected override async Task RunAsync(ArchiveOptions options, ParseResult arguments, CancellationToken token)
+    protected override async Task RunAsync(GivenArchive given, ParseResult arguments, CancellationToken token)
     {
-        options.Retention = arguments.GetValue(_retention);
-        var archive = new HarmonyArchive(options);
+        if (given.Node is null && arguments.GetResult(_retention) is null)
+        {
+            throw new ArgumentException("Give --retention, or --config FILE for the node's retention.");
+        }
+
+        given.Options.Retention = arguments.GetValue(_retention, given.Options.Retention);
+        var archive = new HarmonyArchive(given.Options);
         int deleted = await ProgressDisplay.SpinAsync(Terminal, "pruning", () => archive.PruneAsync(token));
         Terminal.WriteLine(IsJson(arguments)
             ? JsonReport.Write(json => json.WriteNumber("deleted", deleted))

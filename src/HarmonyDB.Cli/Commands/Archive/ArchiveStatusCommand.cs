@@ -10,32 +10,57 @@ namespace HarmonyDB.Cli.Commands.Archive;
 /// <summary><c>harmony archive status</c>: what can be restored.</summary>
 internal sealed class ArchiveStatusCommand(CommandHost host, GlobalOptions globals) : ArchiveCommand(host, globals)
 {
-    public override string[] Examples => ["harmony archive status s3://backups/shop --key-file archive.key"];
+    private readonly Option<TimeSpan> _maxAge = Durations.LongOption(
+        "--max-age", "Fail if the last upload is older, such as 5m. An idle cluster uploads about once a minute.");
+
+    public override string[] Examples =>
+    [
+        "harmony archive status s3://backups/shop --key-file archive.key",
+        "harmony archive status --config n1.conf --max-age 5m",
+    ];
 
     public override string Notes =>
-        "The exit code is 1 for a fork or a corrupt object, and 3 if nothing is restorable. It reads few objects; "
-        + "harmony archive verify reads all that a restore needs.";
+        "The exit code is 1 if the archive is unhealthy or older than --max-age, and 3 if nothing is restorable. "
+        + "Damage that a later base has healed is a warning. It reads few objects; harmony archive verify reads all "
+        + "that a restore needs.";
 
-    protected override Command DescribeOwn() => new("status", "List the restorable ranges and the marks.");
+    protected override Command DescribeOwn() => new("status", "List the restorable ranges and the marks.") { _maxAge };
 
-    protected override async Task RunAsync(ArchiveOptions options, ParseResult arguments, CancellationToken token)
+    protected override async Task RunAsync(GivenArchive given, ParseResult arguments, CancellationToken token)
     {
         ArchiveStatus status = await ProgressDisplay.SpinAsync(
-            Terminal, "reading", () => new HarmonyArchive(options).StatusAsync(token));
+            Terminal, "reading", () => new HarmonyArchive(given.Options).StatusAsync(token));
         if (IsJson(arguments))
         {
-            Terminal.WriteLine(JsonSerializer.Serialize(
-                new { timelines = status.Timelines.Select(Json), problems = status.Problems }));
+            Terminal.WriteLine(JsonSerializer.Serialize(new
+            {
+                timelines = status.Timelines.Select(Json),
+                problems = status.Problems,
+                healthy = status.IsHealthy,
+                uploaded_at = status.UploadedAt is null ? null : Time(status.UploadedAt),
+            }));
         }
         else if (status.Timelines.Count > 0)
         {
             Print(status.Timelines);
+            Terminal.WriteLine("");
+            Terminal.WriteLine(DescribeLastUpload(status));
         }
 
-        if (status.Problems.Count > 0)
+        Judge(status, arguments.GetValue(_maxAge, TimeSpan.MaxValue));
+    }
+
+    private void Judge(ArchiveStatus status, TimeSpan maxAge)
+    {
+        if (status is { IsHealthy: false, Problems.Count: > 0 })
         {
             throw new CommandException(
                 ExitCode.Failed, string.Join(' ', status.Problems), "harmony archive verify URL");
+        }
+
+        foreach (string problem in status.Problems)
+        {
+            Terminal.WriteRemark($"warning: {ByteText.ForLine(problem)}");
         }
 
         if (status.Timelines.All(timeline => timeline.Ranges.Count == 0))
@@ -43,7 +68,23 @@ internal sealed class ArchiveStatusCommand(CommandHost host, GlobalOptions globa
             throw new CommandException(
                 ExitCode.NotFound, "nothing is restorable", "check the URL, and the health of the cluster's members");
         }
+
+        if ((Clock.GetUtcNow() - status.UploadedAt ?? TimeSpan.MaxValue) > maxAge)
+        {
+            throw new CommandException(
+                ExitCode.Failed,
+                $"the archive is older than --max-age: {DescribeLastUpload(status)}",
+                "check that the cluster runs, and the health of its members");
+        }
     }
+
+    private string DescribeLastUpload(ArchiveStatus status) => (Clock.GetUtcNow() - status.UploadedAt) switch
+    {
+        null => "no upload is known",
+        { TotalSeconds: <= -1 } age =>
+            $"last upload at {Time(status.UploadedAt)}, {Durations.Format(-age)} ahead of this machine's clock",
+        { } age => $"last upload at {Time(status.UploadedAt)}, {Durations.Format(age)} ago",
+    };
 
     private static object Json(ArchiveTimeline timeline) => new
     {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json.Nodes;
 using HarmonyDB.Archive;
 using HarmonyDB.Cli.CommandLine;
@@ -11,14 +10,7 @@ namespace HarmonyDB.Cli.Commands.Archive;
 /// <summary>The point that <c>restore</c> and <c>verify</c> replay to: its options, progress and result.</summary>
 internal sealed class ArchiveTarget
 {
-    private static readonly string[] TimeFormats =
-    [
-        .. from time in (string[])["HH:mm", "HH:mm:ss.FFFFFFF"]
-           from zone in (string[])["'Z'", "'UTC'", "zzz", "zz"]
-           from separator in (string[])["'T'", " "]
-           select $"yyyy-MM-dd{separator}{time}{zone}",
-    ];
-
+    private readonly Lock _printing = new();
     private readonly Option<DateTimeOffset?> _time = TimeOption("--time", "Include no write after this time");
     private readonly Option<int> _timeline = TimelineOption();
     private readonly Option<ulong> _index = new("--index") { Description = "The last log index.", HelpName = "N" };
@@ -26,18 +18,19 @@ internal sealed class ArchiveTarget
 
     public static Option<DateTimeOffset?> TimeOption(string name, string description) => new(name)
     {
-        Description = $"{description}, such as 2026-03-01T14:30:00Z.",
+        Description = $"{description}: 2026-03-01T14:30:00Z, or as a log or date prints it.",
         HelpName = "TIME",
         CustomParser = result =>
         {
-            const DateTimeStyles Styles = DateTimeStyles.AssumeUniversal | DateTimeStyles.AllowWhiteSpaces;
-            string text = result.Tokens[0].Value.ToUpperInvariant();
-            if (!DateTimeOffset.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, Styles, out var time))
+            try
             {
-                result.AddError($"{name} needs a time with a zone: 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00.");
+                return TimeText.Parse(name, result.Tokens[0].Value, TimeProvider.System);
             }
-
-            return time;
+            catch (FormatException e)
+            {
+                result.AddError(e.Message);
+                return null;
+            }
         },
     };
 
@@ -84,6 +77,16 @@ internal sealed class ArchiveTarget
             Index = arguments.GetValue(_index) is > 0 and var index ? index : null,
             Mark = arguments.GetValue(_mark),
             Timeline = arguments.GetValue(_timeline) is > 0 and var timeline ? timeline : null,
-            Progress = done => report(new TransferProgress((long)(done * 100), (long)(done * 100))),
+            Progress = done => Print(() => report(new TransferProgress((long)(done * 100), (long)(done * 100)))),
+            Notice = text => Print(() => ProgressDisplay.WriteRemark(terminal, text)),
         }));
+
+    // The restore calls back on any thread.
+    private void Print(Action print)
+    {
+        lock (_printing)
+        {
+            print();
+        }
+    }
 }

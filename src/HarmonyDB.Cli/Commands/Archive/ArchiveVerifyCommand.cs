@@ -22,11 +22,11 @@ internal sealed class ArchiveVerifyCommand(CommandHost host, GlobalOptions globa
     protected override Command DescribeOwn() =>
         _target.AddTo(new Command("verify", "Restore a copy, check its state hash, and delete it.") { _scratch });
 
-    protected override async Task RunAsync(ArchiveOptions options, ParseResult arguments, CancellationToken token)
+    protected override async Task RunAsync(GivenArchive given, ParseResult arguments, CancellationToken token)
     {
         string scratch = arguments.GetValue(_scratch) ?? Path.GetTempPath();
         ArchiveRestoreResult result = await _target.RunAsync(
-            Terminal, "verifying", arguments, to => new HarmonyArchive(options).VerifyAsync(scratch, to, token));
+            Terminal, "verifying", arguments, to => new HarmonyArchive(given.Options).VerifyAsync(scratch, to, token));
         Terminal.WriteLine(IsJson(arguments)
             ? ArchiveTarget.Json(result, withMember: false)
             : $"{ArchiveTarget.Summary(result)} can be restored");

@@ -7,6 +7,7 @@ using HarmonyDB.Node;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
+using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Services;
 
@@ -31,7 +32,7 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
         }
 
         // Asked first: a token that is not ahead now is known to Identify if it is valid.
-        string? token = TokenOf(call);
+        string? token = TokenIn(call.Header(EtcdMethods.TokenHeader) ?? call.Header("authorization"));
         bool isAhead = token is not null && tokens.IsAhead(token);
         bool mustConfirm = access == Access.ConfirmedRoot
             || (!auth.IsKnown && (access == Access.Root || method.Path == EtcdMethods.Alarm));
@@ -39,6 +40,12 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
         return !mustConfirm && !isAhead && Check(identity, access) is null
             ? new ValueTask<CallIdentity?>(identity)
             : CatchUpAndAdmitAsync(call, token, access, mustConfirm);
+    }
+
+    public override bool PassesLogin(HttpContext http)
+    {
+        string? token = TokenIn(http.Request.Headers.Authorization);
+        return Check(token is null ? null : tokens.Verify(token), Access.Login) is null;
     }
 
     public override IDisposable? Follow(RpcMethod method, Action<GrpcStatus> lost)
@@ -62,9 +69,9 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
         }
     }
 
-    private static string? TokenOf(RpcCall call)
+    private static string? TokenIn(string? header)
     {
-        if ((call.Header(EtcdMethods.TokenHeader) ?? call.Header("authorization")) is not { Length: > 0 } token)
+        if (header is not { Length: > 0 } token)
         {
             return null;
         }

@@ -68,6 +68,8 @@ internal static class MethodAccess
         [HashKV] = Access.Root,
         [Snapshot] = Access.Root,
         [MoveLeader] = Access.Root,
+        [ArchiveMark] = Access.Root,
+        [ArchiveBase] = Access.Root,
         [AuthEnable] = Access.Root,
         [AuthDisable] = Access.Root,
         [UserAdd] = Access.Root,

@@ -55,7 +55,9 @@ internal static class DirectoryChecks
             throw new DataFolderException(
                 $"'{settings.DataDirectory}' belongs to the node \"{identity.Name}\", but harmony.name is "
                 + $"\"{settings.Name}\". If that node belongs to a cluster, start it with that cluster's settings. "
-                + "Otherwise set harmony.name back, or give this node its own harmony.data-dir.");
+                + "Otherwise set harmony.name back, or give this node its own harmony.data-dir. "
+                + "If it was just restored from an archive, move it away and restore again with this node's "
+                + "configuration: harmony archive restore --config FILE");
         }
     }
 
