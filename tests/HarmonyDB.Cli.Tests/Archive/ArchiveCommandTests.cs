@@ -89,7 +89,8 @@ public sealed class ArchiveCommandTests : IDisposable
             ulong index = ulong.Parse((string)write["index"]!, provider: null);
             var time = (DateTimeOffset?)write["time"];
             printed.Add(time is null ? $"{index}:-" : $"{index}:{time.Value.Second}");
-            Assert.True(time is null || (await archive.PlanAsync(new() { Time = time }, default)).Index < index);
+            var planner = new RestorePlanner(archive, new() { Time = time }, default);
+            Assert.True(time is null || (await planner.PlanAsync()).Index < index);
         }
 
         Assert.Equal(expected, string.Join(' ', printed));
