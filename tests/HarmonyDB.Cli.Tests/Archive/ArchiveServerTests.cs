@@ -62,6 +62,24 @@ public sealed class ArchiveServerTests : IDisposable
     }
 
     [Fact]
+    public async Task DamageBeforeTheNewestBase_IsAWarning()
+    {
+        string[] oldParts;
+        await using (HarmonyNode node = await _node.StartAsync("n0"))
+        {
+            await node.Database.WithTimeout(RealCluster.Timeout).MarkArchiveAsync("based");
+            oldParts = Directory.GetDirectories(_node.Url, "part", SearchOption.AllDirectories)
+                .SelectMany(parts => Directory.GetFiles(parts, "*", SearchOption.AllDirectories)).ToArray();
+            await AskAsync(node, 0, "archive base");
+        }
+
+        Array.ForEach(oldParts, File.Delete);
+        CommandRun status = await _node.RunAsync(0, "status", "-w", "json");
+        Assert.StartsWith("warning: ", status.Error);
+        Assert.Contains("\"healthy\":true", status.Output);
+    }
+
+    [Fact]
     public async Task Options_ReplaceTheConfigurationsUrlAndKeyFile()
     {
         (string config, string keys) = (_node.PathOf("n0.conf"), _node.PathOf("keys"));
