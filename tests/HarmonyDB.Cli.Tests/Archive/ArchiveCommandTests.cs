@@ -62,7 +62,9 @@ public sealed class ArchiveCommandTests : IDisposable
             0, "restore", "--data-dir", _node.PathOf("n0"), "--name", "n0", "-w", "json",
             "--initial-cluster", $"n0=http://{_node.Address(0)},n1=http://{_node.Address(1)}");
         Assert.StartsWith("timeline 2 ", await _node.OutputAsync("choose", "--cluster-id", copy.Error.Trim()[^16..]));
-        JsonNode timeline = JsonNode.Parse(await _node.OutputAsync("status", "-w", "json"))!["timelines"]![1]!;
+        CommandRun baseless = await _node.RunAsync(ExitCode.Failed, "status", "-w", "json");
+        Assert.Contains("timeline 2 has no base", baseless.Error);
+        JsonNode timeline = JsonNode.Parse(baseless.Output)!["timelines"]![1]!;
         Assert.Equal((string?)JsonNode.Parse(copy.Output)!["cluster_id"], (string?)timeline["cluster_id"]);
         Assert.StartsWith("timeline 1 ", await _node.OutputAsync("choose", "--timeline", "1"));
 
@@ -72,11 +74,11 @@ public sealed class ArchiveCommandTests : IDisposable
             Assert.Equal(1, (await second.Database.RangeAsync(new RangeRequest("k\n"u8.ToArray()))).Count)) is null);
     }
 
-    // Points arrive a chunk after their index, and two of them share a time.
+    // Points arrive a chunk after their index, and some are a millisecond apart.
     [Theory]
-    [InlineData("", "1:- 2:1 3:1 4:1 5:1 6:2 7:2 8:2 9:4 10:4")]
+    [InlineData("", "1:- 2:1 3:1 4:2 5:2 6:2 7:2 8:2 9:4 10:4")]
     [InlineData("--since=1970-01-01T00:00:03Z", "6:2 7:2 8:2 9:4 10:4")]
-    [InlineData("--until=1970-01-01T00:00:01.5Z", "1:- 2:1 3:1 4:1 5:1")]
+    [InlineData("--until=1970-01-01T00:00:01.5Z", "1:- 2:1 3:1")]
     [InlineData("--since=1971-01-01T00:00Z", "")]
     public async Task Log_PrintsTheLastTimeThatExcludesEachWrite(string option, string expected)
     {
@@ -111,6 +113,8 @@ public sealed class ArchiveCommandTests : IDisposable
     {
         var objects = new ArchiveObjects(new ArchiveOptions { Url = _node.Url, Keys = [_node.Key] });
         RestorePoint[] points = [Point(1, 1), Point(1, 1), Point(3, 2), Point(5, 2), Point(8, 4)];
+        points[1].Time++;
+        points[3].Time++;
         var catalog = new CatalogObject { Timelines = { new TimelineRecord { Number = 1 } } };
         var manifest = new BaseObject { FirstChunk = 1, PointChunk = 1, Point = points[0] };
         var put = new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8("k") } };
@@ -119,7 +123,9 @@ public sealed class ArchiveCommandTests : IDisposable
         await objects.CreateAsync(ObjectNames.Base(1, manifest), manifest, default);
         for (ulong i = 0; i < 5; i++)
         {
-            var chunk = new ChunkObject { FirstIndex = (2 * i) + 1, Entries = { entry, entry } };
+            var batch = new CommandBatch { Commands = { put, new Command { Mark = new() { Point = points[i] } } } };
+            var marked = new ChunkObject.Types.Entry { Payload = batch.ToByteString() };
+            var chunk = new ChunkObject { FirstIndex = (2 * i) + 1, Entries = { entry, marked } };
             chunk.Points.AddRange(points.Take((int)i + 1).TakeLast(2));
             await objects.CreateAsync(ObjectNames.Chunk(1, i + 1), chunk, default);
         }
