@@ -75,7 +75,14 @@ internal sealed class NodeArchive
         : null;
 
     /// <summary>What is wrong, with the remedy; null if nothing.</summary>
-    public string? Problem => _restore.Activity ?? Fault ?? (Restorable is null ? MissingBase : null);
+    public string? Problem => (_clock.Problem, BackupProblem) switch
+    {
+        ({ } clock, { } backup) => $"{clock} {backup}",
+        var (clock, backup) => clock ?? backup,
+    };
+
+    // A follower's wrong clock affects no backup yet.
+    private string? BackupProblem => _restore.Activity ?? Fault ?? (Restorable is null ? MissingBase : null);
 
     private string MissingBase => _monitor.State is { Record: { HasBase: false, LostIndex: > 0 } }
         ? "The archive has lost objects. The newest writes can be restored again once a new base is uploaded."
@@ -88,8 +95,7 @@ internal sealed class NodeArchive
     private string? Fault =>
         _node.Incarnation.IsServing && _node.View.Configuration is { Version: < ClusterVersion.V4 }
             ? "The archive needs cluster version 4. Upgrade all members, then run: harmony upgrade finalize."
-            : _timelines.Problem ?? _failures.FirstOrDefault(failure => failure is not null)
-                ?? _clock.Problem ?? _monitor.Problem;
+            : _timelines.Problem ?? _failures.FirstOrDefault(failure => failure is not null) ?? _monitor.Problem;
 
     /// <summary>Adds the archive to a node's health. It never takes a node that serves out of service.</summary>
     public Readiness Judge(ReplicaView view)
@@ -118,7 +124,7 @@ internal sealed class NodeArchive
             "Age of the archive's newest restorable point; without one, the time since the node started.");
         meter.CreateObservableGauge(
             "harmonydb.archive.degraded",
-            () => new Measurement<int>(Problem is null ? 0 : 1, _source.Log.Metrics.Tags),
+            () => new Measurement<int>(BackupProblem is null ? 0 : 1, _source.Log.Metrics.Tags),
             null,
             "1 while the archive needs attention. The node's health and log say why.");
         CancellationToken token = stopping.Token;
@@ -204,7 +210,7 @@ internal sealed class NodeArchive
     {
         lock (_failures)
         {
-            if (_node.Clock() >= _nextWarning && (_restore.Activity ?? Fault) is { } fault)
+            if (_node.Clock() >= _nextWarning && (_restore.Activity ?? _clock.Problem ?? Fault) is { } fault)
             {
                 _nextWarning = _node.Clock() + WarningInterval;
                 _source.Log.ArchiveDegraded(fault);

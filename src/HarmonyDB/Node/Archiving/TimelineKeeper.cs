@@ -104,8 +104,8 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
         if (own is null && Restores == 0)
         {
             return $"{Finding} This database began empty. If the other's volumes were lost, restore it: stop all "
-                + "nodes, move their data directories away, and run harmony archive restore URL --take-over. Otherwise "
-                + "give this database an archive of its own.";
+                + "nodes, move their data directories away, and run harmony archive restore URL --take-over (for a "
+                + "server, with --config). Otherwise give this database an archive of its own.";
         }
 
         return $"{Finding} Give it an archive of its own. Or, if it replaces that cluster: harmony archive choose URL "
