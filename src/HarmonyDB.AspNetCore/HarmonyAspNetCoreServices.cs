@@ -47,7 +47,7 @@ public static class HarmonyAspNetCoreServices
     /// <param name="builder">The result of <c>AddDataProtection</c>.</param>
     /// <param name="applicationName">
     /// The same on all nodes. It selects the keys, and is passed to <c>SetApplicationName</c>, whose default differs
-    /// between nodes that run in different directories.
+    /// between nodes that run in different directories. Tokens of the name that it replaces stay readable.
     /// </param>
     /// <param name="database">The name of the database; null for the unnamed one.</param>
     /// <exception cref="ArgumentException">The application name is empty.</exception>
@@ -63,6 +63,7 @@ public static class HarmonyAspNetCoreServices
             .AddHostedService<KeyRingWatcher>()
             .AddOptions<KeyManagementOptions>()
             .Configure<KeyRepository>((options, repository) => options.XmlRepository = repository);
+        FormerApplicationName.KeepReadable(builder.Services);
         return builder.SetApplicationName(applicationName);
     }
 

@@ -45,12 +45,32 @@ public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<S
         Assert.Single(early.Services.GetRequiredService<IKeyManager>().GetAllKeys());
     }
 
+    [Fact]
+    public async Task EarlierApplicationName_StaysReadable_AndNewTokensKeepTheGivenOne()
+    {
+        using IHost site = await StartAsync(() => cluster.Member, after: "old");
+        using IHost plain = await StartAsync(() => cluster.Member);
+        using IHost migrated = await StartAsync(() => cluster.Member, before: "old");
+        byte[] token = Protector(site).Protect([7]);
+
+        Assert.Equal([7], Protector(migrated).Unprotect(token));
+        Assert.Equal("ada", Protector(migrated).Unprotect(Protector(plain).Protect("ada")));
+        Assert.Equal("bob", Protector(plain).Unprotect(Protector(migrated).Protect("bob")));
+        ((IPersistedDataProtector)Protector(migrated)).DangerousUnprotect(token, false, out bool isOutdated, out _);
+        Assert.True(isOutdated);
+        Assert.Throws<CryptographicException>(() => Protector(plain).Unprotect(token));
+        Assert.Throws<CryptographicException>(() => migrated.Services.GetDataProtector("other").Unprotect(token));
+    }
+
     private static IDataProtector Protector(IHost host) => host.Services.GetDataProtector("test");
 
-    private async Task<IHost> StartAsync(Func<IHarmonyDb> database)
+    private async Task<IHost> StartAsync(Func<IHarmonyDb> database, string? before = null, string? after = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddDataProtection().PersistKeysToHarmonyDb(_name, "web");
+        IDataProtectionBuilder protection = builder.Services.AddDataProtection();
+        protection = (before is null ? protection : protection.SetApplicationName(before))
+            .PersistKeysToHarmonyDb(_name, "web");
+        _ = after is null ? protection : protection.SetApplicationName(after);
         builder.Services.AddKeyedSingleton("web", (_, _) => database().WithTimeout(TimeSpan.FromMinutes(1)));
         IHost host = builder.Build();
         await host.StartAsync();
