@@ -122,19 +122,53 @@ public sealed class OrdinaryBodyTests
     }
 
     [Fact]
-    public async Task Caller_ThatBlocksItsScheduler_GetsItsRetries_EachOnce()
+    public async Task Caller_ThatBlocksItsUiThread_GetsItsRetriesOnThePool()
+    {
+        await Task.Run(() =>
+        {
+            SynchronizationContext.SetSynchronizationContext(new BlockedContext());
+            Task transaction = _shop.TransactAsync(scope => Task.Run(() => ConflictTwiceAsync(scope)));
+            SynchronizationContext.SetSynchronizationContext(null);
+            return transaction;
+        }).WaitAsync(TimeSpan.FromSeconds(30));
+
+        Assert.Equal(3, _runs);
+    }
+
+    [Fact]
+    public async Task Retry_WaitsForABusyScheduler()
+    {
+        var caller = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
+        using var retried = new ManualResetEventSlim();
+        Task<bool>? overlapped = null;
+
+        await await caller.StartNew(() => _shop.TransactAsync(scope =>
+        {
+            if (overlapped is not null)
+            {
+                retried.Set();
+            }
+
+            overlapped ??= caller.StartNew(() => retried.Wait(TimeSpan.FromSeconds(3)));
+            return Task.Run(() => ConflictTwiceAsync(scope));
+        }));
+
+        Assert.False(await overlapped!);
+        Assert.Equal(3, _runs);
+    }
+
+    [Fact]
+    public async Task Retry_OnASchedulerThatItsCallerBlocks_FailsWithTheRemedy()
     {
         var caller = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
         int starts = 0;
 
-        bool hasEnded = await caller.StartNew(() => _shop.TransactAsync(scope =>
-        {
-            starts++;
-            return Task.Run(() => ConflictTwiceAsync(scope));
-        }).Wait(TimeSpan.FromSeconds(30)));
+        var error = await Assert.ThrowsAsync<TransactionConflictException>(() => caller.StartNew(
+            () => new CallerContext().RunAsync(() => Task.FromResult(++starts), TimeSpan.FromMilliseconds(50), default)
+                .GetAwaiter().GetResult()));
 
-        Assert.True(hasEnded);
-        Assert.Equal(3, await caller.StartNew(() => starts));
+        Assert.Contains("Task.Run", error.Message);
+        Assert.Equal(0, await caller.StartNew(() => starts));
     }
 
     private async Task ConflictTwiceAsync(ICollectionScope scope)
@@ -143,6 +177,13 @@ public sealed class OrdinaryBodyTests
         if (++_runs <= 2)
         {
             await Concurrently(() => Prices.SetAsync(0, _runs).AsTask());
+        }
+    }
+
+    private sealed class BlockedContext : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state)
+        {
         }
     }
 }

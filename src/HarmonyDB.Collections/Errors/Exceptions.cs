@@ -78,4 +78,9 @@ public sealed class TransactionConflictException : HarmonyException
             + "Nothing was written. Read fewer contended keys, or raise CollectionOptions.TransactionTimeout.")
     {
     }
+
+    internal TransactionConflictException(string message)
+        : base(message)
+    {
+    }
 }

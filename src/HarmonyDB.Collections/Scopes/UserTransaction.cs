@@ -7,13 +7,8 @@ namespace HarmonyDB.Collections;
 internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
 {
     private static readonly AsyncLocal<Attempt?> Current = new();
-    private static readonly TimeSpan ContextTimeout = TimeSpan.FromSeconds(2);
 
-    // An actor's context comes with its task scheduler.
-    private TaskScheduler _scheduler = SynchronizationContext.Current is null
-        ? TaskScheduler.Current
-        : TaskScheduler.FromCurrentSynchronizationContext();
-
+    private readonly CallerContext _caller = new();
     private Attempt? _wroteOutside;
 
     /// <summary>Whether the caller runs in a body, with any runner.</summary>
@@ -40,9 +35,10 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
     public Task<T> RunAsync<T>(Func<ICollectionScope, Task<T>> body, CancellationToken cancellationToken) =>
         ScopeOf(runner) is { } outer
             ? outer.NestAsync(body)
-            : runner.RunAsync(transaction => AttemptAsync(body, transaction), cancellationToken).AsTask();
+            : runner.RunAsync(tx => AttemptAsync(body, tx, cancellationToken), cancellationToken).AsTask();
 
-    private async ValueTask<T> AttemptAsync<T>(Func<ICollectionScope, Task<T>> body, Transaction transaction)
+    private async ValueTask<T> AttemptAsync<T>(
+        Func<ICollectionScope, Task<T>> body, Transaction transaction, CancellationToken token)
     {
         var scope = new TransactionScope(catalog, transaction, runner);
         Attempt? outer = Current.Value;
@@ -50,7 +46,8 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         T result;
         try
         {
-            Task<T> run = transaction.IsRetry ? RunInContextAsync(() => body(scope)) : body(scope);
+            Task<T> run =
+                transaction.IsRetry ? _caller.RunAsync(() => body(scope), runner.Timeout, token) : body(scope);
             result = await run.ConfigureAwait(false);
         }
         finally
@@ -66,24 +63,6 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         }
 
         return result;
-    }
-
-    // A caller that blocks its context on the transaction never runs what is posted there. The pool then takes over.
-    private async Task<T> RunInContextAsync<T>(Func<Task<T>> body)
-    {
-        bool isClaimed = false;
-        Task<Task<T>?> posted =
-            Task.Factory.StartNew(() => Claim() ? body() : null, default, TaskCreationOptions.None, _scheduler);
-        await ((Task)posted).WaitAsync(ContextTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!Claim())
-        {
-            return await (await posted.ConfigureAwait(false))!.ConfigureAwait(false);
-        }
-
-        _scheduler = TaskScheduler.Default;
-        return await body().ConfigureAwait(false);
-
-        bool Claim() => !Interlocked.Exchange(ref isClaimed, true);
     }
 
     private sealed record Attempt(UserTransaction Owner, TransactionScope Scope);

@@ -14,6 +14,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TimeProvider Time => options.TimeProvider;
 
+    /// <summary>How long a transaction is retried, within what a timer can wait.</summary>
+    public TimeSpan Timeout => TimeSpan.FromTicks(Math.Min(options.TransactionTimeout.Ticks, TimeSpan.TicksPerDay));
+
     public Transaction BeginRead(ReadConsistency consistency = ReadConsistency.Linearizable) =>
         new(new SnapshotReader(database, consistency), TransactionMode.ReadOnly) { Time = Time };
 
