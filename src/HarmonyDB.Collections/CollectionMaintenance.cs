@@ -8,8 +8,6 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class CollectionMaintenance(TransactionRunner runner, StoredCollection stored, CancellationToken token)
 {
-    // An entry takes one guard, and one more in a unique index.
-    private const int BuildStepEntries = (CommitRequest.MaxPlainGuards - 1) / 2;
     private const int SampleEntries = 256;
     private const int StepBytes = 256 * 1024;
     private const int DropStepKeys = 1000;
@@ -17,37 +15,35 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
     public async Task BuildAsync(IndexDefinition index, IProgress<long>? progress)
     {
         IndexDescriptor building = index.Descriptor with { State = IndexState.Building, Build = Guid.NewGuid() };
-        bool isStale = await FindUnindexedAsync(runner.BeginRead(), index).ConfigureAwait(false) is not null;
         Descriptor? registered = await UpdateAsync(descriptor => descriptor switch
         {
             null => stored.Initial,
             { Dropping: true } => throw stored.Mismatch(null, "it is being dropped. Call DropAsync to finish that."),
-            _ when descriptor.FindIndex(index.Name) is { } found && !(isStale && found.State == IndexState.Ready) =>
-                descriptor,
+            _ when descriptor.FindIndex(index.Name) is not null => descriptor,
             _ => descriptor.With(building),
         }).ConfigureAwait(false);
         Guid build = registered!.FindIndex(index.Name)!.Build;
-        if (StateOf(registered, index, build) == IndexState.Ready)
+        bool isBuilt = StateOf(registered, index, build) == IndexState.Ready;
+        var fill = new IndexFill(stored, index, isBuilt, token);
+        UniqueIndexException? duplicate = null;
+        long total = 0;
+        for (KeyRange rest = KeyRange.Of(stored.Keys.Entries); !rest.IsEmpty && (isBuilt || duplicate is null);)
         {
-            return;
+            IndexFill.Step step = await runner.RunAsync(
+                async tx =>
+                {
+                    StateOf(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
+                    return await fill.StepAsync(tx, rest).ConfigureAwait(false);
+                },
+                token).ConfigureAwait(false);
+            (rest, total, duplicate) = (step.Rest, total + step.Entries, duplicate ?? step.Duplicate);
+            progress?.Report(total);
         }
 
-        try
+        if (duplicate is not null)
         {
-            long total = 0;
-            for (KeyRange rest = KeyRange.Of(stored.Keys.Entries); !rest.IsEmpty;)
-            {
-                KeyRange range = rest;
-                (rest, int count) = await runner.RunAsync(tx => FillAsync(tx, index, build, range), token)
-                    .ConfigureAwait(false);
-                total += count;
-                progress?.Report(total);
-            }
-        }
-        catch (UniqueIndexException)
-        {
-            await DropAsync(index).ConfigureAwait(false);
-            throw;
+            await (isBuilt ? Task.CompletedTask : DropAsync(index)).ConfigureAwait(false);
+            throw duplicate;
         }
 
         await UpdateAsync(descriptor =>
@@ -134,37 +130,6 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
 
         throw stored.Mismatch(
             null, $"the index \"{index.Name}\" is dropped or being dropped. Call DropAsync, and then build it again.");
-    }
-
-    private async ValueTask<(KeyRange Unfilled, int Count)> FillAsync(
-        Transaction tx, IndexDefinition index, Guid build, KeyRange range)
-    {
-        StateOf(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
-        long registered = (await tx.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false))!.ModRevision;
-        var entries = new RangeCursor(tx, range, guards: ScanGuards.None);
-        int count = 0;
-        for (; Math.Max(count, tx.Writes.Count) < BuildStepEntries && tx.Writes.Bytes < StepBytes; count++)
-        {
-            if (await entries.NextAsync(token).ConfigureAwait(false) is not { } entry)
-            {
-                return (new KeyRange(range.End, range.End), count);
-            }
-
-            range = range.Past(entry.Key.Span, descending: false);
-            byte[] key = entry.Key[stored.Keys.Entries.Length..].ToArray();
-
-            // A later write has indexed its entry itself. So each conflict leaves less to do, however hot the keys.
-            bool isDue = entry.ModRevision <= registered
-                && !await stored.Keys.HasExpiredAsync(tx, entry, [], token).ConfigureAwait(false);
-            foreach (byte[] indexKey in isDue ? stored.IndexKeys(index, key, entry.Value.Span) : [])
-            {
-                tx.Reads.Add(entry.Key.ToArray(), entry);
-                await stored.ThrowIfTakenAsync(tx, index, indexKey, key, token).ConfigureAwait(false);
-                tx.Write(indexKey, new BufferedWrite(key, Lease: entry.Lease));
-            }
-        }
-
-        return (range, count);
     }
 
     private async Task DeleteAsync(

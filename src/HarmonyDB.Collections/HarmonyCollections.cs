@@ -51,7 +51,8 @@ public sealed class HarmonyCollections : ICollectionScope
     /// The body reads one revision and its own writes. It runs again after a conflict, so it must have no other
     /// effects. If it throws, nothing is written. Handles from <c>Open</c> and further transactions take part
     /// too while the body calls them. Each attempt starts on the caller's task scheduler or synchronization context.
-    /// If that is blocked for two seconds, the retries run on the thread pool.
+    /// A retry never leaves an actor or a task scheduler. If a synchronization context, such as a UI thread, does not
+    /// start it within two seconds, the retries run on the thread pool.
     /// </remarks>
     /// <param name="body">The transaction.</param>
     /// <param name="cancellationToken">Ends the retries, and the wait for a commit, which may still happen.</param>
@@ -87,13 +88,16 @@ public sealed class HarmonyCollections : ICollectionScope
     /// <summary>Registers an index and fills it while others read and write.</summary>
     /// <remarks>
     /// From the registration on, programs that lack the index cannot write to its dictionary, so deploy it everywhere
-    /// first. After an interruption, call this again. A new dictionary needs no build. An index that is built is filled
-    /// again only if a sample of the entries shows that its selector has changed.
+    /// first. After an interruption, call this again. A new dictionary needs no build. An index that is built stays
+    /// usable, while every entry is checked and what a changed selector needs is added. So each call reads them all.
     /// </remarks>
     /// <param name="index">One of the indexes that were given to the constructor.</param>
     /// <param name="progress">Receives the number of entries passed so far.</param>
     /// <param name="cancellationToken">Interrupts the build.</param>
-    /// <exception cref="UniqueIndexException">Two entries have the same value. The index is dropped again.</exception>
+    /// <exception cref="UniqueIndexException">
+    /// Two entries have the same value. A new index is dropped again. One that was built is repaired for all other
+    /// entries: change one of the two, and call this again.
+    /// </exception>
     public Task BuildIndexAsync(
         IndexDefinition index, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
     {

@@ -32,6 +32,25 @@ public sealed class IndexTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Build_AfterAChangeThatFewEntriesShow_RepairsAll_AndNamesADuplicate()
+    {
+        await Open(Index(user => user.Email, unique: true)).LoadAsync(Enumerable.Range(0, 1000).ToDictionary(
+            id => id, id => new User(id switch { 400 => "U3", 999 => "Ada", _ => $"u{id}" })));
+        var lower = Index(user => user.Email.ToLowerInvariant(), unique: true);
+        var program = new HarmonyCollections(shared.Database, lower);
+        var users = program.Open(_users);
+
+        var duplicate = await Assert.ThrowsAsync<UniqueIndexException>(() => program.BuildIndexAsync(lower));
+
+        Assert.Contains("400", duplicate.Message);
+        Assert.Equal([999], await KeysAsync(users.FindAsync(lower, "ada")));
+        await Assert.ThrowsAsync<UniqueIndexException>(() => users.SetAsync(2000, new User("ada")).AsTask());
+        await users.RemoveAsync(400);
+        Assert.Equal([3], await KeysAsync(users.FindAsync(lower, "u3")));
+        await program.BuildIndexAsync(lower);
+    }
+
+    [Fact]
     public async Task ThrowingSelector_IsNamed_AndTheEntryCanBeReplaced()
     {
         await Open(Index(user => user.City ?? "none")).SetAsync(1, new User("a"));

@@ -115,7 +115,7 @@ internal static class EntryWriter
             }
         }
 
-        // A build skips the entries written since it began, so these are indexed even if nothing changes.
+        // During a build an entry is indexed even if nothing changes, so the build need not compete for hot ones.
         bool isCurrent = state.State == IndexState.Ready && old?.Lease == write.Lease && write.TimeToLive is null;
         foreach (byte[] indexKey in after)
         {
