@@ -47,6 +47,9 @@ internal sealed class ProjectionKeys
 
     public int Version { get; }
 
+    /// <summary>The prefix of the state of this and the other versions.</summary>
+    public byte[] StatesOfAllVersions => Encoding.UTF8.GetBytes($"{Root}state/{Name}/");
+
     /// <summary>The prefix of the next six keys.</summary>
     public byte[] State { get; }
 

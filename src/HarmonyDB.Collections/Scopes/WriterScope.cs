@@ -21,6 +21,9 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, Wri
 
     private static readonly AsyncLocal<WriterScope?> Current = new();
 
+    /// <summary>Called at the start of each operation, with whether the batch has ended.</summary>
+    public Action<bool>? Used { get; init; }
+
     /// <summary>The number of keys written.</summary>
     public int WriteCount => Transaction.Writes.Count + (outbox?.Transaction.Writes.Count ?? 0);
 
@@ -49,6 +52,13 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, Wri
         outbox is not null && definition is { Descriptor.Kind: CollectionKind.Queue }
             ? outbox.Open(this, definition)
             : base.Open(definition);
+
+    public override ValueTask<T> RunAsync<T>(
+        Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken)
+    {
+        Used?.Invoke(HasEnded);
+        return base.RunAsync(operation, cancellationToken);
+    }
 
     /// <summary>Sets the savepoint, in place of any earlier one.</summary>
     /// <param name="position">Identifies the cause of the following writes to the outbox.</param>

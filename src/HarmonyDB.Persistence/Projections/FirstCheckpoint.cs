@@ -16,7 +16,7 @@ internal static class FirstCheckpoint
         // An outbox continues where it was, or the backlog of a failing or dropped version would give no items.
         string ledger = context.Keys.Outbox(context.Definition.Journal);
         long start = context.Projection.StartsAtEnd
-            ? await WriterOutbox.LastPositionAsync(new SnapshotReader(context.Database), ledger, cancellationToken)
+            ? await QueueLedger.LastPositionAsync(new SnapshotReader(context.Database), ledger, cancellationToken)
                 .ConfigureAwait(false)
                 ?? await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false)
             : 0;

@@ -34,6 +34,21 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
     public void Parked(ProjectionFailure failure) =>
         log.Error("The projection {0} has parked {1}", projection, failure);
 
+    // The first version of a projection is expected to.
+    public void FillsQueue(string queue) => log.Log(
+        projection.Version > 1 ? LogLevel.WarningLevel : LogLevel.InfoLevel,
+        null,
+        "The projection {0} fills the new queue \"{1}\" with items for old events too. To leave those out, set "
+        + "StartsAtEnd, or compare the events' timestamps with a fixed date.",
+        projection,
+        queue);
+
+    public void UsedLate(long? position) => log.Error(
+        "The projection {0} has used its model after the handler returned{1}. That write or item is lost, or counts "
+        + "for another event. The handler must await all work that uses the model.",
+        projection,
+        position is null ? "" : $" for offset {position}");
+
     public void Stalled() => log.Error("This node releases the projection {0} until its handler returns.", projection);
 
     public void NotDisposed(Exception error) => log.Error(error, "Disposing the projection {0} failed.", projection);

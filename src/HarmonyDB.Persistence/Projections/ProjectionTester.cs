@@ -59,7 +59,7 @@ public sealed class ProjectionTester
         long position = Math.Max(_position + 1, (envelope.Offset as Sequence)?.Value ?? 0);
         if (_projection is ReadModelProjection readModel)
         {
-            var outbox = new WriterOutbox(_queues, _runner, _store, _projection.Keys.Outbox(""));
+            var outbox = new WriterOutbox(_queues, _runner, _store, _projection.Keys, journal: "");
             var model = new WriterScope(readModel.Catalog, _store, outbox);
             model.ForbidOutsideWrites();
             model.Save(position);

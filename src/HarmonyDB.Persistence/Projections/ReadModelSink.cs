@@ -15,7 +15,9 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
 
     private readonly ReadModelReader _reader = new(term, projection.MaxCacheBytes);
     private readonly Catalog _queues = new(CollectionKeys.Root, []);
-    private readonly string _ledger = projection.Keys.Outbox(term.Checkpoint.Definition.Journal);
+    private readonly string _journal = term.Checkpoint.Definition.Journal;
+    private readonly OutboxUpkeep _upkeep = new(projection, term);
+    private readonly LateUseDetector _lateUses = new(term.Log);
 
     /// <inheritdoc/>
     public Task<ProjectionCheckpoint> StartAsync(
@@ -24,6 +26,7 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
     /// <inheritdoc/>
     public async Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, CancellationToken cancellationToken)
     {
+        await _upkeep.TrimAsync(cancellationToken).ConfigureAwait(false);
         using HandlerCall call = term.BeginCall(cancellationToken);
         var result = new SinkResult(0);
         try
@@ -46,8 +49,8 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
     {
         long started = Stopwatch.GetTimestamp();
         var snapshot = new SnapshotReader(term.Database);
-        var outbox = new WriterOutbox(_queues, term.QueueRunner, _reader.Observe(snapshot), _ledger);
-        var model = new WriterScope(handler.Catalog, _reader, outbox);
+        var outbox = new WriterOutbox(_queues, term.QueueRunner, _reader.Observe(snapshot), projection.Keys, _journal);
+        var model = new WriterScope(handler.Catalog, _reader, outbox) { Used = _lateUses.Check };
         model.ForbidOutsideWrites();
         int handled = 0;
         Exception? error;
@@ -71,11 +74,16 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
         }
 
         Transaction queues = outbox.Transaction;
+        bool isRebuilding = !term.Checkpoint.HasCaughtUp;
         return new SinkResult(handled)
         {
             Writes = model.ToOperations(),
             Guards = queues.Writes.Count == 0 ? [] : queues.Reads.ToGuards(snapshot.Revision),
-            Committed = queues.Committed + (() => _reader.Remember(model.Writes())),
+            Committed = queues.Committed + (() =>
+            {
+                _reader.Remember(model.Writes());
+                _upkeep.Committed(outbox, isRebuilding);
+            }),
             Error = isFull ? null : error,
         };
     }
@@ -83,6 +91,7 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
     private async ValueTask<Exception?> TryHandleAsync(
         ReadModelProjection handler, StoredEvent stored, WriterScope model, HandlerCall call)
     {
+        LateUseDetector.Handling handling = LateUseDetector.Begin(stored);
         try
         {
             call.Restart(stored);
@@ -92,11 +101,13 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
                 call.Token.ThrowIfCancellationRequested();
             }
 
+            handling.HasReturned = true;
             model.ThrowIfTooLarge();
             return null;
         }
         catch (Exception e)
         {
+            handling.HasFailed = true;
             return call.Explain(e);
         }
     }

@@ -86,6 +86,27 @@ public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionH
     }
 
     [Fact]
+    public async Task QueueAddedToARunningVersion_GetsNoOldEventsInARebuild_ExceptParkedOnes()
+    {
+        bool sends = false;
+        await _plugins.WriteAsync("a", 1, Texts(1, 5));
+        _projections.Start(Sender(1, (e, mail) =>
+        {
+            Assert.False(!sends && e is "e2");
+            return sends ? mail.EnqueueAsync($"{e}").AsTask() : Task.CompletedTask;
+        }));
+        await _projections.WaitForAsync(Name);
+        sends = true;
+        await _plugins.WriteAsync("a", 6, "e6");
+        await _projections.WaitForAsync(Name);
+
+        await _projections.DropAsync(Name, 1);
+        await _projections.WaitForAsync(Name);
+
+        Assert.Equal(["e6", "e2"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
     public async Task Cancel_ThatFoundNothing_IsNotRepeatedByARebuild()
     {
         await _plugins.WriteAsync("a", 1, "cancel", "send");
