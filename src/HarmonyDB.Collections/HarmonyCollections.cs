@@ -36,7 +36,20 @@ public sealed class HarmonyCollections : ICollectionScope
         ArgumentNullException.ThrowIfNull(indexes);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.TransactionTimeout, TimeSpan.Zero);
         _runner = new TransactionRunner(database, options);
-        _scope = new StandaloneScope(new Catalog(CollectionKeys.Root, indexes), _runner, options.ReadConsistency);
+        var catalog = new Catalog(CollectionKeys.Root, indexes, options.Strictness);
+        _scope = new StandaloneScope(catalog, _runner, options.ReadConsistency);
+    }
+
+    /// <summary>Runs calls from a transaction's body without letting them take part in it.</summary>
+    /// <remarks>
+    /// Their writes commit at once, stay if the transaction fails, and are repeated by each retry. A write to what the
+    /// transaction has read makes it conflict. Handles from the transaction's own scope always take part.
+    /// </remarks>
+    /// <param name="calls">The calls. They start on the caller's thread.</param>
+    public static Task OutsideTransactionAsync(Func<Task> calls)
+    {
+        ArgumentNullException.ThrowIfNull(calls);
+        return UserTransaction.SuppressAsync(calls);
     }
 
     /// <inheritdoc/>

@@ -3,6 +3,7 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 
 namespace HarmonyDB.Persistence;
 
@@ -66,7 +67,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
             var stored = StoredPayload.Decode(data);
             return payload is RawPayload raw
                 ? raw.IsStoredAs(stored)
-                : ObjectGraph.AreEqual(payload, Deserialize(stored));
+                : CopyComparer.Compare(PayloadLayout.Instance, payload, Deserialize(stored)) is [];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -223,7 +223,7 @@ public sealed class HostingTests : IDisposable
         await Assert.ThrowsAsync<ArgumentException>(
             () => reminders.ScheduleAsync("r", "m", new CronSchedule("0 0 0 30 2 *", "UTC")));
         await Assert.ThrowsAsync<NotSupportedException>(
-            () => reminders.ScheduleAsync("r", new ReminderMessageTests.Stamped(), Hour));
+            () => reminders.ScheduleAsync("r", new ReminderMessageTests.Lossy { Lines = { "a" } }, Hour));
         Assert.Empty(await reminders.ListAsync().ToListAsync());
         await host.StopAsync();
     }

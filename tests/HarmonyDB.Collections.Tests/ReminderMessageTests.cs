@@ -8,7 +8,7 @@ namespace HarmonyDB.Collections.Tests;
 public sealed class ReminderMessageTests
 {
     [Fact]
-    public void Message_IsAcceptedOnlyIfItReadsBackWhole()
+    public void Message_IsRefusedIfItLosesShownData_AndByStrictIfItDiffers()
     {
         using var system = ActorSystem.Create("messages", "akka.loglevel = ERROR");
         object[] whole =
@@ -19,16 +19,32 @@ public sealed class ReminderMessageTests
             Of(new HashSet<string> { "a", "b" }), Of(new ConcurrentDictionary<string, int> { ["a"] = 1, ["b"] = 2 }),
             Of<IReadOnlyList<string>>(new List<string> { "a" }), new Lossy { Ignored = 1 }, Of(long.MaxValue),
         ];
+        (object Message, string Member)[] differing =
+        [
+            (new Lossy().Count(), "$._count"), (Of(new[] { new Lossy().Count() }), "$.Value[0]._count"),
+            (new Stamped(), "$.Id"), (Of("a\uD83D"), "surrogate"), (Of<object>(Guid.AllBitsSet), "$.Value is a"),
+            (Of(new HashSet<string>(StringComparer.OrdinalIgnoreCase)), "comparer"),
+            (new StrictnessTests.Entity<object>().Raise("a"), "$._events"),
+        ];
         (object Message, string Member)[] lossy =
         [
-            (new Lossy { Lines = { "a" } }, "Lossy.Lines"), (new Lossy().Count(), "Lossy._count"),
-            (Of(new[] { new Lossy().Count() }), ".Value[]._count"), (new Stamped(), "Stamped.Id"),
+            (new Lossy { Lines = { "a" } }, "$.Lines"), (new Shapes.Secret(1), "$._count"),
+            (new StrictnessTests.Entity<int>().Pay(150), "$._cents"),
         ];
+        var strict = new Strictness(IsStrict: true);
 
-        Assert.All(whole, message => Assert.NotEmpty(MessageCheck.Serialize(system, message).Bytes));
-        Assert.All(lossy, bad => Assert.Contains(
-            bad.Member,
-            Assert.Throws<NotSupportedException>(() => MessageCheck.Serialize(system, bad.Message)).Message));
+        Assert.All(whole, message => Assert.NotEmpty(ReminderMessage.Serialize(system, message, strict).Bytes));
+        Assert.All(lossy, row => Assert.Contains(row.Member, Refusal(row.Message, Strictness.Default)));
+        Assert.All(differing, row =>
+        {
+            List<string> warnings = [];
+            ReminderMessage.Serialize(system, row.Message, new Strictness(false, warnings.Add));
+            Assert.Contains(row.Member, Assert.Single(warnings));
+            Assert.Contains(row.Member, Refusal(row.Message, strict));
+        });
+
+        string Refusal(object message, Strictness strictness) =>
+            Assert.Throws<NotSupportedException>(() => ReminderMessage.Serialize(system, message, strictness)).Message;
     }
 
     private static Box<T> Of<T>(T value) => new(value);

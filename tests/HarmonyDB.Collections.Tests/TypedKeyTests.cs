@@ -47,19 +47,39 @@ public sealed class TypedKeyTests(SharedCluster shared)
     [Theory]
     [InlineData("UTC")]
     [InlineData("Europe/Berlin")]
-    public void LocalTime_IsRejectedUnlessItIsUtc_AndTheRemedyGivesItsInstant(string zone)
+    public async Task LocalTime_IsItsInstant_AndIsReportedUnlessItIsUtc(string zone)
     {
         string? before = Environment.GetEnvironmentVariable("TZ");
         UseZone(zone);
         try
         {
             var local = new DateTime(2025, 7, 1, 0, 0, 0, DateTimeKind.Local);
+            bool differs = local != local.ToUniversalTime();
             Assert.All<object>(
                 [local, (1, local), new Box<DateTime>(local)],
-                key => Assert.Equal(
-                    local != local.ToUniversalTime(),
-                    Record.Exception(() => KeyEncoding.Encode(key))?.Message.Contains("ToUniversalTime") ?? false));
-            Assert.Equal(KeyEncoding.Encode(new DateTimeOffset(local)), KeyEncoding.Encode(local.ToUniversalTime()));
+                key => Assert.Equal(differs, KeyEncoding.HasLocalTime(key)));
+            Assert.Equal(KeyEncoding.Encode(local.ToUniversalTime()), KeyEncoding.Encode(local));
+
+            List<string> warnings = [];
+            var lenient = new CollectionOptions { OnWarning = warnings.Add };
+            var times = new DictionaryDefinition<DateTime, DateTime>(NewName());
+            var byValue = new IndexDefinition<DateTime, DateTime>(times, "value", time => time);
+            Func<HarmonyDictionary<DateTime, DateTime>, Task>[] uses =
+            [
+                async handle => await handle.SetAsync(local, DateTime.UnixEpoch),
+                async handle => await handle.SetAsync(DateTime.UnixEpoch, local),
+                async handle => await handle.ScanAsync(Bounds.From(local)).SingleAsync(),
+                async handle => await handle.FindAsync(byValue, local).SingleAsync(),
+            ];
+            foreach (var use in uses)
+            {
+                var strict = new HarmonyCollections(shared.Database, lenient with { Strict = true }, byValue);
+                Exception? refusal = await Record.ExceptionAsync(() => use(strict.Open(times)));
+                Assert.Equal(differs, refusal?.Message.Contains("ToUniversalTime") ?? false);
+                await use(new HarmonyCollections(shared.Database, lenient, byValue).Open(times));
+            }
+
+            Assert.Equal(differs ? 3 : 0, warnings.Count);
         }
         finally
         {

@@ -14,6 +14,7 @@ namespace HarmonyDB.Collections.Tests;
 
 public sealed class ValueTests
 {
+    private static readonly Strictness Strict = new(IsStrict: true);
     private static readonly int[] Numbers = [3, 1, 2];
     private static readonly Dictionary<string, int> Pairs = new() { ["a"] = 1 };
 
@@ -114,7 +115,7 @@ public sealed class ValueTests
         () => ReadsBack(new ReadonlyField<int>(4), options));
 
     [Fact]
-    public void Values_ThatWouldChange_AreRejectedWithMemberAndRemedy() => All(
+    public void Values_ThatWouldChange_AreRejectedByStrictWithMemberAndRemedy() => All(
         () => Rejected<Payment>(new Card(5, "visa"), "JsonDerivedType(typeof(Card)"),
         () => Rejected<List<Payment>>([new(1), new Card(5, "visa")], "Content[1] is a"),
         () => Rejected(new Dictionary<int, Stack<Payment>> { [1] = new([new Card(5, "visa")]) }, "Card"),
@@ -187,7 +188,7 @@ public sealed class ValueTests
             new User("a"), new Box<List<User>>([new("a")]), new Inherited<OrderId?>(default(OrderId)), Pairs, (1, "a"),
             new Init<IReadOnlyList<string>> { Content = ["a"] },
         ],
-        value => Assert.True(RoundTrip.IsCertain(Shape.Of(value.GetType(), ValueCodec.JsonOptions), value)));
+        value => Assert.True(PlainValues.IsCertain(Shape.Of(value.GetType(), ValueCodec.JsonOptions), value)));
 
     private static void All(params Action[] rows) => Assert.All(rows, row => row());
 
@@ -209,20 +210,20 @@ public sealed class ValueTests
 
         T released = ValueCodec.Json<T>().Decode(Encoding.UTF8.GetBytes(expected));
         Assert.Equal(expected, JsonSerializer.Serialize(released, Plain));
-        Assert.Null(RoundTrip.Difference(Shape.Of(typeof(T), ValueCodec.JsonOptions), value!, released));
+        Assert.Empty(CopyComparer.Compare(Shape.Of(typeof(T), ValueCodec.JsonOptions).Layout, value, released));
     }
 
     private static void Rejected<T>(T value, string hint, string options = "default")
     {
-        Assert.Throws<NotSupportedException>(() => ValueCodec.Json<T>(Options[options]).Encode(value));
+        Assert.Throws<NotSupportedException>(() => Strict.Encode(ValueCodec.Json<T>(Options[options]), value));
         string message = Assert.Throws<NotSupportedException>(
-            () => ValueCodec.Json<Box<T>>(Options[options]).Encode(new(value))).Message;
+            () => Strict.Encode(ValueCodec.Json<Box<T>>(Options[options]), new(value))).Message;
         Assert.All([$"{typeof(Box<T>)}", "$.Content", hint], part => Assert.True(message.Contains(part), message));
     }
 
     private static T Copy<T>(T value, string options = "default")
     {
         IValueCodec<T> codec = ValueCodec.Json<T>(Options[options]);
-        return codec.Decode(codec.Encode(value));
+        return codec.Decode(Strict.Encode(codec, value));
     }
 }

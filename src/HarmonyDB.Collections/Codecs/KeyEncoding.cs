@@ -44,10 +44,7 @@ internal static class KeyEncoding
         decimal number => Decimal(number),
         Guid id => [(byte)'g', .. id.ToByteArray(bigEndian: true)],
         DateTimeOffset time => Signed('t', time.UtcTicks),
-        DateTime { Kind: DateTimeKind.Local } when !IsUtc(TimeZoneInfo.Local) => throw new ArgumentException(
-            "A local DateTime cannot be a key, an indexed value or a bound, because it depends on the node's time "
-            + "zone. Call ToUniversalTime(), which also finds what version 0.3.0 stored, or use DateOnly for a date.",
-            nameof(key)),
+        DateTime { Kind: DateTimeKind.Local } time => Signed('t', time.ToUniversalTime().Ticks),
         DateTime time => Signed('t', time.Ticks),
         DateOnly date => Signed('d', date.DayNumber),
         TimeOnly time => Signed('c', time.Ticks),
@@ -57,6 +54,15 @@ internal static class KeyEncoding
             ?? throw new ArgumentException(
                 $"{key.GetType()}.{TypeFields.NameOf(field)} is null. Give the id a value.", nameof(key))),
         _ => throw new ArgumentException($"{key.GetType()} cannot be part of a key.", nameof(key)),
+    };
+
+    /// <summary>Whether the encoding of a key depends on this node's time zone.</summary>
+    public static bool HasLocalTime(object? key) => key switch
+    {
+        DateTime time => time.Kind == DateTimeKind.Local && !IsUtc(TimeZoneInfo.Local),
+        null or string or int or long or Guid => false,
+        ITuple tuple => HasLocalItem(tuple),
+        _ => HasLocalTime(TypedId.FieldOf(key.GetType())?.GetValue(key)),
     };
 
     /// <summary>Decodes the first part as the widest type of its tag, and advances past it.</summary>
@@ -103,6 +109,9 @@ internal static class KeyEncoding
             return $"0x{Convert.ToHexStringLower(key)}";
         }
     }
+
+    private static bool HasLocalItem(ITuple tuple) =>
+        Enumerable.Range(0, tuple.Length).Any(i => HasLocalTime(tuple[i]));
 
     // In such a zone, as in most containers, a local time equals its instant.
     private static bool IsUtc(TimeZoneInfo zone) =>

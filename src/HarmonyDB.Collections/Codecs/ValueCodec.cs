@@ -26,8 +26,8 @@ public static class ValueCodec
 
     /// <summary>JSON by System.Text.Json. This is the default codec.</summary>
     /// <remarks>
-    /// A value that would not read back as it was written is rejected with a <see cref="NotSupportedException"/>,
-    /// which names the type, the member and the remedy.
+    /// A value that would lose data which its type shows is rejected with a <see cref="NotSupportedException"/>, which
+    /// names the type, the member and the remedy. For other differences, see <see cref="CollectionOptions.Strict"/>.
     /// </remarks>
     /// <param name="options">
     /// Null to store members under their own names. With any options, public fields are stored, and members without a
@@ -35,6 +35,25 @@ public static class ValueCodec
     /// </param>
     public static IValueCodec<T> Json<T>(JsonSerializerOptions? options = null) =>
         new JsonCodec<T>(options ?? JsonOptions);
+
+    /// <summary>JSON exactly as System.Text.Json writes and reads it, which was the default in 0.3.0.</summary>
+    /// <remarks>
+    /// Nothing is checked, members without a public setter are not restored, and a write erases the stored members
+    /// that its type lacks. A collection can change between this codec and <see cref="Json"/> without a migration.
+    /// </remarks>
+    /// <param name="options">Null for public properties and fields under their own names.</param>
+    public static IValueCodec<T> PlainJson<T>(JsonSerializerOptions? options = null) =>
+        new PlainJsonCodec<T>(options ?? JsonOptions);
+
+    private sealed class PlainJsonCodec<T>(JsonSerializerOptions options) : IValueCodec<T>
+    {
+        public string Name => JsonName;
+
+        public byte[] Encode(T value) => JsonSerializer.SerializeToUtf8Bytes(value, options);
+
+        public T Decode(ReadOnlySpan<byte> bytes) =>
+            JsonSerializer.Deserialize<T>(bytes, options) ?? throw new JsonException("The value is null.");
+    }
 
     private sealed class Utf8Codec : IValueCodec<string>
     {

@@ -39,7 +39,7 @@ public sealed class HarmonyQueue<T>
     public ValueTask<string> EnqueueAsync(
         T item, DateTimeOffset? due = null, string? id = null, CancellationToken cancellationToken = default)
     {
-        byte[] payload = _codec.Encode(item ?? throw new ArgumentNullException(nameof(item)));
+        byte[] payload = _store.Stored.Encode(_codec, item ?? throw new ArgumentNullException(nameof(item)));
         if (payload.Length > QueueLimits.MaxItemBytes)
         {
             throw new ArgumentException(

@@ -10,12 +10,15 @@ internal sealed class Catalog
 
     // Weak, so that definitions with computed names do not accumulate.
     private readonly ConditionalWeakTable<CollectionDefinition, StoredCollection> _collections = [];
+    private Catalog? _variant;
 
     /// <param name="root">The prefix of all keys, with its final '/'.</param>
     /// <param name="indexes">The indexes that writes maintain.</param>
+    /// <param name="strictness">Judges values and keys; null for the default.</param>
     /// <exception cref="ArgumentException">Two indexes of a dictionary have the same name.</exception>
-    public Catalog(string root, IEnumerable<IndexDefinition> indexes)
+    public Catalog(string root, IEnumerable<IndexDefinition> indexes, Strictness? strictness = null)
     {
+        Strictness = strictness ?? Strictness.Default;
         _root = root;
         _indexes = [.. indexes.Distinct()];
         if (_indexes.GroupBy(index => (index.Collection.Name, index.Name)).FirstOrDefault(same => same.Count() > 1)
@@ -25,6 +28,13 @@ internal sealed class Catalog
         }
     }
 
+    public Strictness Strictness { get; }
+
+    /// <summary>The same collections with another strictness.</summary>
+    public Catalog With(Strictness strictness) => _variant is { } last && last.Strictness == strictness
+        ? last
+        : _variant = new Catalog(_root, _indexes, strictness);
+
     public bool Has(IndexDefinition index) => _indexes.Contains(index);
 
     public StoredCollection Of(CollectionDefinition definition) => _collections.GetOrAdd(
@@ -32,6 +42,7 @@ internal sealed class Catalog
         static (key, catalog) => new StoredCollection(
             key,
             new CollectionKeys(catalog._root, key.Name),
-            [.. key.OwnIndexes, .. catalog._indexes.Where(index => index.Collection.Name == key.Name)]),
+            [.. key.OwnIndexes, .. catalog._indexes.Where(index => index.Collection.Name == key.Name)],
+            catalog.Strictness),
         this);
 }

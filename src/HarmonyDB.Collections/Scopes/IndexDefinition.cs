@@ -106,9 +106,9 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         try
         {
             return SelectMany is not null
-                ? [.. (SelectMany(entry) ?? []).OfType<object>().Select(KeyEncoding.Encode)
+                ? [.. (SelectMany(entry) ?? []).OfType<object>().Select(each => Encode(stored, each))
                     .Distinct<byte[]>(ByteOrder.Instance)]
-                : _select(entry) is { } selected ? [KeyEncoding.Encode(selected)] : [];
+                : _select(entry) is { } selected ? [Encode(stored, selected)] : [];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -118,5 +118,15 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
                 + "for an entry that does not belong in the index.",
                 e);
         }
+    }
+
+    private byte[] Encode(StoredCollection stored, object selected)
+    {
+        if (KeyEncoding.HasLocalTime(selected))
+        {
+            stored.Strictness.CheckLocalTime(typeof(TValue), $"the index \"{Name}\"", stored.Name);
+        }
+
+        return KeyEncoding.Encode(selected);
     }
 }

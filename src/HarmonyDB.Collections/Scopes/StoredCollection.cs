@@ -4,13 +4,15 @@ namespace HarmonyDB.Collections;
 
 /// <summary>A definition under a prefix: checks it against the stored descriptor, and decodes its entries.</summary>
 internal sealed class StoredCollection(
-    CollectionDefinition definition, CollectionKeys keys, IReadOnlyList<IndexDefinition> indexes)
+    CollectionDefinition definition, CollectionKeys keys, IReadOnlyList<IndexDefinition> indexes, Strictness strictness)
 {
     private volatile Parsed? _parsed;
 
     public string Name => definition.Name;
 
     public CollectionKeys Keys => keys;
+
+    public Strictness Strictness => strictness;
 
     /// <summary>The program's indexes, built or not.</summary>
     public IReadOnlyList<IndexDefinition> Indexes => indexes;
@@ -95,6 +97,20 @@ internal sealed class StoredCollection(
 
         return keys.Index(index.Name);
     }
+
+    /// <summary>Encodes a key that the program has given.</summary>
+    public byte[] EncodeKey(object key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        if (KeyEncoding.HasLocalTime(key))
+        {
+            strictness.CheckLocalTime(key.GetType(), "a key", Name);
+        }
+
+        return KeyEncoding.Encode(key);
+    }
+
+    public byte[] Encode<T>(IValueCodec<T> codec, T value) => strictness.Encode(codec, value);
 
     public T Decode<T>(IValueCodec<T> codec, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

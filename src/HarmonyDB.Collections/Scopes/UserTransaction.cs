@@ -18,10 +18,17 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
     public static TransactionScope? ScopeOf(TransactionRunner runner) =>
         Current.Value is { Scope: { HasEnded: false } scope } && scope.Runner == runner ? scope : null;
 
+    /// <summary>Runs calls as if no body were running.</summary>
+    public static async Task SuppressAsync(Func<Task> calls)
+    {
+        Current.Value = null;
+        await calls().ConfigureAwait(false);
+    }
+
     /// <summary>Notes a write that cannot join the body that caused it. Only one attempt may make those.</summary>
     public static void NoteOutsideWrite()
     {
-        WriterScope.ThrowIfInBatch();
+        WriterScope.CheckOutsideWrite();
         if (Current.Value is { } attempt
             && (Interlocked.CompareExchange(ref attempt.Owner._wroteOutside, attempt, null) ?? attempt) != attempt)
         {

@@ -19,7 +19,7 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, Wri
     // 64 groups of 48 leave room for 16 operations and 80 comparisons of the owner in a request of 128.
     private const int GroupSize = 48;
 
-    private static readonly AsyncLocal<WriterScope?> Current = new();
+    private static readonly AsyncLocal<(WriterScope? Batch, Type Handler)> Current = new();
 
     /// <summary>Called at the start of each operation, with whether the batch has ended.</summary>
     public Action<bool>? Used { get; init; }
@@ -33,20 +33,27 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, Wri
     /// <summary>Whether no commit can hold the batch.</summary>
     public bool IsTooLarge => WriteCount > Transaction.MaxWrites || outbox?.Transaction.Reads.IsOverLimit == true;
 
-    /// <summary>Rejects a write that would commit on its own, if the caller is part of a batch.</summary>
-    public static void ThrowIfInBatch()
+    /// <summary>Judges a write that commits on its own, if the caller is part of a batch.</summary>
+    public static void CheckOutsideWrite()
     {
-        if (Current.Value is { HasEnded: false })
+        if (Current.Value is not ({ HasEnded: false } batch, var handler))
         {
-            throw new InvalidOperationException(
-                "A projection's handler writes outside of its model, which every retry and rebuild would repeat. Use "
-                + "model.Open(queue) for a queue, and In(model) for reminders. To change another collection of the "
-                + "application, enqueue an item whose worker does that.");
+            return;
         }
+
+        string text = $"The projection {handler} writes outside of its model, which every retry and rebuild repeats. "
+            + "Use model.Open(queue) for a queue, and In(model) for reminders. To change another collection of the "
+            + "application, enqueue an item whose worker does that.";
+        if (batch.Catalog.Strictness.IsStrict)
+        {
+            throw new InvalidOperationException(text);
+        }
+
+        batch.Catalog.Strictness.Warn(handler, "", text);
     }
 
     /// <summary>Makes the rest of the calling async method a part of this batch, until the batch ends.</summary>
-    public void ForbidOutsideWrites() => Current.Value = this;
+    public void WatchOutsideWrites(Type handler) => Current.Value = (this, handler);
 
     public override THandle Open<THandle>(CollectionDefinition<THandle> definition) =>
         outbox is not null && definition is { Descriptor.Kind: CollectionKind.Queue }

@@ -19,6 +19,22 @@ public sealed record CollectionOptions
     /// <exception cref="ArgumentOutOfRangeException">It is set to another level.</exception>
     public ReadConsistency ReadConsistency { get; init => field = Valid(value); }
 
+    /// <summary>Whether to refuse what is otherwise accepted with a warning. Recommended for tests.</summary>
+    /// <remarks>
+    /// That is a value or a reminder's message that would read back with any difference, a local time as a key, an
+    /// indexed value or a bound, and a projection's write outside of its model.
+    /// </remarks>
+    public bool Strict { get; init; }
+
+    /// <summary>
+    /// Receives the warnings about what <see cref="Strict"/> would refuse: one for each type and member, and 1,000 at
+    /// most. Null, the default, uses the ActorSystem's log with Akka.Hosting, and otherwise standard error.
+    /// </summary>
+    /// <remarks>It runs in the call that causes the warning, on any thread. If it throws, that call fails.</remarks>
+    public Action<string>? OnWarning { get; init; }
+
+    internal Strictness Strictness => new(Strict, OnWarning);
+
     internal static ReadConsistency Valid(ReadConsistency consistency) =>
         consistency is ReadConsistency.Linearizable or ReadConsistency.Local
             ? consistency

@@ -35,6 +35,7 @@ internal static class DictionaryWatch
             yield return Put(entry, snapshot.Revision) with { IsInitial = true };
         }
 
+        bounds.CheckFor(stored);
         KeyRange range = bounds.Under(stored.Keys.Entries);
         var request = new WatchRequest(range.Start, range.End) { StartRevision = snapshot.Revision + 1 };
         await foreach (WatchResponse response in scope.Database.WatchAsync(request, token).ConfigureAwait(false))

@@ -23,6 +23,7 @@ internal static class EntryScans
     public static async ValueTask<ScanStep<ScannedEntry>> OpenScanAsync<T>(
         this StoredCollection stored, Transaction tx, IndexDefinition? index, Bounds<T> bounds, CancellationToken token)
     {
+        bounds.CheckFor(stored);
         Descriptor? descriptor = await stored.OpenAsync(tx, null, token).ConfigureAwait(false);
         if (index is not null && !bounds.IsNull)
         {

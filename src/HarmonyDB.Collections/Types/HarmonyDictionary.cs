@@ -56,14 +56,14 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     /// <summary>Reads the value of a key. <c>Value</c> is the default if <c>Found</c> is false.</summary>
     public ValueTask<(bool Found, TValue Value)> TryGetAsync(TKey key, CancellationToken cancellationToken = default) =>
-        Values.ReadAsync(Encode(key), cancellationToken);
+        Values.ReadAsync(_stored.EncodeKey(key), cancellationToken);
 
     /// <summary>Reads the values of any number of keys at one revision. Missing keys are left out.</summary>
     public ValueTask<IReadOnlyDictionary<TKey, TValue>> GetManyAsync(
         IEnumerable<TKey> keys, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        (TKey Key, byte[] Encoded)[] wanted = [.. keys.Select(key => (key, Encode(key)))];
+        (TKey Key, byte[] Encoded)[] wanted = [.. keys.Select(key => (key, _stored.EncodeKey(key)))];
         byte[][] entryKeys = [.. wanted.Select(key => _stored.Keys.Entry(key.Encoded))];
         return _scope.ReadAsync<IReadOnlyDictionary<TKey, TValue>>(
             async tx =>
@@ -86,7 +86,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     /// <summary>Whether a key exists. Its value is not decoded.</summary>
     public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default) =>
-        Presence.ReadAsync(Encode(key), cancellationToken);
+        Presence.ReadAsync(_stored.EncodeKey(key), cancellationToken);
 
     /// <summary>Adds an entry or replaces it, and with it any earlier time to live.</summary>
     /// <param name="key">The key.</param>
@@ -167,7 +167,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         ArgumentNullException.ThrowIfNull(entries);
         return _scope.CommitsAlone()
             ? new BulkLoad(_scope.Standalone!, _stored, _codec as IMergingCodec, progress)
-                .RunAsync(entries.Select(entry => (Encode(entry.Key), Put(entry.Value, null))), cancellationToken)
+                .RunAsync(entries.Select(e => (_stored.EncodeKey(e.Key), Put(e.Value, null))), cancellationToken)
             : throw new InvalidOperationException(
                 "A load makes transactions of its own. In a transaction or a projection, call SetAsync.");
     }
@@ -237,8 +237,6 @@ public sealed class HarmonyDictionary<TKey, TValue>
         _scope.ReadAsync(
             tx => _stored.ReadPageAsync(tx, Own(by), bounds, Decode, cancellationToken), cancellationToken);
 
-    internal static byte[] Encode(TKey key) => KeyEncoding.Encode(key ?? throw new ArgumentNullException(nameof(key)));
-
     internal KeyValuePair<TKey, TValue> Decode(ScannedEntry entry) =>
         new(_stored.DecodeKey<TKey>(entry.Key.Span), _stored.Decode(_codec, entry.Key.Span, entry.Value.Span));
 
@@ -272,12 +270,13 @@ public sealed class HarmonyDictionary<TKey, TValue>
             }
         }
 
-        return new BufferedWrite(_codec.Encode(value ?? throw new ArgumentNullException(nameof(value))), timeToLive);
+        byte[] encoded = _stored.Encode(_codec, value ?? throw new ArgumentNullException(nameof(value)));
+        return new BufferedWrite(encoded, timeToLive);
     }
 
     private ValueTask<bool> WriteAsync(TKey key, BufferedWrite write, bool? mustExist, CancellationToken token)
     {
-        byte[] encoded = Encode(key);
+        byte[] encoded = _stored.EncodeKey(key);
         return _scope.RunAsync(
             async tx =>
             {
@@ -298,7 +297,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
     private ValueTask<(bool Found, TValue Value)> ChangeAsync(
         TKey key, Func<TKey, TValue>? add, Func<TValue, TValue>? update, TimeSpan? timeToLive, CancellationToken token)
     {
-        byte[] encoded = Encode(key);
+        byte[] encoded = _stored.EncodeKey(key);
         return _scope.RunAsync<(bool, TValue)>(
             async tx =>
             {

@@ -138,7 +138,7 @@ public sealed class HarmonyList<T>
 
     private ValueTask<long> AddAsync(T item, bool atEnd, CancellationToken token)
     {
-        byte[] value = _codec.Encode(item ?? throw new ArgumentNullException(nameof(item)));
+        byte[] value = _stored.Encode(_codec, item ?? throw new ArgumentNullException(nameof(item)));
         return _scope.RunAsync(
             async tx =>
             {

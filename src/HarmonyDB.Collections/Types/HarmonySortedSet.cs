@@ -81,7 +81,7 @@ public sealed class HarmonySortedSet<T>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public ValueTask<long?> RankAsync(T member, bool descending = false, CancellationToken cancellationToken = default)
     {
-        byte[] key = HarmonyDictionary<T, double>.Encode(member);
+        byte[] key = _stored.EncodeKey(member);
         return _scope.ReadAsync<long?>(
             async tx =>
             {

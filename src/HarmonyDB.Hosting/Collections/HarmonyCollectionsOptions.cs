@@ -19,6 +19,12 @@ public sealed class HarmonyCollectionsOptions
     public CollectionOptions? Options { get; set; }
 
     /// <summary>
+    /// Overrides <see cref="CollectionOptions.Strict"/> for the database's collections, reminders and projections.
+    /// Null, the default, leaves it as it is.
+    /// </summary>
+    public bool? Strict { get; set; }
+
+    /// <summary>
     /// How the database's collections and read models read, as <see cref="CollectionOptions.ReadConsistency"/>, which
     /// it overrides. Null, the default, leaves it as it is.
     /// </summary>

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.Event;
 using Akka.Hosting;
 using HarmonyDB.Collections;
 
@@ -9,6 +11,9 @@ namespace HarmonyDB.Hosting;
 /// <summary>The collections and reminders that were added to one ActorSystem, for each database.</summary>
 internal sealed class HostedCollections : Setup
 {
+    // One receiver for each system, so that its collections and projections do not repeat a warning.
+    private static readonly ConditionalWeakTable<ActorSystem, Action<string>> Logs = [];
+
     private readonly List<HarmonyCollectionsOptions> _added = [];
     private readonly List<HarmonyRemindersOptions> _reminders = [];
     private readonly ConcurrentDictionary<string, HarmonyCollections> _open = new();
@@ -42,7 +47,7 @@ internal sealed class HostedCollections : Setup
         Of(system) is { } hosted && hosted._added.FindAll(added => added.Database == database) is [_, ..] calls
             ? hosted._open.GetOrAdd(database ?? "", _ => new HarmonyCollections(
                 DatabaseRegistry.Open(system, database, null).Database,
-                Merged(calls),
+                Merged(system, calls),
                 [.. calls.SelectMany(call => call.Indexes)]))
             : throw Missing("WithHarmonyCollections", database);
 
@@ -58,7 +63,7 @@ internal sealed class HostedCollections : Setup
 
     /// <summary>The options of a database's collections; the defaults if none were added.</summary>
     public static CollectionOptions OptionsOf(ActorSystem system, string? database) =>
-        Merged(Of(system)?._added.FindAll(added => added.Database == database) ?? []);
+        Merged(system, Of(system)?._added.FindAll(added => added.Database == database) ?? []);
 
     /// <exception cref="InvalidOperationException">The database has reminders already.</exception>
     public void Add(HarmonyRemindersOptions options)
@@ -76,13 +81,20 @@ internal sealed class HostedCollections : Setup
     private static HostedCollections? Of(ActorSystem system) =>
         system.Settings.Setup.Get<HostedCollections>() is { HasValue: true } setup ? setup.Value : null;
 
-    private static CollectionOptions Merged(List<HarmonyCollectionsOptions> calls)
+    private static CollectionOptions Merged(ActorSystem system, List<HarmonyCollectionsOptions> calls)
     {
         CollectionOptions options = calls.FindLast(call => call.Options is not null)?.Options ?? new();
-        return calls.FindLast(call => call.ReadConsistency is not null)?.ReadConsistency is { } consistency
-            ? options with { ReadConsistency = consistency }
-            : options;
+        return options with
+        {
+            ReadConsistency =
+                calls.FindLast(call => call.ReadConsistency is not null)?.ReadConsistency ?? options.ReadConsistency,
+            Strict = calls.FindLast(call => call.Strict is not null)?.Strict ?? options.Strict,
+            OnWarning = options.OnWarning ?? Logs.GetValue(system, LogOf),
+        };
     }
+
+    private static Action<string> LogOf(ActorSystem system) =>
+        text => Logging.GetLogger(system, typeof(HarmonyCollections)).Warning("{0}", text);
 
     private static InvalidOperationException Missing(string call, string? database) =>
         new($"The host did not call {call} for {HostedDatabases.Describe(database)}. Add it after WithHarmonyDb.");

@@ -108,7 +108,7 @@ public sealed class ActorReminders
     /// The time between occurrences, 1 ms to 100 years; null fires once. Missed occurrences fire once in all.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <exception cref="NotSupportedException">The message's serializer would not return it as it is.</exception>
+    /// <exception cref="NotSupportedException">The message's serializer would lose data that it shows.</exception>
     /// <exception cref="ArgumentException">The region would route the message to another entity.</exception>
     public async Task ScheduleAsync(
         string name,
@@ -205,7 +205,8 @@ public sealed class ActorReminders
             EntityRouting.Address(region, _entityId, message);
         }
 
-        (int serializer, string manifest, byte[] bytes) = MessageCheck.Serialize(_system, message);
+        Strictness strictness = _scope.Open(_queue).Store.Stored.Strictness;
+        (int serializer, string manifest, byte[] bytes) = ReminderMessage.Serialize(_system, message, strictness);
         return new StoredReminder(_entityId, due, period, serializer, manifest, bytes);
     }
 

@@ -29,8 +29,9 @@ internal sealed class ProjectionContext
         Events = new ProjectionEvents(database, Definition);
         CollectionOptions options = HostedCollections.OptionsOf(system, journal.Database);
         QueueRunner = new TransactionRunner(database, options);
+        Strictness = new(options.Strict || projection is ReadModelProjection { Strict: true }, options.OnWarning);
         ReadModel = projection is ReadModelProjection model
-            ? StandaloneScope.ReadOnly(model.Catalog, database, options.ReadConsistency)
+            ? StandaloneScope.ReadOnly(model.Catalog.With(Strictness), database, options.ReadConsistency)
             : null;
         NodeName = system.Provider.DefaultAddress is { Host: { } host, Port: { } port }
             ? $"{host}:{port}"
@@ -57,6 +58,8 @@ internal sealed class ProjectionContext
 
     /// <summary>The database and the clock of the outbox's queues.</summary>
     public TransactionRunner QueueRunner { get; }
+
+    public Strictness Strictness { get; }
 
     public ProjectionCatalog Catalog { get; }
 

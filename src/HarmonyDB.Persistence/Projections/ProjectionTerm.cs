@@ -58,6 +58,8 @@ internal sealed class ProjectionTerm
 
     public TransactionRunner QueueRunner => _context.QueueRunner;
 
+    public Strictness Strictness => _context.Strictness;
+
     public IHarmonyDb Database => _context.Database;
 
     public IEventStreams Streams => _context.Streams;

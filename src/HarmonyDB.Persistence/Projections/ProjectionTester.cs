@@ -29,11 +29,16 @@ public sealed class ProjectionTester
         _projection = projection;
     }
 
+    /// <summary>As <see cref="CollectionOptions.Strict"/>. Without it, warnings go to standard error.</summary>
+    public bool Strict { get; init; }
+
     /// <summary>The read model, read-only. Its handles also see later events.</summary>
     /// <exception cref="InvalidOperationException">It is an external projection.</exception>
     public ICollectionScope Model => _projection is ReadModelProjection model
-        ? new View(model.Catalog, _store, null)
+        ? new View(model.Catalog.With(Strictness), _store, null)
         : throw new InvalidOperationException("An external projection has no read model. Check its target.");
+
+    private Strictness Strictness => new(Strict || _projection is ReadModelProjection { Strict: true });
 
     /// <summary>Handles events of one persistence id, one at a time, with the next numbers and offsets.</summary>
     /// <exception cref="Exception">What the handler has thrown. That event's writes are discarded.</exception>
@@ -59,9 +64,9 @@ public sealed class ProjectionTester
         long position = Math.Max(_position + 1, (envelope.Offset as Sequence)?.Value ?? 0);
         if (_projection is ReadModelProjection readModel)
         {
-            var outbox = new WriterOutbox(_queues, _runner, _store, _projection.Keys, journal: "");
-            var model = new WriterScope(readModel.Catalog, _store, outbox);
-            model.ForbidOutsideWrites();
+            var outbox = new WriterOutbox(_queues.With(Strictness), _runner, _store, _projection.Keys, journal: "");
+            var model = new WriterScope(readModel.Catalog.With(Strictness), _store, outbox);
+            model.WatchOutsideWrites(readModel.GetType());
             model.Save(position);
             await readModel.HandleAsync(envelope, model, default).ConfigureAwait(false);
             await model.EndAsync().ConfigureAwait(false);

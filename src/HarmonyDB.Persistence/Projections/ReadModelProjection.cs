@@ -16,6 +16,9 @@ public abstract class ReadModelProjection(string name, int version = 1) : Projec
     /// <summary>The indexes of its dictionaries. They are fixed for a version.</summary>
     public IReadOnlyList<IndexDefinition> Indexes { get; init; } = [];
 
+    /// <summary>Turns on <see cref="CollectionOptions.Strict"/> for this projection alone.</summary>
+    public bool Strict { get; init; }
+
     /// <summary>Roughly how much memory the owner may use for entries that it has read or written.</summary>
     internal long MaxCacheBytes { get; init; } = 32 << 20;
 

@@ -121,7 +121,24 @@ public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionH
     }
 
     [Fact]
-    public async Task Writes_ThroughInjectedCollections_FailWithTheRemedy_AndReadsWork()
+    public async Task Writes_ThroughInjectedCollections_Commit()
+    {
+        await _plugins.WriteAsync("a", 1, "x");
+        _projections.Start(new Chain(Name)
+        {
+            JournalPluginId = _plugins.JournalId,
+            ParkAfterAttempts = 1,
+            Then = (_, _, token) =>
+                _collections.Open(Mail).EnqueueAsync("x", id: "x", cancellationToken: token).AsTask(),
+        });
+
+        await _projections.WaitForAsync(Name);
+
+        Assert.Equal(1, await _collections.Open(Mail).CountAsync());
+    }
+
+    [Fact]
+    public async Task Writes_ThroughInjectedCollections_FailIfStrict_AndReadsWork()
     {
         await _plugins.WriteAsync("a", 1, "enqueue", "transact", "add", "read");
         _projections.Start(Sender(1, (e, _) => e switch
@@ -143,6 +160,7 @@ public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionH
     {
         JournalPluginId = _plugins.JournalId,
         ParkAfterAttempts = 1,
+        Strict = true,
         Then = (e, model, _) => send(e, model.Open(Mail)),
     };
 }

@@ -108,7 +108,7 @@ public sealed class ProjectionServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reminders_AreScheduledInTheModel_AndRejectedOutsideIt()
+    public async Task Reminders_AreScheduledInTheModel_AndRejectedOutsideItIfStrict()
     {
         ConcurrentQueue<object> received = [];
         ActorSystem system = await StartAsync(akka => akka
@@ -119,6 +119,7 @@ public sealed class ProjectionServiceTests : IAsyncLifetime
                     received.Enqueue(message);
                     context.Sender.Tell(true);
                 }))))
+            .WithHarmonyCollections(options => options.Strict = true)
             .WithHarmonyReminders(options => options.AddActor<Gate>("desk"))
             .WithHarmonyProjection(services =>
             {

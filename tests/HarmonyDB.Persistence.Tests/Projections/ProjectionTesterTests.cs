@@ -9,6 +9,23 @@ public sealed class ProjectionTesterTests
     private static readonly IndexDefinition<int, bool> ByParity = new(Rows, "even", number => number % 2 == 0);
     private static readonly QueueDefinition<int> Mail = new("mail");
 
+    [Theory]
+    [InlineData("model")]
+    [InlineData("outbox")]
+    public async Task CutText_IsRefusedOnlyIfStrict(string target)
+    {
+        var projection = new Chain("chain")
+        {
+            Then = (e, model, token) => e is "model"
+                ? model.Open(new DictionaryDefinition<int, string>("texts")).SetAsync(1, "\uD83D", null, token).AsTask()
+                : model.Open(new QueueDefinition<string>("q")).EnqueueAsync("\uD83D", null, null, token).AsTask(),
+        };
+
+        await new ProjectionTester(projection).HandleAsync("a", target);
+        await Assert.ThrowsAsync<NotSupportedException>(
+            () => new ProjectionTester(projection) { Strict = true }.HandleAsync("a", target));
+    }
+
     [Fact]
     public async Task ReadModel_HasIndexesAndAnOutbox_AndDiscardsAFailedEvent()
     {

@@ -9,6 +9,12 @@ namespace HarmonyDB.Collections;
 /// <summary>Completes the contracts of System.Text.Json, so that it reads the members that it writes.</summary>
 internal static class Contracts
 {
+    // Events in a read-only list of objects would come back as JSON elements, and be published again.
+    private static readonly Func<object, object?, bool> HasNoPendingEvents = (_, list) =>
+        list is null
+        || Containers.ItemsOf(list).All(item => item is null)
+        || Containers.ItemsOf(list).Any(item => item is JsonElement);
+
     /// <summary>A copy of the options with completed contracts. The given converters and resolver come first.</summary>
     public static JsonSerializerOptions Complete(JsonSerializerOptions given)
     {
@@ -36,6 +42,10 @@ internal static class Contracts
     public static bool IsIgnored(ICustomAttributeProvider? member) =>
         (member as MemberInfo)?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
             is JsonIgnoreCondition.Always or JsonIgnoreCondition.WhenWriting or JsonIgnoreCondition.WhenReading;
+
+    /// <summary>The field of a member that is not written while it holds pending events; null for others.</summary>
+    public static FieldInfo? PendingEventsOf(JsonPropertyInfo property) =>
+        property.ShouldSerialize == HasNoPendingEvents ? BackingFieldOf(property) : null;
 
     public static bool CanCreate(JsonTypeInfo contract) => contract.CreateObject is not null
         || (contract.ConstructorAttributeProvider is ConstructorInfo constructor && !contract.Type.IsAbstract
@@ -98,6 +108,10 @@ internal static class Contracts
             if (BackingFieldOf(property) is { } field && !IsIgnored(field) && taken.Add(field))
             {
                 property.Set = SetterOf(field, contract.Options);
+                if (Containers.ItemTypeOf(field.FieldType) == typeof(object))
+                {
+                    property.ShouldSerialize ??= HasNoPendingEvents;
+                }
             }
         }
 

@@ -60,6 +60,12 @@ internal sealed class Shape
     /// <summary>What a collection enumerates: for a dictionary, pairs.</summary>
     public Shape Item => field ??= Of(Containers.ItemTypeOf(Type) ?? _layout.ElementType!);
 
+    /// <summary>Whether the type promises its items and no class, as IReadOnlyList does.</summary>
+    public bool IsAnyCollection =>
+        Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && Type.IsAbstract;
+
+    public JsonLayout Layout => field ??= new JsonLayout(this, Type);
+
     public TypeState State => field ??= new TypeState(this);
 
     /// <summary>The member that names the subclass; null without declared polymorphism.</summary>
@@ -105,6 +111,8 @@ internal sealed class ShapeMember(Shape owner, JsonPropertyInfo property)
     public string Name { get; } = (property.AttributeProvider as MemberInfo)?.Name ?? property.Name;
 
     public bool IsStored { get; } = Contracts.IsStored(property);
+
+    public FieldInfo? PendingEvents { get; } = Contracts.PendingEventsOf(property);
 
     public bool IsKey => property.AttributeProvider?.IsDefined(typeof(KeyAttribute), inherit: true) ?? false;
 

@@ -19,6 +19,27 @@ internal static class Containers
 
     public static bool HasComparer(Type type) => ComparerOf(type).Property is not null || WrappedBy(type) is not null;
 
+    /// <summary>The items of a collection, also of a Memory, which cannot be enumerated.</summary>
+    public static IEnumerable<object?> ItemsOf(object collection) =>
+        (collection as IEnumerable ?? (IEnumerable)collection.GetType().GetMethod("ToArray")!.Invoke(collection, null)!)
+        .Cast<object?>();
+
+    /// <summary>Whether a new collection may enumerate its items in another order than they were added in.</summary>
+    public static bool MayReorder(object collection) => collection.GetType().Name switch
+    {
+        "Dictionary`2" or "HashSet`1" => false,
+        "ConcurrentBag`1" => true,
+        _ => collection is IDictionary || HasComparer(collection.GetType()),
+    };
+
+    public static bool LosesComparer(object value, object copy) =>
+        copy is IEnumerable && HasComparer(copy.GetType()) && CustomComparer(value) switch
+        {
+            null => false,
+            StringComparer comparer => !comparer.Equals(CustomComparer(copy)),
+            var comparer => comparer.GetType() != CustomComparer(copy)?.GetType(),
+        };
+
     /// <summary>A collection's comparer; null if it has none, or one that acts as the default.</summary>
     public static object? CustomComparer(object? collection)
     {
