@@ -118,5 +118,22 @@ public sealed class ArchiveHealthTests : IDisposable
         Assert.Equal(25, await _scenario.CountAsync());
     }
 
+    [Fact]
+    public async Task Base_WhosePartsWerePrunedWhileItWaitedForTheLog_GetsNoManifest()
+    {
+        await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
+        var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _scenario.Bucket.Before = (action, name) =>
+            action == "create" && name.Split('/') is [_, "log", _] ? resumed.Task : Task.CompletedTask;
+        Task upload = ArchiveOf(cluster["n1"]).UploadBaseAsync(default);
+        await Poll.UntilAsync("its part is there", () => _scenario.Bucket.Names("1/part/").Length == 2);
+
+        await _scenario.PruneAllAsync();
+        resumed.SetResult();
+
+        await Refused(upload);
+        Assert.Empty((await _scenario.Archive.StatusAsync()).Problems);
+    }
+
     public void Dispose() => _scenario.Dispose();
 }

@@ -48,6 +48,13 @@ internal sealed class BaseUpload(ArchiveSource source, TimelineRecord timeline)
             return null;
         }
 
+        // Pruning takes parts for abandoned when their manifest is a day late, as after an outage of the log's uploads.
+        string first = ObjectNames.Part(timeline.Number, _manifest, 1);
+        if (!await _objects.ExistsAsync(first, token).ConfigureAwait(false))
+        {
+            throw ArchiveException.Damaged(first, "was deleted before its base was complete");
+        }
+
         string name = ObjectNames.Base(timeline.Number, _manifest);
         await _objects.CreateAsync(name, _manifest, token).ConfigureAwait(false);
         source.Log.ArchiveBaseSaved(name, _manifest.Bytes, (source.Node.Clock() - began).TotalSeconds);
