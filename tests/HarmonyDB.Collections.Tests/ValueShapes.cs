@@ -221,3 +221,14 @@ internal sealed class Tier
 
     public string Name { get; }
 }
+
+internal sealed class Restless : IComparable<Restless>
+{
+    private static int _reads;
+
+    public int Phase => Id == 0 ? 0 : _reads++ % 4;
+
+    public int Id { get; set => field = Math.Abs(value); }
+
+    public int CompareTo(Restless? other) => Id.CompareTo(other!.Id);
+}

@@ -170,6 +170,10 @@ public sealed class ValueTests
         20, Copy(Enumerable.Range(0, 20).Select(i => new Computed { Name = $"{i}" }).ToImmutableHashSet()).Count);
 
     [Fact]
+    public void SortedSet_WhoseItemsComputeChangingValues_IsAccepted() =>
+        Assert.Equal(3, Copy(new SortedSet<Restless>(Numbers.Select(number => new Restless { Id = number }))).Count);
+
+    [Fact]
     public void Interface_WithOwnConverter_ReadsBack() => Assert.Equal(new Mail("a"), Copy<IJob>(new Mail("a"), "own"));
 
     [Fact]

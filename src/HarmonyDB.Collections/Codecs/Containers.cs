@@ -24,12 +24,13 @@ internal static class Containers
         (collection as IEnumerable ?? (IEnumerable)collection.GetType().GetMethod("ToArray")!.Invoke(collection, null)!)
         .Cast<object?>();
 
-    /// <summary>Whether a new collection may enumerate its items in another order than they were added in.</summary>
-    public static bool MayReorder(object collection) => collection.GetType().Name switch
+    /// <summary>Whether the copy of a collection may enumerate its items in another order.</summary>
+    public static bool MayReorder(object value, object copy) => copy.GetType().Name switch
     {
         "Dictionary`2" or "HashSet`1" => false,
         "ConcurrentBag`1" => true,
-        _ => collection is IDictionary || HasComparer(collection.GetType()),
+        "SortedSet`1" or "ImmutableSortedSet`1" => LosesComparer(value, copy),
+        _ => copy is IDictionary || HasComparer(copy.GetType()),
     };
 
     public static bool LosesComparer(object value, object copy) =>

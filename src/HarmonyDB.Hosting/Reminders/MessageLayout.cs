@@ -34,7 +34,7 @@ internal sealed class MessageLayout(ActorSystem system) : Layout
     public override Layout? ItemLayout(object value, object copy) =>
         value is IEnumerable && copy is IEnumerable and not string ? this : null;
 
-    public override bool MayReorder(object copy) => Containers.MayReorder(copy);
+    public override bool MayReorder(object value, object copy) => Containers.MayReorder(value, copy);
 
     public override string TextOf(object? value) =>
         value is null ? "" : Encoding.Latin1.GetString(system.Serialization.Serialize(value));

@@ -110,18 +110,23 @@ internal sealed class CopyComparer
         if (layout.ItemLayout(value, copy) is { } items)
         {
             step.HasOpenState = true;
-            CompareItems(step, items, layout.MayReorder(copy));
+            CompareItems(step, items, layout.MayReorder(value, copy));
         }
     }
 
     private void CompareItems(Step step, Layout layout, bool mayReorder)
     {
-        object?[] items = ItemsOf(step.Part.Value!);
-        object?[] copies = ItemsOf(step.Part.Copy!);
+        object?[] items = [.. Containers.ItemsOf(step.Part.Value!)];
+        object?[] copies = [.. Containers.ItemsOf(step.Part.Copy!)];
         if (items.Length != copies.Length)
         {
             Report(step, Changed(step, isLoss: copies.Length < items.Length));
             return;
+        }
+
+        if (mayReorder && !items.SequenceEqual(copies))
+        {
+            (items, copies) = (Sorted(items), Sorted(copies));
         }
 
         for (int i = 0; i < items.Length; i++)
@@ -129,9 +134,8 @@ internal sealed class CopyComparer
             _pending.Enqueue(new Step(new Part(layout, items[i], copies[i]) { Index = i }, step));
         }
 
-        object?[] ItemsOf(object collection) => mayReorder
-            ? [.. Containers.ItemsOf(collection).OrderBy(layout.TextOf, StringComparer.Ordinal)]
-            : [.. Containers.ItemsOf(collection)];
+        object?[] Sorted(object?[] all) =>
+            [.. all.OrderBy(item => $"{layout.TextOf(item)} {item?.GetType()}", StringComparer.Ordinal)];
     }
 
     private void Report(Step step, Problem? problem)

@@ -33,7 +33,7 @@ internal abstract class Layout
     public abstract Layout? ItemLayout(object value, object copy);
 
     /// <summary>Whether a copy may have its items in another order.</summary>
-    public virtual bool MayReorder(object copy) => false;
+    public virtual bool MayReorder(object value, object copy) => false;
 
     /// <summary>Any value in serialized form, for pairing items and comparing computed properties.</summary>
     public virtual string TextOf(object? value) => "";

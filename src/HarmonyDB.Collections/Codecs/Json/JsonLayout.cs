@@ -50,7 +50,7 @@ internal sealed class JsonLayout(Shape known, Type declared, bool isStored = tru
     public override Layout? ItemLayout(object value, object copy) =>
         Shape.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary ? Shape.Item.Layout : null;
 
-    public override bool MayReorder(object copy) => Containers.MayReorder(copy);
+    public override bool MayReorder(object value, object copy) => Containers.MayReorder(value, copy);
 
     public override string TextOf(object? value) => JsonSerializer.Serialize(value, known.Contract.Options);
 
