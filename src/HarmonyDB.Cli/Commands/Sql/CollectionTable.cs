@@ -11,6 +11,8 @@ internal sealed record CollectionTable(
 {
     private const string Queue = "queue";
 
+    public override bool HasTypedNumbers => Summary.Kind is "counter" or "sequence";
+
     public override async Task<long> CountAsync(CancellationToken cancellationToken) =>
         Summary.Key is "" ? 1 : (await Inspector.DescribeAsync(Summary.Name, cancellationToken))!.Count;
 

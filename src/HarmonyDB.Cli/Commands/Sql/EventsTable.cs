@@ -18,6 +18,10 @@ internal sealed record EventsTable(SqlSource Source, Task<JournalStatistics> End
     // Akka.Remote's serializer of string, int and long.
     private const int PrimitiveSerializerId = 17;
 
+    private bool _hasOtherSerializers;
+
+    public override bool HasTypedNumbers => !_hasOtherSerializers;
+
     public override async Task<long> CountAsync(CancellationToken cancellationToken) =>
         Source.Events == new EventQuery() ? (await End).Events : 0;
 
@@ -49,6 +53,7 @@ internal sealed record EventsTable(SqlSource Source, Task<JournalStatistics> End
             StoredPayload payload = e.Payload();
             ReadOnlySpan<byte> bytes = payload.Bytes.Span;
             bool isJson = payload.SerializerId == AkkaJson.SerializerId && json.TryRead(bytes);
+            _hasOtherSerializers |= !isJson && payload.SerializerId != PrimitiveSerializerId;
             string name = payload.SerializerManifest is [_, ..] manifest ? manifest
                 : (isJson ? json.Type : null) ?? payload.Manifest;
             type = name == type.Stored ? type : (name, name is "" ? null : AkkaJson.WithoutAssemblies(name));

@@ -22,6 +22,7 @@ internal sealed class SqlDatabase : IDisposable
 
     // Without a name, SQLite creates a private file, which the OS deletes even if the process is killed.
     private readonly SqliteConnection _connection = new("Data Source=;Pooling=false");
+    private readonly TableShapes _shapes;
     private readonly Terminal _terminal;
     private readonly CancellationToken _cancellationToken;
     private bool _isUserStatement;
@@ -29,7 +30,11 @@ internal sealed class SqlDatabase : IDisposable
     public SqlDatabase(SqlCatalog catalog, Terminal terminal, CancellationToken cancellationToken)
     {
         (Catalog, _terminal, _cancellationToken) = (catalog, terminal, cancellationToken);
+        _shapes = new TableShapes(_connection);
         _connection.Open();
+        _connection.CreateCollation(TimeText.InstantCollation, TimeText.CompareInstants);
+        _connection.CreateCollation(TimeText.DurationCollation, TimeText.CompareDurations);
+        _connection.CreateFunction<string?, double?>(TimeText.SecondsFunction, TimeText.Seconds, isDeterministic: true);
         Execute("PRAGMA page_size = 32768");
 
         // By default, a misspelled column in double quotes is a string.
@@ -44,7 +49,7 @@ internal sealed class SqlDatabase : IDisposable
 
     /// <summary>Runs the statements of a text, one after the other.</summary>
     /// <exception cref="CommandException">One has failed.</exception>
-    public Task RunAsync(string sql, Action<SqlStatement> print) => GuardAsync(async () =>
+    public Task RunAsync(string sql, Action<string[], IEnumerable<object?[]>> print) => GuardAsync(async () =>
     {
         while (!string.IsNullOrWhiteSpace(sql))
         {
@@ -54,14 +59,21 @@ internal sealed class SqlDatabase : IDisposable
                 return;
             }
 
+            var query = new TypedQuery(sql[..^statement.Rest.Length], _shapes);
             sql = statement.Rest;
             _isUserStatement = true;
-            print(statement);
+            using SqlStatement? typed = TryPrepare(query);
+            print(statement.Columns, (typed ?? statement).ReadRows().Select(row => Array.ConvertAll(row, query.Round)));
+            foreach (string warning in query.Warnings)
+            {
+                _terminal.WriteRemark($"warning: {warning}");
+            }
         }
     });
 
     public Task LoadAllAsync() => RunAsync(
-        string.Concat(Catalog.Tables.Select(table => $"SELECT * FROM {SqlCatalog.Quote(table.Name)};")), _ => { });
+        string.Concat(Catalog.Tables.Select(table => $"SELECT * FROM {SqlCatalog.Quote(table.Name)};")),
+        (_, _) => { });
 
     /// <summary>Copies the loaded tables into a new file, which only its owner can read.</summary>
     public Task SaveAsync(string path) => GuardAsync(() => StoreReplacement.WriteAsync(new SystemDisk(), path, file =>
@@ -127,6 +139,11 @@ internal sealed class SqlDatabase : IDisposable
             }
 
             Execute("COMMIT");
+            foreach ((string name, SqlTable table) in missing)
+            {
+                _shapes.Add(name, table);
+            }
+
             return statement;
         }
         catch
@@ -136,6 +153,21 @@ internal sealed class SqlDatabase : IDisposable
             _isUserStatement = false;
             sqlite3_exec(_connection.Handle, "ROLLBACK");
             throw;
+        }
+    }
+
+    // It fails if a name that was taken for a column is something else, such as an alias without AS.
+    private SqlStatement? TryPrepare(TypedQuery query)
+    {
+        try
+        {
+            return new SqlStatement(_connection, query.Sql);
+        }
+        catch (SqliteException)
+        {
+            _terminal.WriteRemark(
+                "warning: this statement runs without the rules for money, times and ids; name its columns with AS");
+            return null;
         }
     }
 

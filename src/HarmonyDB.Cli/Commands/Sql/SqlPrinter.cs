@@ -16,8 +16,6 @@ internal sealed class SqlPrinter(Terminal terminal, OutputFormat format)
 
     private long _escapedCells;
 
-    public void Print(SqlStatement query) => Print(query.Columns, query.ReadRows());
-
     public void Print(string[] columns, IEnumerable<object?[]> rows)
     {
         _escapedCells = 0;

@@ -6,6 +6,9 @@ namespace HarmonyDB.Cli.Commands.Sql;
 /// <param name="Columns">The column definitions, separated by commas.</param>
 internal abstract record SqlTable(string FullName, string Name, string Columns)
 {
+    /// <summary>Whether a number without a fraction is known to be an integer. Ask after the rows were read.</summary>
+    public virtual bool HasTypedNumbers => false;
+
     /// <summary>About how many rows it has; 0 if that is not known.</summary>
     public abstract Task<long> CountAsync(CancellationToken cancellationToken);
 
