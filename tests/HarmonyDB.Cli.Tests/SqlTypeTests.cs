@@ -28,6 +28,7 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
         await rides.SetAsync(3, new(rider, new(10), 0.2m, 5, nine.AddHours(6), nine, -hour, []));
         await collections.Open(new DictionaryDefinition<RiderId, int>("riders")).SetAsync(rider, 5);
         await collections.Open(new DictionaryDefinition<CarId, Toll>("cars")).SetAsync(new(7), new(1m / 3));
+        await collections.Open(new DictionaryDefinition<DateTime, int>("shifts")).SetAsync(nine, 1);
         var takings = collections.Open(new DictionaryDefinition<(string, DateTime), decimal>("takings"));
         await takings.SetAsync(("a", nine), 3m);
         await takings.SetAsync(("a", nine.AddDays(1)), 1.5m);
@@ -42,6 +43,7 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
     [InlineData("2.5 0.25", "SELECT t.value ->> 'Fee' / 2 FROM rides r, json_each(r.value, '$.Tolls') t")]
     [InlineData("2.5", "SELECT value ->> '$.Tolls[0].Fee' / 2 FROM rides LIMIT 1")]
     [InlineData("1.5 0.75", "SELECT value / 2 FROM (SELECT value FROM takings)")]
+    [InlineData("0.1", "SELECT mod(value ->> 'Fare', 2) FROM rides WHERE key = 2")]
     [InlineData("0.3", "SELECT sum(value ->> 'Fare') FROM rides WHERE key > 1")]
     [InlineData("3", Keys + "WHERE value ->> 'Start' > datetime('2026-05-01 12:00')")]
     [InlineData("1 2", Keys + "WHERE value ->> 'Start' BETWEEN '2026-05-01 09:00' AND '2026-05-01 10:00'")]
@@ -63,6 +65,8 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
 
     [Theory]
     [InlineData("0 1 1", "SELECT key / 2 FROM rides")]
+    [InlineData("1", "SELECT 1 key FROM shifts")]
+    [InlineData("1", "SELECT count(s.key) FROM (SELECT key FROM shifts) s JOIN shifts USING (key)")]
     [InlineData("1 1.5 2.5", "SELECT value ->> 'Seats' / 2.0 FROM rides")]
     [InlineData("4,9 €", "SELECT CAST(value ->> 'Fare' AS INT) / 2, value ->> 'Fare' || ' €' FROM rides LIMIT 1")]
     [InlineData("1.2857142857142858", "SELECT value ->> 'Fare' / 7.0 FROM rides LIMIT 1; -- é / 2")]
@@ -81,7 +85,7 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
     [InlineData("1 1 2", "CAST(value ->> 'Seats' AS REAL)", "SELECT value ->> 'Seats' / 2 FROM rides")]
     [InlineData("2", "CAST(value AS REAL)", "SELECT n / 2 FROM (SELECT sum(value) AS n FROM riders)")]
     [InlineData("", "round(", Keys + "WHERE value ->> 'Fare' * 3 = 0.3")]
-    [InlineData("1", "mod(", Keys + "WHERE value ->> 'Fare' % 2 > 0 AND mod(1, 2)")]
+    [InlineData("1", "mod(", Keys + "WHERE value ->> 'Fare' % 2 > 0")]
     [InlineData("0.3333333333333333", "exact text", "SELECT value ->> 'Fee' FROM cars")]
     [InlineData("1", "datetime(value ->> 'End')", Keys + "WHERE value ->> 'End' >= '2026-05-02'")]
     [InlineData("", "unixepoch(", Keys + "WHERE value ->> 'End' - value ->> 'Start' > 60")]

@@ -24,7 +24,8 @@ internal sealed partial class ReferenceFinder(SqlTokens tokens, TableShapes tabl
     {
         for (int i = 0; i < tokens.Count; i++)
         {
-            if (tokens[i - 1] is not ("." or "AS" or ")") && !_columnLists.Contains(i) && At(i) is { } reference)
+            bool isAlias = tokens[i - 1] is "AS" or ")" or "END" || tokens.IsLiteral(i - 1);
+            if (!isAlias && tokens[i - 1] != "." && !_columnLists.Contains(i) && At(i) is { } reference)
             {
                 yield return reference;
                 i = reference.Last;
