@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# Fails if a program of tests/HarmonyDB.Compatibility observes something else today than in an earlier release, unless
+# its corrections.txt lists that. Exit code 77 means that a release is not in this clone's history.
+#
+#   dotnet build -c Release && tests/behavior-compat.sh
+#   tests/behavior-compat.sh compile     only compiles the programs against the releases
+#
+# CONFIGURATION=Debug checks a Debug build instead.
+set -euo pipefail
+shopt -s nullglob
+cd "$(dirname "$0")/.."
+
+releases=(0.1.0 0.2.0 0.3.0 0.4.0)
+name=HarmonyDB.Compatibility
+project=tests/$name
+configuration=${CONFIGURATION:-Release}
+today=$project/bin/$configuration/net10.0
+builds=$PWD/artifacts/compatibility
+
+# framework NAME: the directory of its newest version.
+framework() { dotnet --list-runtimes | sed -nE "s/^$1 (10\.[^ ]+) \[(.*)\]$/\2\/\1/p" | tail -n 1; }
+
+# compile RELEASE SOURCE...: unless that is done already. The compiler alone needs no restore, and takes seconds.
+compile() {
+  local build=$builds/$1 released stamp library file libraries
+  released=$(bash tests/build-release.sh "$1")
+  stamp=$({ echo "$released $sdk" && cat tests/behavior-compat.sh "${@:2}"; } | cksum)
+  [ "$stamp" != "$(cat "$build/stamp" 2>/dev/null)" ] || return 0
+
+  rm -rf "$build"
+  mkdir -p "$build"
+  libraries=("$runtime"/*.dll "$aspnet"/*.dll)
+  for library in "$released"/*.dll; do
+    file=${library##*/}
+    if [ ! -e "$runtime/$file" ] && [ ! -e "$aspnet/$file" ]; then
+      ln -s "$library" "$build/"
+      [[ $file != Akka* && $file != HarmonyDB* ]] || libraries+=("$library")
+    fi
+  done
+
+  # Every build has the same assembly name, which stored events and reminders contain.
+  dotnet "$sdk/Roslyn/bincore/csc.dll" -nologo -noconfig -warn:0 -nullable -define:EARLIER_RELEASE \
+    -out:"$build/$name.dll" "${libraries[@]/#/-reference:}" "${@:2}"
+  cp "$today/$name.runtimeconfig.json" "$build/"
+  echo "$stamp" >"$build/stamp"
+}
+
+if [ "${1:-}" != compile ]; then
+  bash tests/behavior-compat.sh compile
+  exec dotnet "$today/$name.dll" compare "$project/corrections.txt" "${releases[@]/#/$builds/}"
+fi
+
+# A second caller waits for the first one. Build servers must not inherit the lock.
+if [ -z "${table_is_locked:-}" ] && command -v flock >/dev/null; then
+  mkdir -p "$builds"
+  table_is_locked=1 exec flock --close "$builds/lock" bash tests/behavior-compat.sh compile
+fi
+
+sdk=$(dotnet --list-sdks | sed -nE "s/^($(dotnet --version)) \[(.*)\]$/\2\/\1/p")
+runtime=$(framework Microsoft.NETCore.App)
+aspnet=$(framework Microsoft.AspNetCore.App)
+sources=("$project"/{Program.cs,Table/*.cs} "$project/obj/$configuration/net10.0/$name.GlobalUsings.g.cs")
+for release in "${releases[@]}"; do
+  sources+=("$project/Table/Since$release"/*.cs)
+  compile "$release" "${sources[@]}"
+done
