@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.Time.Testing;
 
@@ -31,6 +33,16 @@ public sealed class FormatTests
         ];
         AssertGolden("keys.txt", keys.Select(KeyEncoding.Encode)
             .Select(key => $"{Convert.ToHexStringLower(key)} {KeyEncoding.Describe(key)}"));
+    }
+
+    // The console's test shows the same file.
+    [Fact]
+    public void Job_IsStoredAsTheGoldenJson()
+    {
+        byte[] golden = File.ReadAllBytes(PathOf("job.json"));
+        byte[] stored = JobStore.Jobs.Codec.Encode(JobStore.Jobs.Codec.Decode(golden));
+
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(golden), JsonNode.Parse(stored)));
     }
 
     [Fact]

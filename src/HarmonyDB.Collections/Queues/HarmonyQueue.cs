@@ -244,6 +244,11 @@ public sealed class HarmonyQueue<T>
             null,
             cancellationToken);
 
+    /// <summary>Makes a transaction depend on a claim, and leaves the item as it is.</summary>
+    internal async ValueTask ThrowIfLostAsync(Delivery<T> delivery) =>
+        _ = await _scope.ReadAsync(tx => _store.FindAsync(tx, delivery.Claim, default), default).ConfigureAwait(false)
+            ?? throw Lost(delivery);
+
     internal Delivery<T> DeliveryOf(Claim claim) => new(_store.Stored, _codec, claim);
 
     /// <summary>Adds a consumer, which must <see cref="Leave"/>.</summary>

@@ -45,7 +45,7 @@ internal sealed class HeldClaims
                 }
             }
 
-            if (_claims.Count < MaxClaims)
+            if (_claims.Count < MaxClaims || _claims.ContainsKey(claim.Token))
             {
                 // A release reads the item again.
                 _claims[claim.Token] = (store, claim with { Record = claim.Record with { Payload = default } });
@@ -75,7 +75,7 @@ internal sealed class HeldClaims
         ILookup<QueueStore, Claim> left;
         lock (_claims)
         {
-            left = _claims.Values.Where(held => held.Claim.Until >= held.Store.Now)
+            left = _claims.Values.Where(held => held.Claim.IsReleasedAtStop && held.Claim.Until >= held.Store.Now)
                 .ToLookup(held => held.Store, held => held.Claim);
         }
 

@@ -95,5 +95,8 @@ internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, lo
     /// <summary>The receipt's random number, which identifies the claim across its renewals.</summary>
     public long Token => BinaryPrimitives.ReadInt64BigEndian(Receipt.AsSpan(^sizeof(long)));
 
+    /// <summary>Whether the database's stop gives the item back although its consumer has not ended.</summary>
+    public bool IsReleasedAtStop { get; init; } = true;
+
     public bool Matches(ReadOnlySpan<byte> receipt) => receipt.EndsWith(Receipt.AsSpan(QueueRecord.DueKeyBytes));
 }

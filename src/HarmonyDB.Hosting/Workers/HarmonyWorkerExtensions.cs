@@ -29,7 +29,10 @@ public static class HarmonyWorkerExtensions
         services.TryAddScoped<THandler>();
 
         // AddHostedService would drop a second worker with the same types.
-        return services.AddSingleton<IHostedService>(
-            provider => new HostedWorker<TItem, THandler>(provider, queue, options));
+        return services.AddSingleton<IHostedService>(provider => new HostedWorker(
+            provider,
+            $"The worker of \"{queue.Name}\"",
+            options,
+            collections => new HandlerConsumer<TItem, THandler>(provider, collections.Open(queue), options).RunAsync));
     }
 }

@@ -32,6 +32,12 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     /// <summary>Whether an aborted item is released; if not, its attempt has failed.</summary>
     protected virtual bool ReleasesAborted => true;
 
+    /// <summary>
+    /// Whether two handlers of an item must not overlap. A handler is then cancelled before its claim can run out, and
+    /// keeps the claim until it has returned, even in a stop.
+    /// </summary>
+    protected virtual bool IsExclusive => false;
+
     /// <summary>Runs until it is stopped and each item has an outcome.</summary>
     /// <param name="stop">Ends the claiming.</param>
     /// <param name="abort">Cancels the handlers.</param>
@@ -71,6 +77,22 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     protected abstract void LogWarning(Exception cause, string message);
 
     protected abstract void LogError(Exception? cause, string message);
+
+    /// <summary>Repeats a write through an outage, until the database stops. It must be safe to repeat.</summary>
+    protected async Task<TResult> PersistAsync<TResult>(Func<Task<TResult>> write)
+    {
+        for (int failures = 1; ; failures++)
+        {
+            try
+            {
+                return await write().ConfigureAwait(false);
+            }
+            catch (HarmonyException e) when (e.IsTransient || e.MayHaveHappened)
+            {
+                await Task.Delay(Backoff.After(failures), queue.Store.Held.Stopping).ConfigureAwait(false);
+            }
+        }
+    }
 
     private void OnBuried(QueueRecord item) => LogError(
         null,
@@ -161,23 +183,42 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     private async Task HandleAndRenewAsync(Delivery<T> delivery, CancellationToken abort)
     {
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort);
-        Task work = HandleAsync(delivery, cancel.Token);
-        for (bool holds = true; holds;)
+        Claim claim = delivery.Claim with { IsReleasedAtStop = !IsExclusive };
+        CancellationToken endRenewal = IsExclusive ? CancellationToken.None : abort;
+        if (IsExclusive)
         {
-            await work.WaitAsync(claimFor / 3, queue.Store.Runner.Time, abort)
+            queue.Store.Held.Add(queue.Store, claim);
+        }
+
+        Task work = HandleAsync(delivery, cancel.Token);
+        for (bool holds = true, isRenewed = true; holds;)
+        {
+            TimeSpan pause = IsExclusive && !isRenewed ? claimFor / 15 : claimFor / 3;
+            await work.WaitAsync(pause, queue.Store.Runner.Time, endRenewal)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (work.IsCompleted || delivery.IsSettled || abort.IsCancellationRequested)
+            if (work.IsCompleted || delivery.IsSettled || endRenewal.IsCancellationRequested)
             {
                 break;
             }
 
+            long now = queue.Store.Now;
+            if (IsExclusive && isRenewed)
+            {
+                // The handler gets this margin to end. After a step of the clock, the renewal gets it to succeed.
+                long margin = claimFor.Ticks / 6;
+                cancel.CancelAfter(TimeSpan.FromTicks(Math.Clamp(claim.Until - now - margin, margin, claimFor.Ticks)));
+            }
+
             try
             {
-                holds = await queue.Store.RenewAsync(delivery.Claim, claimFor, CancellationToken.None)
-                    .ConfigureAwait(false);
+                isRenewed = false;
+                holds = await queue.Store.RenewAsync(claim, claimFor, CancellationToken.None).ConfigureAwait(false);
+                (isRenewed, claim) = (true, claim with { Until = now + claimFor.Ticks });
+                cancel.CancelAfter(Timeout.InfiniteTimeSpan);
             }
-            catch (Exception e) when (e is HarmonyException or ObjectDisposedException)
+            catch (Exception e)
             {
+                // Whatever failed, the item must not be retried while its handler runs.
                 LogWarning(e, $"Cannot renew the claim on \"{delivery.Id}\" of {Name}: {e.Message}");
             }
 
