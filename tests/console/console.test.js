@@ -311,6 +311,34 @@ describe('web console', () => {
   const cells = () => page.locator('main table').evaluate(table => [...table.tBodies[0].rows]
     .map(line => [...line.cells].map(cell => cell.textContent).join('|')));
 
+  test('jobs show their last and their next run', async () => {
+    const job = JSON.parse(await readFile(new URL('../HarmonyDB.Collections.Tests/Golden/job.json', import.meta.url)));
+    const seenAt = Seen => ({ ...job, Declarations: [{ ...job.Declarations[0], Seen }] });
+    const declared = seenAt(new Date());
+    const begun = last => ({ ...declared, Last: { ...job.Last, Due: job.Next.Due, ...last } });
+    const jobs = [
+      ['report', declared, /Europe\/Berlin2027-03-27 01:30:00 Succeeded11 min · on worker-12027-03-28 01:00:00$/],
+      ['fresh', { ...declared, Last: null }, /Never2027-03-28 01:00:00$/],
+      ['busy', begun({ Outcome: 'Running', Ended: null }), /Running.*After this run$/],
+      ['flaky', begun({ Outcome: 'Failed', Number: 2, Error: MARKUP }), /Failed.*attempt 2A retry of 2027-03-28/],
+      ['removed', seenAt('2020-01-02T03:04:05Z'), /Not declaredsince 2020-01-02 03:04:05$/],
+      ['damaged', {}, /^damaged$/],
+    ];
+    const keyOf = name => `/harmony/collections/harmony.jobs/e/s${name}\0\x01`;
+    await open('jobs');
+    await see('There are no jobs');
+    await Promise.all(jobs.map(([name, value]) => node.put(keyOf(name), JSON.stringify(value))));
+
+    await press('Refresh');
+    for (const [name, , expected] of jobs) {
+      assert.match(await row(name).textContent(), expected);
+    }
+    await see(MARKUP);
+    await see('cannot be decoded');
+    await picture('jobs');
+    await Promise.all(jobs.map(([name]) => node.call('kv/deleterange', { key: base64(keyOf(name)) })));
+  });
+
   test('collections show their sizes, decoded entries and dead letters', async () => {
     await open('collections');
     await see('There are no collections');

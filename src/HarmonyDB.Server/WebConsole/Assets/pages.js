@@ -6,6 +6,7 @@ export const PAGES = new Map([
   ['overview', 'Overview'],
   ['keys', 'Keys'],
   ['collections', 'Collections'],
+  ['jobs', 'Jobs'],
   ['leases', 'Leases'],
   ['journal', 'Journal'],
   ['projections', 'Projections'],
