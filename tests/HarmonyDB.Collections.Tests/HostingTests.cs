@@ -181,12 +181,12 @@ public sealed class HostingTests : IDisposable
         using IHost host = await StartAsync("", WithActor);
         ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
         ActorReminders reminders = system.GetHarmonyReminders().ForActor<Receiver>();
-        await reminders.ScheduleAsync("report", new Note("report"), new CronSchedule("30 2 * * *", "Europe/Berlin"));
+        await reminders.ScheduleAsync("renew", new Note("renew"), new CronSchedule("30 2 * * *", "Europe/Berlin"));
         List<KeyValuePair<string, Reminder>> all = await reminders.ListAsync().ToListAsync();  // by name
 
         Assert.Equal(new CronSchedule("30 2 * * *", "Europe/Berlin"), all.Single().Value.Cron);
         var queue = system.GetHarmonyCollections().Open(new QueueDefinition<StoredReminder>("reminders.receiver"));
-        StoredReminder old = (await queue.PeekAsync("report"))!.Item with { Cron = null };
+        StoredReminder old = (await queue.PeekAsync("renew"))!.Item with { Cron = null };
         Assert.Throws<System.Runtime.Serialization.SerializationException>(() => old.Read(system));
 
         // 02:30 does not exist on March 28, and occurs twice on October 31.
@@ -198,7 +198,7 @@ public sealed class HostingTests : IDisposable
         foreach ((string now, string next) in steps)
         {
             _time.SetUtcNow(Utc(now));
-            await Poll.UntilAsync(next, async () => (await reminders.GetAsync("report"))!.Due == Utc(next));
+            await Poll.UntilAsync(next, async () => (await reminders.GetAsync("renew"))!.Due == Utc(next));
         }
 
         Assert.Equal(4, _received.Count);

@@ -43,10 +43,11 @@ internal sealed class ReminderDispatcher(ActorSystem system, HarmonyRemindersOpt
     private async Task RunAsync(ReminderTarget target, CancellationToken stop)
     {
         IActorRef? stopped = null;
+        var lateReplies = new LateReplies(HostedCollections.OptionsOf(system, options.Database).TimeProvider);
         while (!stop.IsCancellationRequested)
         {
             if (target.Find(_registry) is { } receiver && !ReferenceEquals(receiver, stopped)
-                && await ServeAsync(target, receiver, stop).ConfigureAwait(false))
+                && await ServeAsync(target, receiver, lateReplies, stop).ConfigureAwait(false))
             {
                 stopped = receiver;
                 _log.Warning(
@@ -61,12 +62,13 @@ internal sealed class ReminderDispatcher(ActorSystem system, HarmonyRemindersOpt
     }
 
     // Returns whether it ended because the receiver has stopped.
-    private async Task<bool> ServeAsync(ReminderTarget target, IActorRef receiver, CancellationToken stop)
+    private async Task<bool> ServeAsync(
+        ReminderTarget target, IActorRef receiver, LateReplies lateReplies, CancellationToken stop)
     {
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop);
         using var abort = new CancellationTokenSource();
         Task terminated = receiver.WatchAsync(leave.Token);
-        var sender = new ReminderSender(system, _collections, options.QueueOf(target), options, receiver);
+        var sender = new ReminderSender(system, _collections, options.QueueOf(target), options, receiver, lateReplies);
         Task sending = sender.RunAsync(leave.Token, abort.Token);
         _isServed[target.QueueName] = true;
         while (!stop.IsCancellationRequested && !terminated.IsCompleted && receiver.Equals(target.Find(_registry)))

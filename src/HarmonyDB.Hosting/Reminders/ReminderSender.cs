@@ -10,18 +10,14 @@ internal sealed class ReminderSender(
     HarmonyCollections collections,
     QueueDefinition<StoredReminder> queue,
     HarmonyRemindersOptions options,
-    IActorRef receiver)
+    IActorRef receiver,
+    LateReplies lateReplies)
     : QueueConsumer<StoredReminder>(collections.Open(queue), TimeSpan.FromSeconds(25))
 {
-    private const int MaxLateReplies = 1024;
-
-    private static readonly TimeSpan LateReplyTime = TimeSpan.FromMinutes(10);
-
     private readonly ReplyWindow _window =
         new(options.MaxConcurrentDeliveries, options.ReplyTimeout, TimeProvider.System);
 
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(HarmonyReminders));
-    private int _lateReplies;
 
     public bool HasReceiverStopped { get; set; }
 
@@ -63,7 +59,8 @@ internal sealed class ReminderSender(
 
             throw new TimeoutException(
                 $"No reply within {options.ReplyTimeout}. The receiver must reply to a reminder when it is done. "
-                + "PipeTo replies for a Task without a result only if it is given \"success:\".");
+                + "PipeTo replies for a Task without a result only if it is given \"success:\". "
+                + "For long work on a schedule, use AddHarmonyJob.");
         }
 
         listening.Dispose();
@@ -73,14 +70,18 @@ internal sealed class ReminderSender(
         }
     }
 
-    protected override Task AcknowledgeAsync(Delivery<StoredReminder> delivery) =>
-        delivery.Item is { Period: null, Cron: null }
+    protected override async Task AcknowledgeAsync(Delivery<StoredReminder> delivery)
+    {
+        Task acknowledged = delivery.Item is { Period: null, Cron: null }
             ? base.AcknowledgeAsync(delivery)
             : collections.TransactAsync(async scope =>
             {
                 await scope.Open(queue).AckAsync(delivery).ConfigureAwait(false);
                 await ScheduleNextAsync(scope, delivery).ConfigureAwait(false);
             });
+        await acknowledged.ConfigureAwait(false);
+        lateReplies.Forget(delivery.Id);
+    }
 
     protected override void LogWarning(Exception cause, string message) => _log.Warning("{0}", message);
 
@@ -100,22 +101,13 @@ internal sealed class ReminderSender(
     {
         try
         {
-            listening.CancelAfter(Interlocked.Increment(ref _lateReplies) <= MaxLateReplies ? LateReplyTime : default);
             using CancellationTokenRegistration stop = Queue.Store.Held.Stopping.Register(listening.Cancel);
-            if (await reply.ConfigureAwait(false) is Status.Failure)
+            if (await lateReplies.WaitAsync(delivery.Id, delivery.Attempts, reply).ConfigureAwait(false)
+                && await reply.ConfigureAwait(false) is not Status.Failure
+                && await PersistAsync(() => EndRetriesAsync(delivery)).ConfigureAwait(false))
             {
-                return;
+                lateReplies.Forget(delivery.Id);
             }
-
-            await collections.TransactAsync(async scope =>
-            {
-                if (await scope.Open(queue).PeekAsync(delivery.Id).ConfigureAwait(false) is { Attempts: > 0 } stored
-                    && stored.Record.Payload.Span.SequenceEqual(delivery.Record.Payload.Span))
-                {
-                    await scope.Open(queue).CancelAsync(delivery.Id).ConfigureAwait(false);
-                    await ScheduleNextAsync(scope, delivery).ConfigureAwait(false);
-                }
-            }).ConfigureAwait(false);
         }
         catch (Exception)
         {
@@ -123,8 +115,22 @@ internal sealed class ReminderSender(
         }
         finally
         {
-            Interlocked.Decrement(ref _lateReplies);
+            await listening.CancelAsync().ConfigureAwait(false);
             listening.Dispose();
         }
     }
+
+    // Returns whether the occurrence was still being retried.
+    private Task<bool> EndRetriesAsync(Delivery<StoredReminder> delivery) => collections.TransactAsync(async scope =>
+    {
+        if (await scope.Open(queue).PeekAsync(delivery.Id).ConfigureAwait(false) is not { Attempts: > 0 } stored
+            || !stored.Record.Payload.Span.SequenceEqual(delivery.Record.Payload.Span))
+        {
+            return false;
+        }
+
+        await scope.Open(queue).CancelAsync(delivery.Id).ConfigureAwait(false);
+        await ScheduleNextAsync(scope, delivery).ConfigureAwait(false);
+        return true;
+    });
 }
