@@ -24,9 +24,10 @@ internal sealed class ArchiveService(IHarmonyDb database)
     private async Task<ArchiveMarkResponse> MarkAsync(ArchiveMarkRequest request, CancellationToken cancellationToken)
     {
         // A node without data does not know the members' settings.
-        if (database is not DatalessDatabase)
+        NodeArchive? archive = database is DatalessDatabase ? null : RequireArchive();
+        if (archive is { IsExcluded: true })
         {
-            RequireArchive();
+            throw new GrpcStatusException(GrpcStatusCode.FailedPrecondition, $"harmonydb: {archive.Problem}");
         }
 
         try
@@ -41,7 +42,8 @@ internal sealed class ArchiveService(IHarmonyDb database)
         catch (ArchiveException e)
         {
             // The mark may still become restorable, so this must not be the code of a rejection.
-            throw new GrpcStatusException(GrpcStatusCode.Unavailable, $"harmonydb: {e.Message}");
+            throw new GrpcStatusException(
+                GrpcStatusCode.Unavailable, $"harmonydb: {e.Message} {archive?.Problem}".TrimEnd());
         }
     }
 

@@ -24,6 +24,12 @@ internal sealed class ArchiveLog(ArchiveContent archive, DateTimeOffset? since, 
             }
         }
 
+        if (timelines is [{ Complete: not null } newest, ..] && since >= newest.Spans.Last().Base.Point.At)
+        {
+            // Any damage is before the period.
+            yield break;
+        }
+
         ArchiveException? problem = timelines.SelectMany(timeline => timeline.Reader.Problems).FirstOrDefault();
         if (problem is not null || timelines is not [{ Complete: not null }, ..])
         {

@@ -36,7 +36,8 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
         catch (ArchiveException e) when (e.Failure == ArchiveFailure.Damaged)
         {
             string from = ArchiveRange.Format((restore._reached ?? plan.Stages[0].Base.Point).At);
-            string remedy = " To replay from an older base, move this one's manifest away.";
+            string manifest = ObjectNames.Base(plan.Stages[0].Timeline.Number, plan.Stages[0].Base);
+            string remedy = $" To replay from an older base, move the manifest {manifest} away.";
             throw archive.Explain(e, from, restore._reached is null ? remedy : "");
         }
         catch (Exception e) when (e is InvalidDataException or KeyspaceCorruptException or NotSupportedException)
@@ -55,6 +56,7 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
             AdvanceRevision = true,
             Joiners = options.OtherMembers,
             MinRestores = archive.Catalog.Restores + 1,
+            UsedRevision = archive.Catalog.Timelines.Max(timeline => timeline.Source?.Founding?.Revision ?? 0),
         });
         var cluster = NewCluster.OfOne(member, Guid.NewGuid());
         StoredIdentity identity = cluster.Identity;

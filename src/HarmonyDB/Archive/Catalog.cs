@@ -39,8 +39,20 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
             return new Catalog(objects, 0, new CatalogObject());
         }
 
-        CatalogObject content = await objects.ReadAsync(newest.Name, CatalogObject.Parser, token).ConfigureAwait(false);
-        return new Catalog(objects, ObjectNames.NumberOf(newest.Name), content) { ChangedAt = newest.CreatedAt };
+        try
+        {
+            CatalogObject read =
+                await objects.ReadAsync(newest.Name, CatalogObject.Parser, token).ConfigureAwait(false);
+            return new Catalog(objects, ObjectNames.NumberOf(newest.Name), read) { ChangedAt = newest.CreatedAt };
+        }
+        catch (ArchiveException e) when (e.Failure == ArchiveFailure.Damaged && versions.Count > 1)
+        {
+            throw new ArchiveException(
+                e.Failure,
+                $"{e.Message} If you have no copy, move it away. The version before it then counts, so check that the "
+                + "right timeline is current.",
+                e);
+        }
     }
 
     /// <summary>Checks that no newer version was deleted, as a bucket's expiry rule could do.</summary>
@@ -131,11 +143,11 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
     public Task ResumeAsync(TimelineRecord ended, CancellationToken token) =>
         MakeCurrentAsync(ended, others: State.Ended, token);
 
-    /// <summary>Records that a timeline's database does not descend from those before it.</summary>
-    public Task MarkNewDatabaseAsync(TimelineRecord timeline, CancellationToken token)
+    /// <summary>Records something about a timeline.</summary>
+    public Task UpdateAsync(TimelineRecord timeline, Action<TimelineRecord> change, CancellationToken token)
     {
         CatalogObject next = content.Clone();
-        next.Timelines[timeline.Number - 1].IsNewDatabase = true;
+        change(next.Timelines[timeline.Number - 1]);
         return WriteAsync(next, token);
     }
 
@@ -151,7 +163,7 @@ internal sealed class Catalog(ArchiveObjects objects, ulong version, CatalogObje
         return timeline.Number;
     }
 
-    /// <summary>Writes the same content under the newest key, so that older keys can be retired.</summary>
+    /// <summary>Writes the same content again: under the newest key, or in place of a lost version.</summary>
     public Task RewriteAsync(CancellationToken token) =>
         objects.CreateAsync(ObjectNames.Catalog(version + 1), content, token);
 

@@ -27,17 +27,19 @@ internal sealed class RestorePlanner(ArchiveContent archive, ArchiveRestoreOptio
     // An older state must be asked for: it may be the very one that an operator has just undone.
     private Position FindNewest()
     {
-        TimelineContent newest = _selected.FirstOrDefault() ?? throw archive.Failure("The archive is empty.");
+        TimelineContent newest = _selected.FirstOrDefault()
+            ?? throw archive.Failure("The archive is empty. Check its URL.");
         BaseRange range = newest.Complete ?? throw archive.Failure(
             $"The newest writes cannot be restored: timeline {newest.Number} has no base with an unbroken log. To "
             + "accept an older state, name a time, an index or a timeline. To undo a takeover: harmony archive choose "
             + "URL --timeline N.");
         if (newest is { LastChunk: 0, Reader.Record.Source: { } source }
-            && archive[source.Timeline].Complete?.LastIndex > source.Index)
+            && _selected.FirstOrDefault(timeline => timeline.LastChunk > 0) is { } undone
+            && (undone.Number != source.Timeline || undone.Complete?.LastIndex > source.Index))
         {
             target.Notice?.Invoke(
-                $"The last takeover went back to index {source.Index}, so that is the newest state. For the writes "
-                + $"that it undid, name timeline {source.Timeline}.");
+                $"The last takeover went back to index {source.Index} of timeline {source.Timeline}, so that is the "
+                + $"newest state. For the writes that it undid, name timeline {undone.Number}.");
         }
 
         return new Position(newest, range.LastIndex);

@@ -57,8 +57,9 @@ internal sealed class TimeSearch(TimelineContent timeline, BaseRange span, DateT
             number,
             async n => (await PointsAsync(n).ConfigureAwait(false)).Take(1).All(IsEarly)).ConfigureAwait(false);
         LoggedPoint? guess = (await PointsAsync(likely).ConfigureAwait(false)).FindLast(IsEarly);
+        bool isNear = guess is { IsDated: false } && time - guess.Logged.At <= MaxPointInterval;
         return "The leader had no archive then, or its clock did not match the store's or an earlier leader's."
-            + (guess is { IsDated: false } ? $" By that doubtful clock it is {guess}." : "");
+            + (isNear ? $" By that doubtful clock it is {guess}." : "");
     }
 
     // Release 0.4.0 vouches for any clock, and so does a leader with max-clock-skew off. So a wrong time can be dated.

@@ -18,8 +18,9 @@ internal sealed record TimelineContent(
     /// <summary>When that chunk was written, by the store's clock.</summary>
     public DateTimeOffset ChangedAt => Chunks is [.., var last] ? last.CreatedAt : default;
 
-    /// <summary>The newest base, if its log reaches the end of the timeline.</summary>
-    public BaseRange? Complete => Ranges.LastOrDefault(range => range.LastChunk == LastChunk);
+    /// <summary>The newest base, if its log reaches the end of the timeline. No manifest can be beyond that.</summary>
+    public BaseRange? Complete =>
+        Ranges.LastOrDefault(range => range.LastChunk == LastChunk && range.LastIndex > NewestBaseIndex);
 
     /// <summary>The oldest base of each unbroken part of the log.</summary>
     public IEnumerable<BaseRange> Spans => Ranges.DistinctBy(range => range.LastChunk);

@@ -67,9 +67,14 @@ internal sealed class TimelineScan(TimelineReader reader, List<ListedChunk> chun
             FirstChunk = 1,
             Point = start,
         };
-        if (chunks is [])
+        if (chunks is [] && !reader.Record.IsLive)
         {
-            return reader.Record.IsLive && !hasBases ? new(manifest, inherited.CreatedAt, 0, start.Index, start) : null;
+            return null;
+        }
+
+        if (chunks is [] && !hasBases && !reader.Record.HasLog)
+        {
+            return new BaseRange(manifest, inherited.CreatedAt, 0, start.Index, start);
         }
 
         // Release 0.4.0 begins its log later.

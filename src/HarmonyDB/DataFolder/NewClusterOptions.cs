@@ -82,4 +82,7 @@ public sealed record NewClusterOptions
 
     /// <summary>The least number of restores that the new cluster's lineage counts.</summary>
     internal uint MinRestores { get; init; }
+
+    /// <summary>A revision that another cluster has had, which <see cref="AdvanceRevision"/> passes too.</summary>
+    internal long UsedRevision { get; init; }
 }

@@ -31,7 +31,7 @@ public sealed class OutboxLogTests
         projections.Start(new Chain(plugins.Identifier, 2)
         {
             JournalPluginId = plugins.JournalId,
-            Then = async (e, model, _) =>
+            Then = async (e, model, token) =>
             {
                 if (e is "first")
                 {
@@ -40,7 +40,7 @@ public sealed class OutboxLogTests
                 }
 
                 await (duringNextEvent ? FinishForgottenAsync() : Task.CompletedTask);
-                await model.Open(Mail).EnqueueAsync("next");
+                await model.Open(Mail).EnqueueAsync("next", cancellationToken: token);
             },
         });
         await projections.WaitForAsync(plugins.Identifier);

@@ -59,6 +59,21 @@ public sealed class ArchiveHealthTests : IDisposable
     }
 
     [Fact]
+    public async Task Archive_OfWhichOnlyTheLastChunkIsLeft_IsHealedByARunningMember()
+    {
+        await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
+        await _scenario.WriteAndUploadAsync(cluster["n1"]);
+        foreach (string name in _scenario.Bucket.Names().Except([_scenario.Bucket.Names("1/log/")[^1]]))
+        {
+            _scenario.Bucket.Objects.TryRemove(name, out _);
+        }
+
+        await _scenario.WriteAndUploadAsync(cluster["n1"]);
+
+        Assert.Equal(2, await _scenario.CountAsync());
+    }
+
+    [Fact]
     public async Task GracefulStop_BesideAHungRequest_UploadsTheRest()
     {
         await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });

@@ -119,6 +119,29 @@ public sealed class ArchiveRestoreTests(RecordedArchive recorded) : IClassFixtur
     }
 
     [Fact]
+    public async Task Restore_OfALogThatEndsBeforeTheNewestBase_IsRefused()
+    {
+        foreach (string name in _bucket.Names("1/log/").SkipWhile(name => name != recorded.Marks[1].LastChunk))
+        {
+            _bucket.Objects.TryRemove(name, out _);
+        }
+
+        await FailsAsync(new(), ArchiveFailure.Damaged, "newest writes cannot be restored");
+    }
+
+    [Fact]
+    public async Task Restore_AfterATakeoverWhoseClockWasAhead_HasAHigherRevision()
+    {
+        const long Ahead = long.MaxValue / 4;
+        HarmonyArchive archive = _scenario.Open(_bucket);
+        await archive.RestoreAsync(_scenario.NewDirectory(), new() { TakeOver = true });
+        Catalog catalog = await Catalog.ReadAsync(archive.Objects, default);
+        await catalog.UpdateAsync(catalog.Current!, timeline => timeline.Source.Founding.Revision = Ahead, default);
+
+        Assert.True((await archive.RestoreAsync(_scenario.NewDirectory())).Member.Content.Revision > Ahead);
+    }
+
+    [Fact]
     public async Task Archive_WithoutItsCatalog_IsDamaged_NotEmpty()
     {
         Array.ForEach(_bucket.Names("catalog/"), name => _bucket.Objects.TryRemove(name, out _));

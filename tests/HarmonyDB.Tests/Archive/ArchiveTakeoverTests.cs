@@ -34,6 +34,10 @@ public sealed class ArchiveTakeoverTests : IDisposable
         ArchiveException twice = await Refused(_scenario.CountAsync(new() { Index = kept + 3 }));
         Assert.Contains("timelines 1 and 2", twice.Message, StringComparison.Ordinal);
 
+        MemoryBucket incomplete = _scenario.Bucket.Copy();
+        Array.ForEach(incomplete.Names("3/"), name => incomplete.Objects.TryRemove(name, out _));
+        Assert.Equal(ArchiveFailure.Damaged, (await Refused(_scenario.CountAsync(null, incomplete))).Failure);
+
         releaseParts();
         await ArchiveOf(cluster["n1"]).UploadBaseAsync(default);
         await _scenario.PruneAllAsync();

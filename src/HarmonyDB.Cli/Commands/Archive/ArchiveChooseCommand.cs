@@ -48,6 +48,12 @@ internal sealed class ArchiveChooseCommand(CommandHost host, GlobalOptions globa
         Terminal.WriteLine(IsJson(arguments)
             ? JsonSerializer.Serialize(new { timeline = current.Number, cluster_id = $"{current.ClusterId}" })
             : $"timeline {current.Number} of cluster {current.ClusterId:x16} is current");
+        if (arguments.GetValue(_clusterId) is not null)
+        {
+            Terminal.WriteRemark(
+                "A running cluster with this id begins to upload in about 10 s. Check harmony archive status. If the "
+                + $"id is wrong, undo this with --timeline {current.Follows}.");
+        }
     }
 
     private static ulong ParseId(string hex) =>

@@ -69,7 +69,7 @@ internal sealed class ArchiveRestoreCommand(CommandHost host, GlobalOptions glob
                 + $"cluster {result.Member.ClusterId:x16}, member {result.Member.MemberId:x}");
         ExplainStart(member, given.Node, result.Member.ClusterId);
         Terminal.WriteRemark(arguments.GetValue(_takeOver)
-            ? "The new cluster continues the archive. Do not start the old data directories again."
+            ? "The new cluster continues the archive. Once it has run, do not start the old data directories."
             : "This copy does not write to the archive. If it is to replace the old cluster, stop that and run: "
                 + $"harmony archive choose URL --cluster-id {result.Member.ClusterId:x16}");
     }

@@ -81,11 +81,14 @@ internal sealed class NewCluster
         Lineage lineage = source.Restored(index, keyspace.StateHash.Value);
         ClusterConfiguration configuration = _configuration.WithVersion(clusterVersion)
             .WithLineage(lineage with { Restores = Math.Max(lineage.Restores, _options.MinRestores) });
+        long used = Math.Max(keyspace.Revision, _options.UsedRevision);
+        long revision = _options.BumpRevision + (_options.AdvanceRevision ? Beyond(used) : keyspace.Revision);
         var founding = new Founding
         {
             ClusterId = _configuration.ClusterId,
             Configuration = ByteString.CopyFrom(configuration.ToPayload()),
-            RevisionStep = _options.BumpRevision + (_options.AdvanceRevision ? StepToClock(keyspace.Revision) : 0),
+            Revision = revision,
+            RevisionStep = revision - keyspace.Revision,
             Compacts = _options.MarkCompacted || _options.AdvanceRevision,
         };
         Apply(keyspace, founding);
@@ -104,9 +107,9 @@ internal sealed class NewCluster
     }
 
     // No cluster makes a revision each microsecond. So only a clock that is behind can be below the revision.
-    private static long StepToClock(long revision)
+    private static long Beyond(long revision)
     {
         long microseconds = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
-        return microseconds > revision ? microseconds - revision : 1_000_000_000;
+        return microseconds > revision ? microseconds : revision + 1_000_000_000;
     }
 }

@@ -59,6 +59,7 @@ internal sealed class BaseUpload(ArchiveSource source, TimelineRecord timeline)
         await _objects.CreateAsync(name, _manifest, token).ConfigureAwait(false);
         source.Log.ArchiveBaseSaved(name, _manifest.Bytes, (source.Node.Clock() - began).TotalSeconds);
         Catalog catalog = await Catalog.ReadAsync(_objects, token).ConfigureAwait(false);
+        await catalog.CheckIsCompleteAsync(token).ConfigureAwait(false);
         await catalog.RewriteAsync(token).ConfigureAwait(false);
         return _manifest;
     }

@@ -67,6 +67,9 @@ internal sealed class NodeArchive
     /// <summary>The number of this cluster's timeline; null if it has none.</summary>
     public int? Timeline => _timelines.Timeline?.Number;
 
+    /// <summary>Whether the archive belongs to another cluster.</summary>
+    public bool IsExcluded => _timelines.IsExcluded;
+
     /// <summary>What can be restored from that timeline; null if nothing, or if that is not known yet.</summary>
     public ArchiveRange? Restorable => _bases.Oldest is { } first
         && _monitor.State is { Record.HasBase: true, Progress: { Point: { } last } progress }

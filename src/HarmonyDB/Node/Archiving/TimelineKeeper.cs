@@ -9,7 +9,8 @@ namespace HarmonyDB.Node;
 internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
 {
     private TimeSpan _nextSurvey;
-    private (ulong? TimelineId, bool IsInCharge) _surveyedAs;
+    private (ulong? TimelineId, bool HasLog, bool IsInCharge) _surveyedAs;
+    private Catalog? _known;
 
     /// <summary>The timeline, as a new object after each reading of the catalog; null if there is none.</summary>
     public TimelineRecord? Timeline { get; private set; }
@@ -24,6 +25,14 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
 
     private uint Restores => source.Node.View.Configuration?.Lineage.Restores ?? 0;
 
+    // An excluded cluster waits for an operator's choice, and one without a timeline for its leader.
+    private TimeSpan PauseAfterSurvey => (Timeline, IsExcluded) switch
+    {
+        (not null, _) => source.SurveyInterval,
+        (null, true) => 2 * source.Options.UploadInterval,
+        (null, false) => source.Options.UploadInterval / 5,
+    };
+
     /// <summary>Makes the next call read the catalog.</summary>
     public void Invalidate() => _nextSurvey = TimeSpan.Zero;
 
@@ -34,13 +43,13 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
     public async Task SurveyAsync(AppliedState state, bool isInCharge, CancellationToken token)
     {
         ArchiveProgress? progress = state.Progress;
-        if (source.Node.Clock() < _nextSurvey && _surveyedAs == (progress?.TimelineId, isInCharge))
+        if (source.Node.Clock() < _nextSurvey && _surveyedAs == (progress?.TimelineId, progress?.Chunk > 0, isInCharge))
         {
             await ProbeIfDueAsync(token).ConfigureAwait(false);
             return;
         }
 
-        Catalog catalog = await Catalog.ReadAsync(source.Objects, token).ConfigureAwait(false);
+        Catalog catalog = _known = await ReadOrRepairAsync(token).ConfigureAwait(false);
         TimelineRecord? own = catalog.Find(progress?.TimelineId ?? 0);
         TimelineRecord? granted = await FindGrantAsync(catalog, state, token).ConfigureAwait(false);
         IsExcluded = granted is null && catalog.Current is not null
@@ -48,10 +57,15 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
         await ProbeIfDueAsync(token).ConfigureAwait(false);
         Timeline = own is { IsLive: true } ? own : null;
         Problem = IsExcluded ? DescribeExclusion(own) : Describe(catalog, own, progress);
-        _surveyedAs = (progress?.TimelineId, isInCharge);
+        _surveyedAs = (progress?.TimelineId, progress?.Chunk > 0, isInCharge);
         bool isSettled = IsExcluded || Timeline is not null;
-        _nextSurvey = source.Node.Clock() + (isSettled ? source.SurveyInterval : source.Options.UploadInterval / 5);
-        if (!isSettled && isInCharge)
+        _nextSurvey = source.Node.Clock() + PauseAfterSurvey;
+        if (isInCharge && Timeline is { Source: not null, HasLog: false } && progress?.Chunk > 0)
+        {
+            Invalidate();
+            await catalog.UpdateAsync(Timeline, record => record.HasLog = true, token).ConfigureAwait(false);
+        }
+        else if (!isSettled && isInCharge)
         {
             Invalidate();
             Task step = granted is null
@@ -112,6 +126,26 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
             + (own is null ? $"--cluster-id {ClusterId:x16}." : $"--timeline {own.Number}.");
     }
 
+    // A member that writes a timeline puts back the catalog that it knew, if that is lost or damaged.
+    private async Task<Catalog> ReadOrRepairAsync(CancellationToken token)
+    {
+        try
+        {
+            Catalog catalog = await Catalog.ReadAsync(source.Objects, token).ConfigureAwait(false);
+            if (Timeline is not null && catalog.Find(Timeline.Id) is null)
+            {
+                await catalog.CheckIsCompleteAsync(token).ConfigureAwait(false);
+            }
+
+            return catalog;
+        }
+        catch (ArchiveException e) when (e.Failure == ArchiveFailure.Damaged && Timeline is not null)
+        {
+            await _known!.RewriteAsync(token).ConfigureAwait(false);
+            throw;
+        }
+    }
+
     private Task ProbeIfDueAsync(CancellationToken token) =>
         IsExcluded ? Task.CompletedTask : clock.CompareIfDueAsync(token);
 
@@ -129,7 +163,7 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
         if (granted is { Source: null, IsNewDatabase: false }
             && catalog.Find(state.Record.Progress?.TimelineId ?? 0) is null)
         {
-            await catalog.MarkNewDatabaseAsync(granted, token).ConfigureAwait(false);
+            await catalog.UpdateAsync(granted, record => record.IsNewDatabase = true, token).ConfigureAwait(false);
         }
 
         await CommitAsync(state, granted.Id, granted.Source?.StartIndex ?? state.Index, isFork: true, token)
@@ -194,7 +228,8 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
     }
 
     private async Task<bool> IsEmptyAsync(TimelineRecord timeline, CancellationToken token) =>
-        !await source.Objects.AnyAsync(ObjectNames.Chunks(timeline.Number), token).ConfigureAwait(false);
+        !timeline.HasLog
+        && !await source.Objects.AnyAsync(ObjectNames.Chunks(timeline.Number), token).ConfigureAwait(false);
 
     private Task CommitAsync(AppliedState state, ulong id, ulong through, bool isFork, CancellationToken token)
     {
