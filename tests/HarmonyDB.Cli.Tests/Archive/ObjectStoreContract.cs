@@ -94,7 +94,7 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
     {
         await File.WriteAllTextAsync(Node.PathOf("node.conf"), $$"""
             harmony {
-              name = n0, data-dir = "{{Node.PathOf("data")}}", server.listen = "{{Node.Address(2)}}"
+              name = n0, data-dir = {{HoconPath.Quote(Node.PathOf("data"))}}, server.listen = "{{Node.Address(2)}}"
               cluster.members = [{ name = n0, raft-address = "{{Node.Address(0)}}" }]
               archive { url = "{{UrlOf("shop").Replace(Origin, origin)}}", keys = ["{{Node.Key}}"] }
             }
