@@ -91,8 +91,8 @@ public sealed partial class RaftNode
     public MemberId TransferTarget => _behavior is Leader leader ? leader.TransferTarget : MemberId.None;
 
     /// <summary>
-    /// Whether a write has been in progress for two of the longest election timeouts: then this member neither keeps
-    /// nor seeks leadership (R38).
+    /// Whether a write has been in progress for two of the longest election timeouts: then this member seeks no
+    /// leadership, and gives it up if others are faster (R38).
     /// </summary>
     public bool IsDiskStalled => Now >= DiskStallsAt;
 

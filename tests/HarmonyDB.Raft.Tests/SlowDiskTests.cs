@@ -2,10 +2,7 @@ using HarmonyDB.Raft.Tests.Cluster;
 
 namespace HarmonyDB.Raft.Tests;
 
-/// <summary>
-/// Disks on which a flush takes longer than an election timeout, but not so long that they count as stalled (R38): the
-/// cluster is slow, and continues.
-/// </summary>
+/// <summary>Disks on which a flush takes longer than an election timeout: the cluster is slow, and continues.</summary>
 public sealed class SlowDiskTests
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
@@ -35,6 +32,31 @@ public sealed class SlowDiskTests
     {
         _cluster.Crash(new MemberId(3));
         Assert.True(Run(AWhile, flushMilliseconds, 2), "Nobody was elected.");
+    }
+
+    [Theory]
+    [InlineData(1400)]
+    [InlineData(3000)]
+    public void R38_AllDisksBecomeVerySlow_TheLeaderStaysAndCommits(int flushMilliseconds)
+    {
+        var leader = _cluster.Elect(1);
+        var (term, commit) = (leader.Node.Term, leader.Node.Commit);
+
+        Run(AWhile, flushMilliseconds, 1, 2, 3, isLoaded: true);
+
+        Assert.Equal((term, Role.Leader), (leader.Node.Term, leader.Node.Role));
+        Assert.True(leader.Node.Commit > commit);
+    }
+
+    [Fact]
+    public void R38_NoVoterIsFaster_TheLeaderStepsDownAfterALongStall()
+    {
+        var leader = _cluster.Elect(1);
+        (leader.HoldDisk, _cluster[2].HoldDisk, _cluster[3].HoldDisk) = (true, true, true);
+        leader.Propose([1]);
+
+        Assert.False(_cluster.Run(TimeSpan.FromSeconds(9), () => leader.Node.Role != Role.Leader));
+        Assert.True(_cluster.Run(TimeSpan.FromSeconds(3), () => leader.Node.Role != Role.Leader));
     }
 
     // A flush covers what is there when it begins, as on a node: what comes meanwhile waits for the next one.

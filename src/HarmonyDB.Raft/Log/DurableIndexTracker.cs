@@ -40,6 +40,27 @@ internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardStat
         }
     }
 
+    /// <summary>
+    /// On a leader: how long the fastest voter took to flush the oldest write in flight; null if none has.
+    /// </summary>
+    public TimeSpan? FastestPeerTook
+    {
+        get
+        {
+            var oldest = _pending.Find(static pending => pending.FlushingSince is not null);
+            return oldest.PeerFlushedAt - oldest.FlushingSince;
+        }
+    }
+
+    /// <summary>A voter has reported to this leader that it has flushed the log through an index.</summary>
+    public void PeerFlushed(LogIndex index, TimeSpan now)
+    {
+        for (var i = 0; i < _pending.Count && _pending[i].LastIndex <= index; i++)
+        {
+            _pending[i] = _pending[i] with { PeerFlushedAt = _pending[i].PeerFlushedAt ?? now };
+        }
+    }
+
     /// <summary>A Ready that writes something was handed to the host.</summary>
     /// <param name="number">Its number.</param>
     /// <param name="lastIndex">The last index of the log after it.</param>
@@ -79,5 +100,5 @@ internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardStat
     }
 
     private readonly record struct Pending(
-        ulong Number, LogIndex LastIndex, HardState HardState, TimeSpan? FlushingSince);
+        ulong Number, LogIndex LastIndex, HardState HardState, TimeSpan? FlushingSince, TimeSpan? PeerFlushedAt = null);
 }

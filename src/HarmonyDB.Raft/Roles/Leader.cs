@@ -5,6 +5,9 @@ namespace HarmonyDB.Raft.Roles;
 /// <summary>Orders and replicates entries, decides what is committed, and confirms its leadership for reads.</summary>
 internal sealed class Leader : RoleBehavior
 {
+    // In maximum election timeouts.
+    private const int LongStall = 20;
+
     private readonly Replication _replication;
     private readonly LeaderLease _lease;
     private readonly LeadershipTransfer _transfer;
@@ -57,8 +60,20 @@ internal sealed class Leader : RoleBehavior
     /// <summary>Whether a member may become a voter.</summary>
     public bool HasCaughtUp(MemberId member) => _replication.HasCaughtUp(member);
 
-    // A sole voter has no successor, so stepping down on a stalled disk would gain nothing.
-    private TimeSpan StepDownAt => Node.IsOnlyVoter ? TimeSpan.MaxValue : Node.DiskStallsAt;
+    // A leader with a stalled disk steps down for a faster voter. If all disks are slow, an election only delays.
+    private TimeSpan StepDownAt
+    {
+        get
+        {
+            if (Node.IsOnlyVoter || Log.Durability.FlushingSince is not { } since)
+            {
+                return TimeSpan.MaxValue;
+            }
+            // A long stall needs no comparison: the others may wait for entries that this disk cannot deliver.
+            var patience = (2 * Log.Durability.FastestPeerTook) ?? (LongStall * Node.Options.ElectionTimeoutMaximum);
+            return Later(Node.DiskStallsAt, since + patience);
+        }
+    }
 
     private bool HasCommittedInOwnTerm => Log.TryTermAt(Log.Commit, out var term) && term == Node.Term;
 
@@ -122,6 +137,7 @@ internal sealed class Leader : RoleBehavior
             case AppendEntriesResponse response when _replication.Find(response.From) is { } peer:
                 if (_replication.Answered(peer, response))
                 {
+                    NoteFlush(peer);
                     AdvanceCommit();
                 }
                 _transfer.RequestCampaign(peer);
@@ -414,6 +430,14 @@ internal sealed class Leader : RoleBehavior
 
     // ---- Stepping down
 
+    private void NoteFlush(Progress peer)
+    {
+        if (Node.Configuration.IsVoter(peer.Member))
+        {
+            Log.Durability.PeerFlushed(peer.Match, Node.Now);
+        }
+    }
+
     // Steps down because the disk is stalled and blocks the cluster (R38), or because this member is no longer a voter
     // (R15). The most up-to-date peer takes over at once instead of after an election timeout. Without one, a normal
     // election follows.
@@ -428,4 +452,6 @@ internal sealed class Leader : RoleBehavior
     }
 
     private static TimeSpan Earlier(TimeSpan left, TimeSpan right) => left < right ? left : right;
+
+    private static TimeSpan Later(TimeSpan left, TimeSpan right) => left > right ? left : right;
 }
