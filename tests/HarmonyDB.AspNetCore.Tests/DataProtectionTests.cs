@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using HarmonyDB.Client;
 using HarmonyDB.Testing;
 using Microsoft.AspNetCore.DataProtection;
@@ -60,6 +61,20 @@ public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<S
         Assert.True(isOutdated);
         Assert.Throws<CryptographicException>(() => Protector(plain).Unprotect(token));
         Assert.Throws<CryptographicException>(() => migrated.Services.GetDataProtector("other").Unprotect(token));
+    }
+
+    [Fact]
+    public async Task KeyFile_ThatIsCopiedAsItIs_ReadsItsTokens()
+    {
+        using var folder = new TemporaryFolder();
+        string token = DataProtectionProvider.Create(new DirectoryInfo(folder.FullPath), b => b.SetApplicationName("a"))
+            .CreateProtector("test").Protect("ada");
+        byte[] file = await File.ReadAllBytesAsync(Directory.GetFiles(folder.FullPath).Single());
+        await cluster.Member.PutAsync(Encoding.UTF8.GetBytes($"/harmony/data-protection/{_name}/key.xml"), file);
+
+        using IHost migrated = await StartAsync(() => cluster.Member, before: "a");
+
+        Assert.Equal("ada", Protector(migrated).Unprotect(token));
     }
 
     private static IDataProtector Protector(IHost host) => host.Services.GetDataProtector("test");

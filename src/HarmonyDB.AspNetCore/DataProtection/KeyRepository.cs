@@ -62,7 +62,9 @@ internal sealed class KeyRepository(Lazy<IHarmonyDb> database, string prefix) : 
     {
         try
         {
-            return new StoredElement(stored.Key, XElement.Parse(Encoding.UTF8.GetString(stored.Value.Span)));
+            // ASP.NET Core's key files begin with a byte order mark.
+            using var text = new StreamReader(new MemoryStream(stored.Value.ToArray()));
+            return new StoredElement(stored.Key, XElement.Parse(text.ReadToEnd()));
         }
         catch (XmlException e)
         {
