@@ -30,6 +30,22 @@ public sealed class JobDeclarerTests
         Expect(3, 20, old, updated);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Clock_ThatWasDaysAhead_DoesNotStopTheJobUntilThen(bool restarts)
+    {
+        JobDeclarer slow = Start(AtTwo);
+        _now = Midnight.AddDays(24);
+        JobDeclarer ahead = Start(AtTwo);
+        _job = _job! with { Next = AtTwo.After(_now) };
+        _now = Midnight;
+
+        Declare(slow);
+        Assert.Equal(Midnight.AddDays(24).AddHours(2), _job.Next.Due);
+        Expect(2, 3, restarts ? Start(AtTwo) : ahead);
+    }
+
     [Fact]
     public void Rollback_OfACanary_MakesUpTheOccurrenceThatItDisplaced()
     {

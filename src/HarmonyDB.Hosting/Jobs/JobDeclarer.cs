@@ -14,13 +14,18 @@ internal sealed class JobDeclarer(JobSchedule own, DateTimeOffset started)
 
     private static readonly TimeSpan UncontestedInterval = TimeSpan.FromMinutes(1);
 
+    // After a smaller step back, a job waits for the clock, and repeats no occurrence.
+    private static readonly TimeSpan MaxClockStep = TimeSpan.FromHours(1);
+
     // Rounds are counted instead of comparing times, so neither an outage nor a wrong clock withdraws a schedule.
     private Dictionary<Declaration, int> _roundsUnchanged = [];
     private bool _hasRegistered;
+    private DateTimeOffset _latest;
 
     /// <summary>The job after this round; an equal one if nothing needs to be written.</summary>
     public StoredJob Declare(StoredJob? job, bool isClaimed, DateTimeOffset now)
     {
+        _latest = now > _latest ? now : _latest;
         if (job is null)
         {
             return new StoredJob([new(own, now)], own.After(_hasRegistered ? now : started), null);
@@ -32,6 +37,11 @@ internal sealed class JobDeclarer(JobSchedule own, DateTimeOffset started)
         if (job.InForce() != own || isClaimed)
         {
             return job;
+        }
+
+        if (WasClockAhead(job, now))
+        {
+            return job with { Next = own.After(now) };
         }
 
         if (job.Next.Schedule == own)
@@ -60,6 +70,10 @@ internal sealed class JobDeclarer(JobSchedule own, DateTimeOffset started)
     }
 
     public void RoundFailed() => _roundsUnchanged.Clear();
+
+    // Judged at a start, or by a node whose own clock was there. One that is merely slow must not keep rerunning a job.
+    private bool WasClockAhead(StoredJob job, DateTimeOffset now) =>
+        job.Next.After - now > MaxClockStep && (!_hasRegistered || job.Next.After <= _latest + (2 * RoundInterval));
 
     private bool IsWithdrawn(Declaration declaration) =>
         declaration.Schedule != own && _roundsUnchanged.GetValueOrDefault(declaration) >= SilentRounds;
