@@ -42,7 +42,11 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
 
         if (duplicate is not null)
         {
-            await (isBuilt ? Task.CompletedTask : DropAsync(index)).ConfigureAwait(false);
+            // The index lacks an entry, so searches must not use it. Writes keep their check of unique values.
+            Task withdrawal = isBuilt
+                ? UpdateAsync(d => StateOf(d, index, build) == IndexState.Ready ? d!.With(building) : d).AsTask()
+                : DropAsync(index);
+            await withdrawal.ConfigureAwait(false);
             throw duplicate;
         }
 

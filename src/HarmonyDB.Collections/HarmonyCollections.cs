@@ -108,8 +108,8 @@ public sealed class HarmonyCollections : ICollectionScope
     /// <param name="progress">Receives the number of entries passed so far.</param>
     /// <param name="cancellationToken">Interrupts the build.</param>
     /// <exception cref="UniqueIndexException">
-    /// Two entries have the same value. A new index is dropped again. One that was built is repaired for all other
-    /// entries: change one of the two, and call this again.
+    /// Two entries have the same value. A new index is dropped again. One that was built serves no search
+    /// until you have changed one of the two, and called this again.
     /// </exception>
     public Task BuildIndexAsync(
         IndexDefinition index, IProgress<long>? progress = null, CancellationToken cancellationToken = default)

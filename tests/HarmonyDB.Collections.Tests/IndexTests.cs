@@ -43,11 +43,12 @@ public sealed class IndexTests(SharedCluster shared)
         var duplicate = await Assert.ThrowsAsync<UniqueIndexException>(() => program.BuildIndexAsync(lower));
 
         Assert.Contains("400", duplicate.Message);
-        Assert.Equal([999], await KeysAsync(users.FindAsync(lower, "ada")));
         await Assert.ThrowsAsync<UniqueIndexException>(() => users.SetAsync(2000, new User("ada")).AsTask());
-        await users.RemoveAsync(400);
-        Assert.Equal([3], await KeysAsync(users.FindAsync(lower, "u3")));
+        await users.RemoveAsync(3);
+        await Assert.ThrowsAsync<CollectionDefinitionException>(() => KeysAsync(users.FindAsync(lower, "u3")));
         await program.BuildIndexAsync(lower);
+        Assert.Equal([400], await KeysAsync(users.FindAsync(lower, "u3")));
+        Assert.Equal([999], await KeysAsync(users.FindAsync(lower, "ada")));
     }
 
     [Fact]

@@ -116,7 +116,7 @@ internal static class EntryScans
                     throw stored.Mismatch(
                         hint.Value.ToArray(),
                         $"the index \"{index.Name}\" has this entry under another value than its selector returns now. "
-                        + "Drop the index and build it again, or give the changed index a new name.");
+                        + "Call BuildIndexAsync, or give the changed index a new name.");
                 }
             }
 
