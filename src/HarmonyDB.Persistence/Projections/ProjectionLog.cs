@@ -34,10 +34,7 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
     public void Parked(ProjectionFailure failure) =>
         log.Error("The projection {0} has parked {1}", projection, failure);
 
-    // The first version of a projection is expected to.
-    public void FillsQueue(string queue) => log.Log(
-        projection.Version > 1 ? LogLevel.WarningLevel : LogLevel.InfoLevel,
-        null,
+    public void FillsQueue(string queue) => log.Warning(
         "The projection {0} fills the new queue \"{1}\" with items for old events too. To leave those out, set "
         + "StartsAtEnd, or compare the events' timestamps with a fixed date.",
         projection,
