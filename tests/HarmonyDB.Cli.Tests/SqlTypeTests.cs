@@ -1,5 +1,8 @@
+using System.Text;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
+using HarmonyDB.Persistence;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -8,6 +11,7 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
 {
     private const string Capitals = "AAAAAAAA-0000-0000-0000-00000000000B";
     private const string Keys = "SELECT key FROM rides ";
+    private const string Events = "SELECT sequence_number FROM events ";
     private const string Joined = "SELECT count(*) FROM rides r JOIN ";
 
     public async Task InitializeAsync()
@@ -32,6 +36,8 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
         var takings = collections.Open(new DictionaryDefinition<(string, DateTime), decimal>("takings"));
         await takings.SetAsync(("a", nine), 3m);
         await takings.SetAsync(("a", nine.AddDays(1)), 1.5m);
+        await cluster.Database.Streams().AppendAsync(
+            new("rides", [Ended(1, car: 7, ""","Paid":true,"Tip":{"$":"I4"}"""), Ended(2, car: 8, "")]));
     }
 
     public Task DisposeAsync() => Task.CompletedTask;
@@ -60,6 +66,15 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
     [InlineData("7", "SELECT key FROM cars WHERE key IN (SELECT value ->> 'Car' FROM rides)")]
     [InlineData("1 2 3", Keys + $"WHERE value ->> 'Rider' = '{Capitals}'")]
     [InlineData("1 2 3", Keys + $"WHERE value ->> '$.Rider.Value' = '{Capitals}'")]
+    [InlineData("1", "SELECT sum(value ->> 'End' >= '2026-05-01T16:30:00Z') FROM rides")]
+    [InlineData("2", "SELECT sum(value ->> 'Length' > '10:00:00') FROM rides")]
+    [InlineData("1 1 0", "SELECT iif(value ->> 'Length' NOT BETWEEN '-02:00:00' AND '10:00:00', 1, 0) FROM rides")]
+    [InlineData("2", Joined + "events e ON e.value ->> 'Car' = r.value ->> 'Car'")]
+    [InlineData("3", Keys + "WHERE value ->> 'Car' NOT IN (SELECT value ->> 'Car' FROM events)")]
+    [InlineData("1 2", Keys + "WHERE datetime(value ->> 'End') >= '2026-05-01T16:00:00Z'")]
+    [InlineData("1 2 3", Keys + "WHERE '2026-05-01T00:00:00Z' = date(value ->> 'End')")]
+    [InlineData("0 0 1", "SELECT CASE value ->> 'Car' WHEN 10 THEN 1 ELSE 0 END FROM rides")]
+    [InlineData("1 2 3", Keys + "WHERE value ->> 'Rider' LIKE 'aaaa%'")]
     public async Task MoneyTimesAndIds_MeanWhatTheyDoInCSharp(string rows, string sql) =>
         Assert.Equal((rows, ""), await RunAsync(sql));
 
@@ -78,6 +93,10 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
     [InlineData("2", Joined + "cars c ON c.key = json_extract(r.value ->> 'Car', '$.Number')")]
     [InlineData("5", Joined + "rides s ON s.value ->> 'Car' = r.value ->> 'Car'")]
     [InlineData("3", Keys + "WHERE value ->> 'Car' = '{\"Number\":10}' AND value ->> 'Car' IS NOT NULL")]
+    [InlineData("9", Joined + "rides s ON s.value ->> 'Car' IN (r.value ->> 'Car', s.value ->> 'Car')")]
+    [InlineData("3", Keys + "WHERE value ->> 'Car' LIKE '%:10}' AND key = '3'")]
+    [InlineData("1", Events + "WHERE value ->> 'Paid' = true AND value ->> 'Tip' > 0 AND value ->> 'Car' < 9")]
+    [InlineData("2", Events + "WHERE coalesce(value ->> 'Paid', 0) = false AND value ->> 'Tip' IS NULL")]
     public async Task Query_ThatIsRightInPlainSqlite_KeepsItsAnswer(string rows, string sql) =>
         Assert.Equal((rows, ""), await RunAsync(sql));
 
@@ -92,6 +111,16 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
     [InlineData("", "seconds(", Keys + "WHERE value ->> 'Length' / 60 > 1")]
     [InlineData("3 1 2", "value ->> 'Car' ->> 'Number'", Keys + "ORDER BY value ->> 'Car', key")]
     [InlineData("", "'Number'", "SELECT c FROM (SELECT value ->> 'Car' AS c FROM rides) JOIN cars ON c = key")]
+    [InlineData("", "coalesce(value ->> 'Paid', 0)", Events + "WHERE value ->> 'Paid' = false")]
+    [InlineData("", "coalesce(", Events + "WHERE NOT value ->> 'Paid'")]
+    [InlineData("", "coalesce(", Events + "WHERE value ->> 'Refunded' = 0")]
+    [InlineData("", "coalesce(", Events + "WHERE value ->> 'Tip' < 3")]
+    [InlineData("", "coalesce(", Events + "WHERE value ->> 'Tip' NOT IN (4, 5)")]
+    [InlineData("4", "coalesce(", "SELECT avg(value ->> 'Tip') FROM events")]
+    [InlineData("", "'Number'", "SELECT value ->> 'Car' FROM rides INTERSECT SELECT value ->> 'Car' FROM events")]
+    [InlineData("1 2 3", "seconds(", Keys + "WHERE value ->> 'Length' > 36000")]
+    [InlineData("", "1 without quotes", Keys + "WHERE value ->> 'Fare' > '1'")]
+    [InlineData("", "7 without quotes", Keys + "WHERE value ->> 'Car' = '7'")]
     public async Task Query_ThatTheValuesDoNotDecide_WarnsWithTheCast(string rows, string cast, string sql)
     {
         (string actual, string remarks) = await RunAsync(sql);
@@ -104,6 +133,14 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
     [Fact]
     public async Task Column_WithACast_KeepsItsName() => Assert.StartsWith(
         "\"value / 2\"\n", (await cluster.RunAsync("sql", "-w", "csv", "SELECT value / 2 FROM takings")).Output);
+
+    private static StreamEvent Ended(long number, int car, string members)
+    {
+        string json = $$"""
+            {"$id":"1","$type":"Ended, app","Car":{"$type":"CarId, app","Number":{"$":"I{{car}}"} }{{members}} }
+            """;
+        return new StreamEvent(number, new StoredPayload(1, "", Encoding.UTF8.GetBytes(json)).Encode());
+    }
 
     private async Task<(string Rows, string Remarks)> RunAsync(string sql)
     {

@@ -20,6 +20,9 @@ internal sealed record EventsTable(SqlSource Source, Task<JournalStatistics> End
 
     private bool _hasOtherSerializers;
 
+    /// <summary>Whether Akka.NET's default serializer wrote any of the loaded events.</summary>
+    public bool HasAkkaJson { get; private set; }
+
     public override bool HasTypedNumbers => !_hasOtherSerializers;
 
     public override async Task<long> CountAsync(CancellationToken cancellationToken) =>
@@ -53,6 +56,7 @@ internal sealed record EventsTable(SqlSource Source, Task<JournalStatistics> End
             StoredPayload payload = e.Payload();
             ReadOnlySpan<byte> bytes = payload.Bytes.Span;
             bool isJson = payload.SerializerId == AkkaJson.SerializerId && json.TryRead(bytes);
+            HasAkkaJson |= isJson;
             _hasOtherSerializers |= !isJson && payload.SerializerId != PrimitiveSerializerId;
             string name = payload.SerializerManifest is [_, ..] manifest ? manifest
                 : (isJson ? json.Type : null) ?? payload.Manifest;

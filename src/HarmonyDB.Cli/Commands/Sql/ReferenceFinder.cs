@@ -91,7 +91,13 @@ internal sealed partial class ReferenceFinder(SqlTokens tokens, TableShapes tabl
             roots = roots.SelectMany(root => root.Descendants.Prepend(root));
         }
 
-        return [.. roots.Select(root => root.Find(path)).OfType<ValueShape>().Where(s => s.Kinds != ValueKinds.None)];
+        ValueShape[] found =
+            [.. roots.Select(root => root.Find(path)).OfType<ValueShape>().Where(s => s.Kinds != ValueKinds.None)];
+
+        // A member that is false in all events is stored in none.
+        return found is [] && path is not []
+            ? [.. roots.Where(root => root.IsAkkaJson).Select(root => root.AbsentMember())]
+            : found;
 
         bool IsQualifier(int index) => tokens.Unquoted(index).Equals(qualifier, StringComparison.OrdinalIgnoreCase);
     }

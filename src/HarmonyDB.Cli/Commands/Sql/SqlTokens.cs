@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace HarmonyDB.Cli.Commands.Sql;
@@ -32,12 +33,36 @@ internal sealed partial class SqlTokens(string sql)
 
     public bool IsLiteral(int index) => this[index] is ['\'' or (>= '0' and <= '9'), ..] or ['.', _, ..];
 
+    public bool IsString(int index) => this[index] is ['\'', ..];
+
+    /// <summary>The value of the number or Boolean that starts at a token; otherwise null.</summary>
+    public double? NumberAt(int index) => this[index] switch
+    {
+        "FALSE" => 0,
+        "TRUE" => 1,
+        "-" => -NumberAt(index + 1),
+        var text when IsLiteral(index) && double.TryParse(text, CultureInfo.InvariantCulture, out double n) => n,
+        _ => null,
+    };
+
     public bool IsReal(int index) => IsLiteral(index) && this[index][0] != '\'' && !this[index].All(char.IsDigit);
 
     public bool IsArithmetic(int index) => this[index] is "+" or "-" or "*" or "/" or "%";
 
     public bool IsComparison(int index) =>
         this[index] is "=" or "==" or "<>" or "!=" or "<" or "<=" or ">" or ">=" or "IN" or "IS" or "BETWEEN";
+
+    /// <summary>The parenthesis that closes an opening one.</summary>
+    public int ClosingOf(int opening)
+    {
+        int index = opening;
+        for (int depth = 1; depth > 0 && index < Count;)
+        {
+            depth += this[++index] switch { "(" => 1, ")" => -1, _ => 0 };
+        }
+
+        return index;
+    }
 
     /// <summary>The tokens of an operand, from its operator outwards.</summary>
     /// <param name="index">The operator.</param>

@@ -29,7 +29,8 @@ internal sealed class TableShapes(SqliteConnection connection)
             _shapes[(table.FullName, column)] = shape = new ValueShape(
                 values.ReadRows().Select(row => row[0]),
                 definition.Contains("INTEGER") || table.HasTypedNumbers,
-                hasTuples: column == "key");
+                hasTuples: column == "key",
+                isAkkaJson: column == "value" && table is EventsTable { HasAkkaJson: true });
         }
 
         return shape;

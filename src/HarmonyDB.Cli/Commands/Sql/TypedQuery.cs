@@ -9,6 +9,8 @@ namespace HarmonyDB.Cli.Commands.Sql;
 /// </summary>
 internal sealed class TypedQuery
 {
+    private const string InstantCallEnd = $") COLLATE {TimeText.InstantCollation} ";
+
     private readonly string _original;
     private readonly SqlTokens _tokens;
     private readonly ValueReference[] _references;
@@ -24,15 +26,23 @@ internal sealed class TypedQuery
             && !_references.Any(value => value.Has(ValueKinds.Double))
             && Enumerable.Range(0, _tokens.Count).Any(IsCalculation);
 
-        foreach (ValueReference value in Enumerable.Reverse(_references))
+        List<(Range Range, string Text)> edits =
+            [.. EndsOfComparedTimeCalls().Select(i => (_tokens.RangeOf(i, i), InstantCallEnd))];
+        foreach (ValueReference value in _references)
         {
             if ((AsReal(value) ?? AsTime(value) ?? AsDuration(value) ?? AsGuid(value) ?? AsId(value)) is { } typed)
             {
-                Range range = _tokens.RangeOf(value.First, value.Last);
-                Sql = $"{Sql[..range.Start]}({typed}){Sql[range.End..]}";
+                edits.Add((_tokens.RangeOf(value.First, value.Last), $"({typed})"));
             }
         }
 
+        foreach ((Range range, string text) in edits.OrderByDescending(edit => edit.Range.Start.Value))
+        {
+            Sql = $"{Sql[..range.Start]}{text}{Sql[range.End..]}";
+        }
+
+        WarnOfOmittedDefaults();
+        WarnOfQuotedNumbers();
         WarnOfIntegerDivision();
         WarnOfInexactNumbers();
     }
@@ -95,6 +105,20 @@ internal sealed class TypedQuery
             : null;
     }
 
+    // datetime() writes a space and no zone, so its text does not compare with ISO 8601.
+    private IEnumerable<int> EndsOfComparedTimeCalls()
+    {
+        foreach (int call in Enumerable.Range(0, _tokens.Count).Where(i => IsCall(i, "DATETIME", "DATE")))
+        {
+            int end = _tokens.ClosingOf(call + 1);
+            if (ComparedWith(call - 1, end + 1) is { } other && _tokens.IsString(other)
+                && (_tokens[call] == "DATETIME" || _tokens[other].Contains(':')))
+            {
+                yield return end;
+            }
+        }
+    }
+
     private string? AsDuration(ValueReference value)
     {
         if (!value.IsOnly(ValueKinds.Duration))
@@ -102,7 +126,7 @@ internal sealed class TypedQuery
             return null;
         }
 
-        return IsCalculated(value)
+        return IsCalculated(value) || _tokens.NumberAt(ComparedWith(value) ?? -1) is not null
             ? Warn(value, "is a duration as text, not a number", $"{TimeText.SecondsFunction}({TextOf(value)})")
             : Collated(value, TimeText.DurationCollation);
     }
@@ -119,16 +143,35 @@ internal sealed class TypedQuery
         }
 
         string member = $"{TextOf(value)} ->> '{name.Replace("'", "''")}'";
+        int match = Skip(value.After, 1, "NOT");
+        if (_tokens[match] is "LIKE" or "GLOB")
+        {
+            bool isPatternForJson = _tokens.Unquoted(match + 1).AsSpan().ContainsAny("{}\"");
+            return isPatternForJson ? null : member;
+        }
+
         if (ComparedWith(value) is not { } other)
         {
             bool isUsedAsScalar = IsCalculated(value) || FunctionOf(value) is "MIN" or "MAX"
                 || _tokens[value.Before - 1] == "ORDER" || _tokens[value.Before] == "||" || _tokens[value.After] == "||"
                 || _tokens.IndexesOf("=", "IN", "USING").SelectMany(SidesOf).Any(i => IsAlias(i, value));
-            return isUsedAsScalar ? Warn(value, "is a JSON object", member) : null;
+            return isUsedAsScalar || (IsCompound() && MixesIdFormats(name))
+                ? Warn(value, "is a JSON object", member)
+                : null;
         }
 
         ValueReference? peer = ReferencesIn([other]).FirstOrDefault();
-        if (peer?.IdMember == name || _tokens[other] is "NULL" or "JSON" or "JSON_OBJECT" or ['\'', '{', ..])
+        if (peer?.IdMember == name)
+        {
+            if (AreComparedOnlyWithEachOther(value, peer))
+            {
+                return member;
+            }
+
+            return MixesIdFormats(name) ? Warn(value, "is a JSON object", member) : null;
+        }
+
+        if (_tokens[other] is "NULL" or "JSON" or "JSON_OBJECT" or ['\'', '{', ..])
         {
             return null;
         }
@@ -141,6 +184,49 @@ internal sealed class TypedQuery
 
         bool isGuid = value.Shapes.All(shape => shape.Find([name])!.IsOnly(ValueKinds.Guid));
         return isGuid ? $"({member}) COLLATE NOCASE" : member;
+    }
+
+    // Further candidates, as in a list, would stay objects and no longer match.
+    private bool AreComparedOnlyWithEachOther(ValueReference value, ValueReference peer)
+    {
+        int right = Math.Max(value.First, peer.First);
+        int comparison = Skip(right - 1, -1, "(", "DISTINCT");
+        bool hasMoreCandidates = _tokens[comparison] is "IN" or "BETWEEN"
+            || (_tokens[comparison] == "SELECT" && IsCompound());
+        return !hasMoreCandidates && ComparedWith(peer) == value.First;
+    }
+
+    // An id in an event has a $type, and the same id in a collection has none.
+    private bool MixesIdFormats(string member) => _references.Where(value => value.IdMember == member)
+        .SelectMany(value => value.Shapes).DistinctBy(shape => shape.IsAkkaJson).Count() > 1;
+
+    private bool IsCompound() => _tokens.IndexesOf("UNION", "EXCEPT", "INTERSECT").Any();
+
+    private void WarnOfOmittedDefaults()
+    {
+        foreach (ValueReference value in _references.Where(new OmittedDefaults(_tokens).Affect))
+        {
+            Warn(
+                value,
+                "is NULL in some events, and Akka.NET omits 0 and false",
+                $"coalesce({TextOf(value)}, 0) with a condition on type");
+        }
+    }
+
+    // SQLite converts the text only for a column with a declared type.
+    private void WarnOfQuotedNumbers()
+    {
+        foreach (ValueReference value in _references.Where(value => value.IsMember || _tokens[value.Last] == "VALUE"))
+        {
+            string[] path = value.IdMember is { } name ? [name] : [];
+            bool isNumber = value.Shapes.All(shape => shape.Find(path)!.IsOnly(ValueKinds.Numbers))
+                && _tokens[value.Before] != "||" && _tokens[value.After] != "||";
+            if (isNumber && ComparedWith(value) is { } other && _tokens.IsString(other)
+                && double.TryParse(_tokens.Unquoted(other), CultureInfo.InvariantCulture, out _))
+            {
+                Warn(value, "is a number, but is compared with text", $"{_tokens.Unquoted(other)} without quotes");
+            }
+        }
     }
 
     private void WarnOfIntegerDivision()
@@ -197,15 +283,17 @@ internal sealed class TypedQuery
             ? null
             : $"({TextOf(value)}) COLLATE {collation}";
 
-    // A token of the other side of a comparison; for IN and BETWEEN, of the first candidate.
-    private int? ComparedWith(ValueReference value)
+    // A token of the other side of a comparison; for IN, BETWEEN and CASE, of the first candidate.
+    private int? ComparedWith(ValueReference value) => ComparedWith(value.Before, value.After);
+
+    private int? ComparedWith(int before, int after)
     {
-        if (_tokens.IsComparison(Skip(value.After, 1, "NOT")))
+        if (_tokens.IsComparison(Skip(after, 1, "NOT")) || (_tokens[before], _tokens[after]) is ("CASE", "WHEN"))
         {
-            return Skip(value.After + 1, 1, "NOT", "IN", "BETWEEN", "(", "SELECT", "DISTINCT");
+            return Skip(after + 1, 1, "NOT", "IN", "BETWEEN", "(", "SELECT", "DISTINCT");
         }
 
-        int comparison = Skip(value.Before, -1, "NOT", "(", "SELECT", "DISTINCT");
+        int comparison = Skip(before, -1, "NOT", "(", "SELECT", "DISTINCT");
         int[] left = [.. _tokens.Operand(Skip(comparison - 1, -1, "NOT") + 1, -1)];
         return _tokens.IsComparison(comparison) && left is [.., var first] ? Skip(first, 1, "(") : null;
     }
@@ -227,8 +315,11 @@ internal sealed class TypedQuery
         return index != alias && _tokens.IsName(alias) && _tokens[index] == _tokens[alias];
     }
 
+    // In sum(x > y), the argument is the condition, and x is in no function.
     private string FunctionOf(ValueReference value) =>
-        _tokens[value.Before] == "(" && _tokens.IsName(value.Before - 1) ? _tokens[value.Before - 1] : "";
+        _tokens[value.Before] == "(" && _tokens.IsName(value.Before - 1) && ComparedWith(value) is null
+            ? _tokens[value.Before - 1]
+            : "";
 
     private bool IsCalculated(ValueReference value) =>
         _tokens.IsArithmetic(value.Before) || _tokens.IsArithmetic(value.After)

@@ -32,6 +32,7 @@ internal enum ValueKinds
     Array = 1 << 11,
 
     Reals = Fraction | Double | LongDecimal,
+    Numbers = Integer | Whole | Reals,
     Times = Time | OffsetTime,
     Scalars = Object - 1,
 }

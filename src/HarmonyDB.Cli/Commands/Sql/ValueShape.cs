@@ -18,13 +18,18 @@ internal sealed class ValueShape
     private readonly ValueShape _column;
     private readonly ValueKinds _wholeNumbers;
     private readonly bool _hasTuples;
+    private readonly ValueShape? _parent;
     private int _shapes;
+    private long _objects;
+    private long _occurrences;
 
     /// <param name="values">The values of a column.</param>
     /// <param name="hasTypedNumbers">Whether a number without a fraction is known to be an integer.</param>
     /// <param name="hasTuples">Whether its arrays are tuples, whose items have a type each.</param>
-    public ValueShape(IEnumerable<object?> values, bool hasTypedNumbers, bool hasTuples)
+    /// <param name="isAkkaJson">Whether Akka.NET's default serializer wrote any of them.</param>
+    public ValueShape(IEnumerable<object?> values, bool hasTypedNumbers, bool hasTuples, bool isAkkaJson)
     {
+        IsAkkaJson = isAkkaJson;
         _hasTuples = hasTuples;
         _column = this;
         _wholeNumbers = hasTypedNumbers ? ValueKinds.Integer : ValueKinds.Whole;
@@ -42,7 +47,15 @@ internal sealed class ValueShape
         }
     }
 
-    private ValueShape(ValueShape column) => _column = column;
+    private ValueShape(ValueShape parent) =>
+        (_parent, _column, IsAkkaJson) = (parent, parent._column, parent.IsAkkaJson);
+
+    /// <summary>Whether nested objects have a <c>$type</c>, and members with a default value are omitted.</summary>
+    public bool IsAkkaJson { get; }
+
+    /// <summary>Whether some objects lack this member, possibly because it had its default value.</summary>
+    public bool MayBeOmitted =>
+        IsAkkaJson && _parent is not null && (_occurrences < _parent._objects || _parent.MayBeOmitted);
 
     public ValueKinds Kinds { get; private set; }
 
@@ -52,6 +65,9 @@ internal sealed class ValueShape
 
     public IEnumerable<ValueShape> Descendants =>
         _members.Values.SelectMany(member => member.Descendants.Prepend(member));
+
+    /// <summary>The shape of a member that no value has.</summary>
+    public ValueShape AbsentMember() => new(this);
 
     public bool Has(ValueKinds kinds) => (Kinds & kinds) != 0;
 
@@ -97,6 +113,7 @@ internal sealed class ValueShape
         switch (reader.TokenType)
         {
             case JsonTokenType.StartObject:
+                _objects++;
                 while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
                 {
                     string name = reader.GetString()!;
@@ -132,9 +149,10 @@ internal sealed class ValueShape
             }
 
             _column._shapes++;
-            _members[name] = member = new ValueShape(_column);
+            _members[name] = member = new ValueShape(this);
         }
 
+        member._occurrences++;
         member.Kinds |= member.Read(ref reader);
     }
 }
