@@ -16,6 +16,7 @@ tests:
       - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 10x30 }
       - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 0x30 }
+      - { series: 'harmonydb_peer_certificate_remaining_seconds{job="harmony"}', values: 2592000x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 0+60x30 }
       - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 3x30 }
       - { series: 'harmonydb_archive_age_seconds{job="harmony"}', values: 75x30 }
@@ -40,6 +41,7 @@ tests:
       - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 90x30 }
       - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_peer_certificate_remaining_seconds{job="harmony"}', values: 86400x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 7200+60x30 }
       - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 0+1x30 }
       - { series: 'harmonydb_archive_age_seconds{job="harmony"}', values: 0+60x30 }
@@ -58,6 +60,7 @@ tests:
           - { labels: '{alertname="HarmonyDBDiskFull"}', value: 1 }
           - { labels: '{alertname="HarmonyDBQuotaNearlyReached"}', value: 1 }
           - { labels: '{alertname="HarmonyDBFilesQuarantined"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBPeerCertificateExpires"}', value: 1 }
           - { labels: '{alertname="HarmonyDBBackupTooOld"}', value: 1 }
           - { labels: '{alertname="HarmonyDBBackupsFailing"}', value: 1 }
           - { labels: '{alertname="HarmonyDBArchiveTooOld"}', value: 1 }

@@ -75,6 +75,15 @@ groups:
           summary: "{{ $labels.instance }} has quarantined corrupt files since it started."
           description: Check its disk and memory; see docs/recovery.md.
 
+      # Lower the threshold if certificates are renewed later than a week before their end.
+      - alert: HarmonyDBPeerCertificateExpires
+        expr: harmonydb_peer_certificate_remaining_seconds < 7 * 86400
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The certificate of {{ $labels.subject }} on {{ $labels.instance }} has less than a week left."
+          description: New connections with peers fail once it has expired. Replace the files in harmony.peer.tls.
+
       - alert: HarmonyDBBackupTooOld
         expr: min by (job) (harmonydb_backup_age_seconds) > 2 * 3600
         for: 5m

@@ -52,6 +52,10 @@ internal sealed class TrustAnchors(X509Certificate2Collection anchors)
         return policy;
     }
 
+    /// <summary>Whether a certificate is one of the anchors.</summary>
+    public bool Contains(X509Certificate2 certificate) =>
+        anchors.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
+
     /// <summary>Why a chain that was built with <see cref="CreatePolicy"/> is not trusted; null if it is.</summary>
     public string? FindProblem(X509Chain? chain)
     {
@@ -64,7 +68,7 @@ internal sealed class TrustAnchors(X509Certificate2Collection anchors)
         foreach (X509ChainElement element in chain.ChainElements)
         {
             errors = element.ChainElementStatus.Aggregate(errors, (all, status) => all | status.Status);
-            if (anchors.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(element.Certificate.RawDataMemory.Span)))
+            if (Contains(element.Certificate))
             {
                 errors &= ~NoRoot;
 

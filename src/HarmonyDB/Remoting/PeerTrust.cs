@@ -27,7 +27,7 @@ internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> al
         }
     }
 
-    /// <summary>Reads the files again at intervals, on the thread pool, and logs their problems.</summary>
+    /// <summary>Reads the files again at intervals, on the thread pool, and reports problems and expiry.</summary>
     public void ReloadUntil(Task stopped, ILoggingAdapter log)
     {
         if (files.TrustWarning is { } warning)
@@ -37,6 +37,8 @@ internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> al
 
         _ = Task.Run(async () =>
         {
+            using var expiry = new CertificateExpiry(TimeProvider.System, log);
+            expiry.Check(files.Current);
             while (await Task.WhenAny(stopped, Task.Delay(CertificateFiles.ReloadInterval)).ConfigureAwait(false)
                 != stopped)
             {
@@ -44,6 +46,8 @@ internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> al
                 {
                     log.Error("The new files for peer TLS cannot be used, so the old ones stay in use: {0}", problem);
                 }
+
+                expiry.Check(files.Current);
             }
         });
     }
