@@ -104,6 +104,24 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void SlowRead_DegradesCurrentNodes_AndMakesOnlyOneThatFellBehindUnhealthy()
+    {
+        SimulatedNode[] pods = _world.Bootstrap(3);
+        _world.Run(seconds: 10);
+        Assert.All(pods, pod => Assert.Equal(HealthLevel.Degraded, pod.View.Readiness.IfNotReadable.Level));
+
+        SimulatedNode behind = pods.First(pod => !pod.View.IsLeader);
+        Network.Delivers = (_, to, message) =>
+            to != behind || message is not (SnapshotChunk or PeerFrame { Message: Raft.Messages.AppendEntries });
+        _world.Run(AWhile);
+        Assert.Equal([behind], pods.Where(pod => pod.View.Readiness.IfNotReadable.Level == HealthLevel.Unhealthy));
+
+        Network.Delivers = (_, _, _) => true;
+        _world.Run(AWhile);
+        Assert.Equal(HealthLevel.Degraded, behind.View.Readiness.IfNotReadable.Level);
+    }
+
+    [Fact]
     public void LaggingNode_IsUnhealthy()
     {
         SimulatedNode[] pods = _world.Bootstrap(3);

@@ -15,6 +15,12 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
     // A restarted member responds to its leader some seconds before it has joined Akka.Cluster again.
     private static readonly TimeSpan SplitGrace = TimeSpan.FromSeconds(10);
 
+    // The cause is usually common to all members, and taking them all out of service would be an outage.
+    private static readonly HealthVerdict Slow = new(
+        HealthLevel.Degraded,
+        "This node is current, but its read took too long. Check the leader's disk and CPU, and the network.");
+
+    private readonly LagTracker _lag = new();
     private bool _wasReady;
     private bool _hasSeenServing;
     private TimeSpan? _splitSince;
@@ -26,6 +32,7 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
     /// <param name="now">The time.</param>
     public Readiness Judge(ReplicaState state, NodeReport own, string? conflict, TimeSpan now)
     {
+        _lag.Update(state, now);
         _hasSeenServing |= census.Responding.Any(entry => entry.Report!.Phase == NodePhase.Serving);
         bool isJoining = census.Self is not { Node.Status: not ClusterNodeStatus.Joining };
         bool mustWait = isJoining && now - startedAt < JoinGrace;
@@ -38,7 +45,7 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
             ? "This node has not joined Akka.Cluster yet."
             : "This node is catching up with the database.");
         bool hasToCatchUp = _wasReady
-            ? state.HasLeader
+            ? state.HasLeader && !_lag.KeepsUp
             : mustWait || othersHaveQuorum || own.HasQuorum || (census.Self is not null && !census.IsComplete(now));
         string? warning =
             conflict ?? Split(state, now) ?? SingleVoter(state) ?? zones.NeedlessMajority(state.Configuration);
@@ -48,13 +55,16 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
                 : conflict is not null && own.Phase == NodePhase.Held ? Contested(conflict, othersHaveQuorum)
                 : IgnoredMove(state) is { } move ? new(HealthLevel.Unhealthy, move)
                 : hasToCatchUp ? waiting
-                : new(HealthLevel.Degraded, NoQuorum(state)))
+                : Stalled(state))
         {
             KnowsDatabase = own.KnowsDatabase,
             SeesQuorum = own.HasQuorum || othersHaveQuorum,
             MayStop = own.IsLeaving && !(own.HasQuorum && AwaitsSuccessor(state)),
         };
     }
+
+    private HealthVerdict Stalled(ReplicaState state) =>
+        state.HasLeader ? Slow : new(HealthLevel.Degraded, NoQuorum(state));
 
     // Without a majority, the nodes that an ordered start has yet to create may decide the contest.
     private HealthVerdict Contested(string conflict, bool othersHaveQuorum) => new(
