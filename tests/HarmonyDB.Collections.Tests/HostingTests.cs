@@ -151,6 +151,30 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    public async Task Reminder_ThatAShardLoses_WarnsOnlyFromTheSecondAttempt()
+    {
+        using IHost host = await StartAsync("", akka => akka
+            .AddHocon("akka.loglevel = INFO", HoconAddMode.Prepend)
+            .WithActors((system, registry) => registry.Register<Receiver>(system.ActorOf(Props.Empty)))
+            .WithHarmonyReminders(options =>
+            {
+                options.ReplyTimeout = TimeSpan.FromMilliseconds(100);
+                options.AddShardRegion<Receiver>("entities");
+            }));
+        ActorSystem actors = host.Services.GetRequiredService<ActorSystem>();
+        using var warnings = Inbox.Create(actors);
+        actors.EventStream.Subscribe(warnings.Receiver, typeof(Akka.Event.Warning));
+
+        await host.Services.GetRequiredService<HarmonyReminders>().ForEntity<Receiver>("a")
+            .ScheduleAsync("r", new Note("lost"), TimeSpan.Zero);
+
+        object first = warnings.ReceiveWhere(
+            warning => $"{warning}".Contains("No reply", StringComparison.Ordinal), TimeSpan.FromSeconds(50));
+        Assert.Matches("Attempt 2 .* shard moves.* must reply", $"{first}");
+        await host.StopAsync();
+    }
+
+    [Fact]
     public async Task CronReminder_RegisteredAgainAfterAnOutage_KeepsItsMissedOccurrence()
     {
         using IHost host = await StartAsync("", akka => akka

@@ -28,6 +28,9 @@ internal sealed class ReminderSender(
 
     protected override TimeSpan LimitInterval => ReplyWindow.ProbeInterval / 2;
 
+    private string LostOnce =>
+        $"No reply within {options.ReplyTimeout}. Cluster Sharding can lose or delay a message while its shard moves.";
+
     private DateTimeOffset Now => Queue.Store.Runner.Time.GetUtcNow();
 
     protected override async Task HandleAsync(Delivery<StoredReminder> delivery, CancellationToken token)
@@ -57,10 +60,7 @@ internal sealed class ReminderSender(
                 throw new OperationCanceledException("The receiver has stopped, or the reminder has changed.", token);
             }
 
-            throw new TimeoutException(
-                $"No reply within {options.ReplyTimeout}. The receiver must reply to a reminder when it is done. "
-                + "PipeTo replies for a Task without a result only if it is given \"success:\". "
-                + "For long work on a schedule, use AddHarmonyJob.");
+            throw new TimeoutException(DescribeTimeout(delivery));
         }
 
         listening.Dispose();
@@ -83,9 +83,23 @@ internal sealed class ReminderSender(
         lateReplies.Forget(delivery.Id);
     }
 
-    protected override void LogWarning(Exception cause, string message) => _log.Warning("{0}", message);
+    protected override void LogWarning(Exception cause, string message) =>
+        _log.Log(cause.Message == LostOnce ? LogLevel.InfoLevel : LogLevel.WarningLevel, null, "{0}", message);
 
     protected override void LogError(Exception? cause, string message) => _log.Error(cause, "{0}", message);
+
+    private string DescribeTimeout(Delivery<StoredReminder> delivery)
+    {
+        const string Advice = "The receiver must reply to a reminder when it is done. "
+            + "PipeTo replies for a Task without a result only if it is given \"success:\". "
+            + "For long work on a schedule, use AddHarmonyJob.";
+        return delivery switch
+        {
+            { Item.Entity: null } => $"No reply within {options.ReplyTimeout}. {Advice}",
+            { Attempts: 1 } => LostOnce,
+            _ => $"{LostOnce} If no node has just joined, left or failed, check the entity. {Advice}",
+        };
+    }
 
     private async Task ScheduleNextAsync(ICollectionScope scope, Delivery<StoredReminder> delivery)
     {
