@@ -300,7 +300,9 @@ internal sealed partial class NodeLog
 
     [LoggerMessage(
         EventId = 13, Level = LogLevel.Information,
-        Message = "{Role} in term {Term}, no leader known. A leader was last heard {SilenceMilliseconds:F0} ms ago.")]
+        Message = "{Role} in term {Term}, no leader known. A leader was last heard {SilenceMilliseconds:F0} ms ago. "
+            + "If it still runs, check its CPU, the network, and whether the application sends large messages over "
+            + "Akka.Remote: heartbeats wait behind them.")]
     private partial void LeaderSilent(Role role, Term term, double silenceMilliseconds);
 
     [LoggerMessage(EventId = 14, Message = "{Text}")]

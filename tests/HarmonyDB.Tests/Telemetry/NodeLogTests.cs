@@ -40,7 +40,9 @@ public sealed class NodeLogTests : TestKit
         Assert.Equal(
             [
                 "Information LeaderKnown: Follower in term 7, leader is n2.",
-                "Information LeaderSilent: Candidate in term 8, no leader known. A leader was last heard 612 ms ago.",
+                "Information LeaderSilent: Candidate in term 8, no leader known. A leader was last heard 612 ms ago. "
+                    + "If it still runs, check its CPU, the network, and whether the application sends large messages "
+                    + "over Akka.Remote: heartbeats wait behind them.",
                 "Information LeaderMissing: Follower in term 8, no leader known.",
                 "Warning DiskSpace: full",
                 "Information Snapshot: sent",
