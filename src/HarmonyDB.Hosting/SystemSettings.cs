@@ -25,6 +25,9 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
         Append($"{RemotingDefaults.ForAnySystem(given)}\n{ShutdownOrder.Phases}");
         builder.AddHocon(HarmonyConfig.Akka, HoconAddMode.Append);
 
+        // Not remembered: a mailbox that it hides is no reason to fail the start.
+        builder.AddHocon(HarmonyConfig.Parse(RemotingDefaults.QuietLog), HoconAddMode.Append);
+
         // An earlier database with peer TLS has set the transport already.
         var reader = new SettingsReader(given);
         if (reader.TransportClass == RemotingDefaults.TlsTransport && TransportSettings.AsksForSockets(reader))

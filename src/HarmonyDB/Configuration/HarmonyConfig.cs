@@ -2,7 +2,6 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Configuration.Hocon;
-using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Configuration;
 
@@ -56,7 +55,8 @@ public static class HarmonyConfig
         ArgumentNullException.ThrowIfNull(config);
         bool followsCluster = new SettingsReader(config).Switch("harmony.cluster.members-from-akka-cluster");
         string downing = followsCluster ? DowningDefaults.For(null) : "";
-        return config.WithFallback(Parse($"{RemotingDefaults.ForAnySystem(config)}\n{downing}")).WithFallback(Akka);
+        string defaults = $"{RemotingDefaults.ForAnySystem(config)}\n{RemotingDefaults.QuietLog}\n{downing}";
+        return config.WithFallback(Parse(defaults)).WithFallback(Akka);
     }
 
     /// <summary>
@@ -72,7 +72,7 @@ public static class HarmonyConfig
 
     /// <summary>
     /// Creates an ActorSystem just for a node, named <c>harmony.cluster.actor-system</c> and configured by
-    /// <see cref="ForActorSystem"/>. Unless the configuration sets <c>akka.loggers</c>, it logs to standard output, and
+    /// <see cref="ForActorSystem"/>. Unless the configuration sets <c>akka.loggers</c>, it logs to standard output. It
     /// limits remoting's messages about an unreachable member to one a minute.
     /// </summary>
     /// <remarks>
@@ -81,11 +81,8 @@ public static class HarmonyConfig
     /// </remarks>
     /// <param name="config">As for <see cref="ForActorSystem"/>.</param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
-    public static ActorSystem CreateActorSystem(Config config)
-    {
-        Config logged = config.WithFallback(Parse($"akka.loggers = [\"{typeof(NodeLogger).AssemblyQualifiedName}\"]"));
-        return ActorSystem.Create(HarmonySettings.From(config).ActorSystemName, ForActorSystem(logged));
-    }
+    public static ActorSystem CreateActorSystem(Config config) =>
+        ActorSystem.Create(HarmonySettings.From(config).ActorSystemName, ForActorSystem(config));
 
     /// <summary>
     /// Whether <c>harmony.transport = sockets</c> can honour all of a configuration's Akka.Remote settings. If so,

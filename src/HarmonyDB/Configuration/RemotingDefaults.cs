@@ -13,6 +13,10 @@ internal static class RemotingDefaults
     public const string SocketTransportClass =
         $"{HarmonyConfig.Tcp}.transport-class = \"{SocketTransport}, HarmonyDB\"";
 
+    /// <summary>While a member is down, Akka.Remote logs three lines for each attempt to reach it.</summary>
+    public const string QuietLog =
+        "akka.actor.mailbox.logger-queue.mailbox-type = \"HarmonyDB.Telemetry.LoggerMailbox, HarmonyDB\"";
+
     // The largest request that any member may allow, and room for its envelope.
     private const int FrameBytes = LimitSettings.RequestBytesLargest + (1 << 20);
 

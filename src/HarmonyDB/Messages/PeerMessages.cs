@@ -1,10 +1,12 @@
+using Akka.Event;
 using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Messages;
 
 /// <summary>A message between nodes. The set is closed: <see cref="PeerSerializer"/> knows each of them.</summary>
-internal interface IPeerMessage;
+/// <remarks>Losing one is normal while a peer is down, so it is not logged as a dead letter.</remarks>
+internal interface IPeerMessage : IDeadLetterSuppression;
 
 /// <summary>A Raft message and the cluster it belongs to.</summary>
 internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage
