@@ -121,6 +121,8 @@ public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluste
     [InlineData("1 2 3", "seconds(", Keys + "WHERE value ->> 'Length' > 36000")]
     [InlineData("", "1 without quotes", Keys + "WHERE value ->> 'Fare' > '1'")]
     [InlineData("", "7 without quotes", Keys + "WHERE value ->> 'Car' = '7'")]
+    [InlineData("", "enum", Keys + "WHERE value ->> 'Seats' = 'Two'")]
+    [InlineData("", "'23:00:00'", Keys + "WHERE value ->> 'Length' = '23:00'")]
     public async Task Query_ThatTheValuesDoNotDecide_WarnsWithTheCast(string rows, string cast, string sql)
     {
         (string actual, string remarks) = await RunAsync(sql);

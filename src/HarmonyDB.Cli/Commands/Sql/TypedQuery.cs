@@ -126,7 +126,14 @@ internal sealed class TypedQuery
             return null;
         }
 
-        return IsCalculated(value) || _tokens.NumberAt(ComparedWith(value) ?? -1) is not null
+        // '09:00' sorts just before '09:00:00', which is right only for these two comparisons.
+        int other = ComparedWith(value) ?? -1;
+        if (_tokens[value.After] is not (">=" or "<") && _tokens.Unquoted(other) is [_, _, ':', _, _] minutes)
+        {
+            Warn(value, "has seconds", $"'{minutes}:00'");
+        }
+
+        return IsCalculated(value) || _tokens.NumberAt(other) is not null
             ? Warn(value, "is a duration as text, not a number", $"{TimeText.SecondsFunction}({TextOf(value)})")
             : Collated(value, TimeText.DurationCollation);
     }
@@ -222,9 +229,12 @@ internal sealed class TypedQuery
             bool isNumber = value.Shapes.All(shape => shape.Find(path)!.IsOnly(ValueKinds.Numbers))
                 && _tokens[value.Before] != "||" && _tokens[value.After] != "||";
             if (isNumber && ComparedWith(value) is { } other && _tokens.IsString(other)
-                && double.TryParse(_tokens.Unquoted(other), CultureInfo.InvariantCulture, out _))
+                && _tokens.Unquoted(other) is [not '{', ..] text)
             {
-                Warn(value, "is a number, but is compared with text", $"{_tokens.Unquoted(other)} without quotes");
+                string remedy = double.TryParse(text, CultureInfo.InvariantCulture, out _)
+                    ? $"{text} without quotes"
+                    : "a number, also for an enum";
+                Warn(value, "is a number, but is compared with text", remedy);
             }
         }
     }
