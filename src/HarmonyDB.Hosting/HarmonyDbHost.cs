@@ -1,6 +1,8 @@
 using Akka.Actor;
+using Akka.Configuration;
 using HarmonyDB.Configuration;
 using HarmonyDB.Remoting;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -23,14 +25,14 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     /// <summary>Creates the host without starting anything.</summary>
     /// <param name="options">The application's options.</param>
     /// <param name="system">The host's ActorSystem; null when it has none.</param>
-    /// <param name="loggers">The host's loggers; null when it has none.</param>
+    /// <param name="services">The host's services.</param>
     /// <param name="stopping">Ends the wait for the node's own host name.</param>
     public HarmonyDbHost(
-        HarmonyDbHostOptions options, ActorSystem? system, ILoggerFactory? loggers, CancellationToken stopping)
+        HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services, CancellationToken stopping)
     {
         _stopping = stopping;
         _hostSystem = system;
-        _database = new Lazy<HarmonyDb>(() => Start(options, system, loggers));
+        _database = new Lazy<HarmonyDb>(() => Start(options, system, services));
     }
 
     /// <summary>The database, started if need be.</summary>
@@ -89,13 +91,19 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    private HarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, ILoggerFactory? loggers)
+    private HarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)
     {
+        ILoggerFactory? loggers = services.GetService<ILoggerFactory>();
         if (options.Configuration is { } configuration)
         {
             ILogger logger = (loggers ?? NullLoggerFactory.Instance).CreateLogger("HarmonyDB");
-            _own = NodeActorSystem.CreateAsync(configuration, text => logger.LogWarning("{Text}", text), _stopping)
+            Config settings = configuration.WithFallback(ShutdownSignals.HookOff());
+            _own = NodeActorSystem.CreateAsync(settings, text => logger.LogWarning("{Text}", text), _stopping)
                 .GetAwaiter().GetResult();
+            if (!configuration.HasPath(ShutdownSignals.Hook))
+            {
+                ShutdownSignals.StopHost(_own, services.GetService);
+            }
         }
 
         try

@@ -3,7 +3,6 @@ using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -41,7 +40,7 @@ public static class HarmonyDbServices
         services.AddSingleton(provider => new HarmonyDbHost(
             options,
             options.Configuration is null ? DatabaseServices.HostSystem(provider) : null,
-            provider.GetService<ILoggerFactory>(),
+            provider,
             provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None));
         DatabaseServices.Register(services);
 

@@ -106,7 +106,10 @@ internal sealed class HostedDatabases : Setup, IExtension
         where T : Setup => system.Settings.Setup.Get<T>() is { HasValue: true } setup ? setup.Value : null;
 
     private static T? ServiceOf<T>(ActorSystem system)
-        where T : class => SetupOf<DependencyResolverSetup>(system)?.DependencyResolver.GetService(typeof(T)) as T;
+        where T : class => ServiceOf(system, typeof(T)) as T;
+
+    private static object? ServiceOf(ActorSystem system, Type type) =>
+        SetupOf<DependencyResolverSetup>(system)?.DependencyResolver.GetService(type);
 
     private ILoggerFactory? Prepare(ExtendedActorSystem system)
     {
@@ -173,6 +176,7 @@ internal sealed class HostedDatabases : Setup, IExtension
             Prepare(system);
             Compaction.Log(system);
             ShutdownOrder.StopActorsFirst(system);
+            HandleSignals(system);
             foreach (HarmonyDbOptions options in _databases)
             {
                 IHarmonyDb database = HarmonyDb.Connect(system, options.Name);
@@ -190,6 +194,25 @@ internal sealed class HostedDatabases : Setup, IExtension
             // The host never gets this system, and so cannot wait until it has freed its port and directories.
             system.Terminate().Wait(TerminateTimeout);
             throw;
+        }
+    }
+
+    private void HandleSignals(ActorSystem system)
+    {
+        if (system.Settings.Config.GetBoolean(ShutdownSignals.Hook))
+        {
+            return;
+        }
+
+        bool? chosen = _systemSettings.ChosenHook();
+        if (chosen is null)
+        {
+            ShutdownSignals.StopHost(system, type => ServiceOf(system, type));
+        }
+        else if (chosen.Value)
+        {
+            // It was appended after WithHarmonyDb, whose default hides it from Akka.NET.
+            ShutdownSignals.StopSystem(system);
         }
     }
 

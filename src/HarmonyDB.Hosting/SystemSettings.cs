@@ -16,6 +16,7 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
     private const string LastPhase = "akka.coordinated-shutdown.phases.actor-system-terminate.depends-on";
 
     private readonly List<Config> _added = [];
+    private Config? _hookOff;
     private string? _resolverRole;
 
     /// <summary>Adds the defaults for a database whose own settings are in the builder.</summary>
@@ -24,6 +25,11 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
         Config given = builder.Configuration.GetOrElse(Config.Empty);
         Append($"{RemotingDefaults.ForAnySystem(given)}\n{ShutdownOrder.Phases}");
         builder.AddHocon(HarmonyConfig.Akka, HoconAddMode.Append);
+        if (_hookOff is null)
+        {
+            _hookOff = ShutdownSignals.HookOff();
+            builder.AddHocon(_hookOff, HoconAddMode.Append);
+        }
 
         // Not remembered: a mailbox that it hides is no reason to fail the start.
         builder.AddHocon(HarmonyConfig.Parse(RemotingDefaults.QuietLog), HoconAddMode.Append);
@@ -53,6 +59,22 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
     {
         _added.Add(HarmonyConfig.Parse(hocon));
         builder.AddHocon(_added[^1], HoconAddMode.Append);
+    }
+
+    /// <summary>The application's own setting of the shutdown hook, even below the default; null without one.</summary>
+    public bool? ChosenHook()
+    {
+        for (Config? layer = builder.Configuration.GetOrElse(Config.Empty); layer is not null; layer = layer.Fallback)
+        {
+            // Upper layers are merged with lower ones, so only the literal's identity shows where a value is from.
+            if (layer.GetValue(ShutdownSignals.Hook) is { Values: [var literal, ..] } value
+                && !ReferenceEquals(literal, _hookOff?.GetValue(ShutdownSignals.Hook).Values[0]))
+            {
+                return value.GetBoolean();
+            }
+        }
+
+        return null;
     }
 
     /// <summary>The settings of a running system that the databases cannot work with, each with its remedy.</summary>

@@ -1,0 +1,92 @@
+using System.Runtime.InteropServices;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using HarmonyDB.Configuration;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>
+/// Replaces Akka.NET's shutdown hook, which stops the ActorSystem while the host still serves requests. Here a signal
+/// stops the host, and the host stops the ActorSystem in its turn.
+/// </summary>
+internal static class ShutdownSignals
+{
+    /// <summary>The setting of Akka.NET's hook.</summary>
+    public const string Hook = "akka.coordinated-shutdown.run-by-clr-shutdown-hook";
+
+    private static readonly TimeSpan DefaultShutdownTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The settings of a system whose signals are handled here.</summary>
+    /// <remarks>Not spelled <c>off</c>: Akka.NET would drop the application's equal setting if appended.</remarks>
+    public static Config HookOff() => HarmonyConfig.Parse($"{Hook} = false");
+
+    /// <summary>Makes signals stop the host, whether or not its lifetime handles them too.</summary>
+    /// <param name="system">The system. The handlers end with it.</param>
+    /// <param name="serviceOf">Resolves a service of the host; null if there is none.</param>
+    public static void StopHost(ActorSystem system, Func<Type, object?> serviceOf)
+    {
+        if (serviceOf(typeof(IHostApplicationLifetime)) is not IHostApplicationLifetime lifetime)
+        {
+            StopSystem(system);
+            return;
+        }
+
+        TimeSpan timeout = ShutdownTimeoutOf(serviceOf);
+        Handle(system, async () =>
+        {
+            lifetime.StopApplication();
+            await system.WhenTerminated.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!system.WhenTerminated.IsCompleted && CoordinatedShutdown.Get(system).ShutdownReason is null)
+            {
+                system.Log.Warning(
+                    "The host has not stopped the ActorSystem {0} s after the signal, so it stops now. Run the host "
+                    + "with RunAsync or WaitForShutdownAsync, or raise HostOptions.ShutdownTimeout.",
+                    timeout.TotalSeconds);
+                await ShutDownAsync(system).ConfigureAwait(false);
+            }
+        });
+    }
+
+    /// <summary>Makes signals stop the system at once, as Akka.NET's hook does.</summary>
+    public static void StopSystem(ActorSystem system) => Handle(system, () => ShutDownAsync(system));
+
+    private static void Handle(ActorSystem system, Func<Task> stop)
+    {
+        var stopping = new Lazy<Task>(() => Task.Run(stop));
+        var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
+        var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
+        AppDomain.CurrentDomain.ProcessExit += OnExit;
+        system.WhenTerminated.ContinueWith(
+            _ =>
+            {
+                terminate.Dispose();
+                interrupt.Dispose();
+                AppDomain.CurrentDomain.ProcessExit -= OnExit;
+            },
+            TaskScheduler.Default);
+
+        void OnSignal(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            _ = stopping.Value;
+        }
+
+        // After Environment.Exit or the end of Main, nothing stops the host. Each phase has a timeout.
+        void OnExit(object? sender, EventArgs e) => ShutDownAsync(system).Wait();
+    }
+
+    private static async Task ShutDownAsync(ActorSystem system) => await Task
+        .WhenAny(CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance), system.WhenTerminated)
+        .ConfigureAwait(false);
+
+    // This package references only the host's abstractions, so its options are found by name.
+    private static TimeSpan ShutdownTimeoutOf(Func<Type, object?> serviceOf) =>
+        Type.GetType("Microsoft.Extensions.Hosting.HostOptions, Microsoft.Extensions.Hosting") is { } type
+        && serviceOf(typeof(IOptions<>).MakeGenericType(type)) is IOptions<object> options
+        && type.GetProperty("ShutdownTimeout")?.GetValue(options.Value) is TimeSpan timeout
+            ? timeout
+            : DefaultShutdownTimeout;
+}
