@@ -12,6 +12,9 @@ public sealed class HarmonyJournal : AsyncWriteJournal
 {
     private readonly PluginStore _store;
 
+    // The base class starts a replay after an await, so its actor travels with the execution context.
+    private readonly AsyncLocal<IActorRef?> _recovering = new();
+
     // The actor whose message is being handled. The base class calls this class before it returns from that message.
     private RecoveredWriter? _writer;
 
@@ -55,6 +58,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             Through = toSequenceNr,
             Limit = max,
         };
+        var pacer = new ReplayPacer(_recovering.Value);
 
         // A member reads its own store without ever yielding, which would hold up this actor and so every write.
         return Task.Run(() => _store.CallAsync("replay", persistenceId, ReplayAsync, CancellationToken.None));
@@ -63,6 +67,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         {
             await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(rest).ConfigureAwait(false))
             {
+                await pacer.BeforePageAsync().ConfigureAwait(false);
                 foreach (StoredEvent stored in page)
                 {
                     Replay(stored);
@@ -133,7 +138,15 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             DeleteMessagesTo delete => RecoveredWriter.Of(delete.PersistentActor),
             _ => null,
         };
-        return base.AroundReceive(receive, message);
+        _recovering.Value = (message as ReplayMessages)?.PersistentActor;
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            _recovering.Value = null;
+        }
     }
 
     /// <inheritdoc/>
