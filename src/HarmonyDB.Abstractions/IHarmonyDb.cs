@@ -234,7 +234,8 @@ public interface IHarmonyDb
     /// The next events are compacted. Read the keys again and watch from that read's revision plus 1.
     /// </exception>
     /// <exception cref="RequestTimeoutException">
-    /// The node is rebuilding its store. Resume on this or another node.
+    /// The node has begun to rebuild its store. Resume on this or another node. In an embedded node, a new watch waits
+    /// until it can start.
     /// </exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>
     IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken = default);

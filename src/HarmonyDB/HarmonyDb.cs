@@ -270,6 +270,16 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     public IAsyncEnumerable<WatchResponse> WatchAsync(
         WatchRequest request, CancellationToken cancellationToken = default)
     {
+        IAsyncEnumerable<WatchResponse> watch = ((IMemberDatabase)this).WatchOrFailAsync(request, cancellationToken);
+
+        // A network client gets the failure, and tries another node.
+        return _guard is null && _options.UsesSession ? watch.WhenAvailableAsync(cancellationToken) : watch;
+    }
+
+    /// <inheritdoc/>
+    IAsyncEnumerable<WatchResponse> IMemberDatabase.WatchOrFailAsync(
+        WatchRequest request, CancellationToken cancellationToken)
+    {
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
         request.ThrowIfInvalid();

@@ -78,7 +78,8 @@ public interface IEventStreams
 
     /// <summary>
     /// Reads events in order, in pages that are not empty, no faster than they are enumerated. It continues across
-    /// failovers, and misses and repeats nothing. A live query that has begun waits out any outage.
+    /// failovers, and misses and repeats nothing. A live query waits out any outage; a network client's does so once
+    /// it has begun.
     /// </summary>
     /// <exception cref="ClusterChangedException">The database was restored or recovered during the query.</exception>
     IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(

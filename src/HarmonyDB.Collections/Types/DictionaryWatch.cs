@@ -27,26 +27,22 @@ internal static class DictionaryWatch
         bool changesOnly,
         [EnumeratorCancellation] CancellationToken token)
     {
-        var snapshot = new SnapshotReader(scope.Database);
-        var tx = new Transaction(snapshot, TransactionMode.ReadOnly) { Time = scope.Time };
+        var reader = new WatchReader(scope.Database);
+        var tx = new Transaction(reader, TransactionMode.ReadOnly) { Time = scope.Time };
         ScanStep<ScannedEntry> next = await stored.OpenScanAsync(tx, null, bounds, token).ConfigureAwait(false);
         while (!changesOnly && await next().ConfigureAwait(false) is (true, var entry))
         {
-            yield return Put(entry, snapshot.Revision) with { IsInitial = true };
+            yield return Put(entry, reader.Revision) with { IsInitial = true };
         }
 
         bounds.CheckFor(stored);
         KeyRange range = bounds.Under(stored.Keys.Entries);
-        var request = new WatchRequest(range.Start, range.End) { StartRevision = snapshot.Revision + 1 };
-        await foreach (WatchResponse response in scope.Database.WatchAsync(request, token).ConfigureAwait(false))
+        await foreach (WatchEvent change in reader.ChangesAsync(range, token).ConfigureAwait(false))
         {
-            foreach (WatchEvent change in response.Events)
-            {
-                ReadOnlyMemory<byte> key = change.KeyValue.Key[stored.Keys.Entries.Length..];
-                yield return change.Type == WatchEventType.Put
-                    ? Put(new ScannedEntry(key, key, change.KeyValue.Value), change.Revision)
-                    : new(stored.DecodeKey<TKey>(key.Span), default, IsRemoved: true, change.Revision);
-            }
+            ReadOnlyMemory<byte> key = change.KeyValue.Key[stored.Keys.Entries.Length..];
+            yield return change.Type == WatchEventType.Put
+                ? Put(new ScannedEntry(key, key, change.KeyValue.Value), change.Revision)
+                : new(stored.DecodeKey<TKey>(key.Span), default, IsRemoved: true, change.Revision);
         }
 
         DictionaryChange<TKey, TValue> Put(ScannedEntry entry, long revision)

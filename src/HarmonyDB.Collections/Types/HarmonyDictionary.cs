@@ -180,7 +180,9 @@ public sealed class HarmonyDictionary<TKey, TValue>
         LoadAsync(entries.ToAsyncEnumerable(), progress, cancellationToken);
 
     /// <summary>Reports the existing entries, and then every change in commit order, without a gap.</summary>
-    /// <remarks>It begins when the enumeration does, and continues through failovers until it is cancelled.</remarks>
+    /// <remarks>
+    /// It begins when the enumeration does, and runs until it is cancelled. It waits through outages, at its start too.
+    /// </remarks>
     /// <param name="bounds">The keys to watch. Its limit is ignored.</param>
     /// <param name="changesOnly">Leaves the existing entries out.</param>
     /// <param name="cancellationToken">Ends the watch.</param>

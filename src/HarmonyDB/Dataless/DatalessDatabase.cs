@@ -105,7 +105,10 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
         ArgumentNullException.ThrowIfNull(request);
         request.ThrowIfInvalid();
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-        return _caller.WatchAsync(request, cancellationToken);
+        IAsyncEnumerable<WatchResponse> watch = _caller.WatchAsync(request, cancellationToken);
+
+        // A network client gets the failure, and tries another node.
+        return _caller.IsAnonymous ? watch : watch.WhenAvailableAsync(cancellationToken);
     }
 
     /// <inheritdoc/>

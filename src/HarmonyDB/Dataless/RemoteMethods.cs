@@ -155,7 +155,7 @@ internal static class RemoteMethods
         using ITimer timer = TimeProvider.System.CreateTimer(
             _ => call.Progress.Request(), null, WatchProgressInterval, WatchProgressInterval);
         IAsyncEnumerable<WatchResponse> watch =
-            call.Database.WatchAsync(request with { Progress = call.Progress }, call.Cancellation);
+            call.Database.WatchOrFailAsync(request with { Progress = call.Progress }, call.Cancellation);
         await foreach (WatchResponse response in watch.ConfigureAwait(false))
         {
             yield return response;

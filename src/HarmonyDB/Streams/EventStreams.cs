@@ -113,7 +113,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         }
 
         wire.ReportsMissed = query is { OnMissed: not null, Stream: null };
-        return transport.Read(wire, cancellationToken).Select(Decode).Where(events => events.Count > 0);
+        return PagesAsync(wire, cancellationToken).Select(Decode).Where(events => events.Count > 0);
 
         IReadOnlyList<StoredEvent> Decode(StreamPage page)
         {
@@ -133,7 +133,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         ArgumentNullException.ThrowIfNull(query);
         StreamQuery wire = Query(Kind.Streams);
         (wire.After, wire.Limit, wire.Follows) = (query.After, query.Limit, query.Follow);
-        return transport.Read(wire, cancellationToken).Select(page => new StreamListPage(
+        return PagesAsync(wire, cancellationToken).Select(page => new StreamListPage(
             [.. page.Streams.Select(s => new StreamInfo(s.Name.ToStringUtf8(), s.Highest, s.DeletedThrough))],
             page.After));
     }
@@ -266,6 +266,12 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         transport.Read(query, cancellationToken).LastAsync(cancellationToken);
 
     private StreamCommand Command(string stream) => new() { Journal = _journal, Stream = StreamEncoding.Name(stream) };
+
+    // Above the transport: a member must fail the query of a node without data, which then tries another member.
+    private IAsyncEnumerable<StreamPage> PagesAsync(StreamQuery query, CancellationToken cancellationToken) =>
+        query.Follows
+            ? transport.Read(query, cancellationToken).WhenAvailableAsync(cancellationToken)
+            : transport.Read(query, cancellationToken);
 
     private StreamQuery Query(Kind kind, string? name = null) => new()
     {

@@ -226,9 +226,15 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     {
         long limit = request.HasLimit ? request.Limit : long.MaxValue;
         var query = new StreamListQuery { After = request.After, Limit = limit, Follow = request.Follow };
+        IEventStreams streams = database.Streams(request.Journal);
+        if (query.Follow)
+        {
+            // The listing would wait for a quorum. This fails without one, so that the client tries another node.
+            await streams.StatisticsAsync(call.Cancellation);
+        }
+
         ulong? clusterId = null;
-        await foreach (StreamListPage page in database.Streams(request.Journal)
-            .ListPagesAsync(query, call.Cancellation))
+        await foreach (StreamListPage page in streams.ListPagesAsync(query, call.Cancellation))
         {
             IEnumerable<StreamInfo> found =
                 page.Streams.Where(s => s.Name.Contains(request.Contains, StringComparison.OrdinalIgnoreCase));

@@ -24,4 +24,7 @@ internal interface IMemberDatabase : IHarmonyDb
     /// <summary>Completes if the cluster is at this version or a newer one.</summary>
     /// <exception cref="ClusterVersionException">It is not.</exception>
     Task RequireVersionAsync(int version, CancellationToken cancellationToken);
+
+    /// <summary>A watch that fails if this member cannot start it in time, so that its caller tries another.</summary>
+    IAsyncEnumerable<WatchResponse> WatchOrFailAsync(WatchRequest request, CancellationToken cancellationToken);
 }
