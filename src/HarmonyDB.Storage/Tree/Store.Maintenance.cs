@@ -107,7 +107,8 @@ public sealed partial class Store
     /// file has no byte of an entry that was deleted before the first step.
     /// </summary>
     /// <param name="maximumPages">
-    /// About how many pages to move at most, at least 1. No more than 1,024 leaves are looked at in any case.
+    /// About how many pages to move at most, at least 1. Besides those, a step reads about 1,024 pages at most.
+    /// A large value is always read whole.
     /// </param>
     /// <param name="isFirst">
     /// Whether this step begins a compaction, which discards the state of an earlier, abandoned one.

@@ -53,6 +53,36 @@ public sealed class StoreErasureTests
     }
 
     [Fact]
+    public void CompactStep_LeafWithLargeValues_ReadsAFewAtATime_AndErasesEveryTail()
+    {
+        using SimulatedDisk disk = StoreFixture.CreateDisk();
+        using Store store = StoreFixture.Open(disk);
+        StoreFixture.Put(store, Durability.Flushed, ("k"u8.ToArray(), StoreFixture.Bytes(16_000_000, (byte)'#')));
+        for (int i = 0; i < 40; i++)
+        {
+            Keep(store, "k", 1);
+            Keep(store, $"large{i}", 400_000);
+            store.Checkpoint();
+        }
+
+        Assert.True(HasSecret(store));
+        int steps = 1;
+        while (store.CompactStep(int.MaxValue).IsInPass)
+        {
+            Assert.InRange(++steps, 2, 50);
+        }
+
+        Assert.True(steps >= 4, $"The first pass read 16 MB in {steps} steps.");
+        while (!store.CompactStep(int.MaxValue).IsFinished)
+        {
+            Assert.InRange(++steps, 2, 100);
+        }
+
+        Assert.False(HasSecret(store));
+        AssertKept(store);
+    }
+
+    [Fact]
     public void Compact_OnAFullDisk_Erases()
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();

@@ -7,14 +7,15 @@ namespace HarmonyDB.Storage.Tree;
 /// </summary>
 internal sealed unsafe class PageMover
 {
-    /// <summary>Commits wait for a step, and each leaf may have to come from the device.</summary>
-    private const int LeavesMaximum = 1024;
+    /// <summary>Commits wait for a step, and each page of a leaf or a run may have to come from the device.</summary>
+    private const int ReadPagesMaximum = 1024;
 
     private readonly ulong _target;
     private readonly bool _erases;
     private byte[] _treeName = [];
     private byte[] _key = [];
     private bool _isInTreeOfTrees;
+    private long _readInStep;
 
     /// <param name="target">First page that is to become free.</param>
     /// <param name="erases">Whether to erase, too.</param>
@@ -32,8 +33,10 @@ internal sealed unsafe class PageMover
     {
         long moved = 0;
         TreeWriter? tree = null;
-        for (int looked = 0; !IsAtEnd && moved < maximumPages && looked < LeavesMaximum; looked++)
+        _readInStep = 0;
+        while (!IsAtEnd && moved < maximumPages && _readInStep < ReadPagesMaximum)
         {
+            _readInStep++;
             tree ??= FindTree(transaction);
             if (!VisitLeaf(transaction.Pages, tree, maximumPages - moved))
             {
@@ -90,7 +93,7 @@ internal sealed unsafe class PageMover
 
     /// <summary>
     /// Moves the leaf of the current key, the branches above it, and their long keys and large values, as far as they
-    /// are beyond the target. If there are many of those, the leaf stays the current one.
+    /// are beyond the target. If the step's budget ends within the leaf, the next step begins at that key.
     /// </summary>
     /// <returns>False if it is the last leaf of the tree.</returns>
     private bool VisitLeaf(UncommittedPages pages, TreeWriter tree, long maximumPages)
@@ -100,6 +103,8 @@ internal sealed unsafe class PageMover
             return false;
         }
 
+        // Erasing may set the key back to the start of the leaf.
+        byte[] from = _key;
         if (_erases)
         {
             Erase(pages, tree);
@@ -129,11 +134,19 @@ internal sealed unsafe class PageMover
         }
 
         long retiredBefore = pages.Retired.PageCount;
-        for (int i = 0; i < node.Count; i++)
+        int first = from.Length == 0 ? 0 : pages.LowerBound(node, from, 0, out _);
+        for (int i = first; i < node.Count; i++)
         {
-            if (pages.Retired.PageCount - retiredBefore >= maximumPages)
+            bool isSpent = pages.Retired.PageCount - retiredBefore >= maximumPages || _readInStep > ReadPagesMaximum;
+            if (isSpent && i > first)
             {
+                _key = pages.KeyToArray(node, i);
                 return true;
+            }
+
+            if (_erases)
+            {
+                _readInStep += pages.EraseTails(node, i);
             }
 
             MoveKey(pages, tree, leafDepth, ref node, i);
@@ -163,15 +176,10 @@ internal sealed unsafe class PageMover
             hasResidue |= node.HasResidue;
         }
 
-        for (int i = 0; i < node.Count; i++)
-        {
-            pages.EraseTails(node, i);
-        }
-
         byte[]? separator = null;
         if (before.Index > 0)
         {
-            pages.EraseTails(before.Branch, before.Index);
+            _readInStep += pages.EraseTails(before.Branch, before.Index);
             separator = Separators.Renew(pages, before.Branch, before.Index, node);
         }
 

@@ -229,17 +229,21 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     }
 
     /// <summary>Erases the tails of the runs of a slot.</summary>
-    internal void EraseTails(NodePage node, int index)
+    /// <returns>The number of pages that it had to read.</returns>
+    internal int EraseTails(NodePage node, int index)
     {
+        int read = 0;
         if (node.TryGetLongKey(index, out OverflowReference run, out int lengthBytes))
         {
-            EraseTail(run, lengthBytes);
+            read += EraseTail(run, lengthBytes);
         }
 
         if (node.IsLeaf && node.TryGetOverflow(index, out run, out lengthBytes))
         {
-            EraseTail(run, lengthBytes);
+            read += EraseTail(run, lengthBytes);
         }
+
+        return read;
     }
 
     /// <summary>Copies a large value of the committed state to a free run earlier in the file.</summary>
@@ -427,11 +431,12 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         return new OverflowReference(first, Transaction);
     }
 
-    private void EraseTail(OverflowReference run, int lengthBytes)
+    private int EraseTail(OverflowReference run, int lengthBytes)
     {
         // Verified first: a corrupt reference must not direct a write.
         _ = GetOverflow(run, lengthBytes);
         OverflowRun.EraseTail(_file, run, lengthBytes);
+        return OverflowRun.PageCount(lengthBytes, PageSizeBytes);
     }
 
     private ulong Initialize(int level, Stack<ulong> places)
