@@ -8,6 +8,7 @@ using HarmonyDB.Messages;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Actors;
 
@@ -30,9 +31,11 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     private readonly StoreScrubber _scrubber;
     private readonly StreamUpkeep _streams;
     private readonly SpaceMonitor _space;
+    private readonly SpaceRecovery _recovery = new();
     private readonly HashComparison _comparison = new();
     private readonly OwnAlarms _alarms = new();
     private readonly NodeLog _log = NodeLog.Of(Context);
+    private Task _shrinking = Task.CompletedTask;
     private bool _hasFailed;
 
     /// <summary>Creates the actor.</summary>
@@ -99,12 +102,14 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         KeyspaceState state;
         AlarmSet alarms;
         List<Command> streamCommands;
+        SpacePressure space;
         using (ReadTransaction read = _settings.BeginRead())
         {
             (applied, state, alarms) = (read.Mark, KeyspaceReader.State(read), AlarmSet.Read(read));
             streamCommands = _streams.Due(now, read);
             _upkeep.DetectCache(read);
-            CheckSpace(now, read, alarms);
+            space = new SpacePressure(_settings.Space(), _settings.QuotaBytes, _settings.Health().IsDiskFull);
+            CheckSpace(now, read, space.Store, alarms);
         }
 
         ulong self = _settings.Members().Self;
@@ -113,14 +118,18 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
             _client.Tell(new SubmitCommand(new Command { Alarm = change }, ReportTimeout));
         }
 
-        _upkeep.Observe(now, applied, state);
+        if (_upkeep.CompactsItself)
+        {
+            RecoverSpace(now, space, alarms, state.IsSweeping);
+        }
+
+        _upkeep.Observe(now, applied, state, space);
         _scrubber.ScanIfDue(now);
         _upkeep.ProposeDue(now, state, streamCommands);
     }
 
-    private void CheckSpace(TimeSpan now, ReadTransaction read, AlarmSet alarms)
+    private void CheckSpace(TimeSpan now, ReadTransaction read, StoreSpace space, AlarmSet alarms)
     {
-        StoreSpace space = _settings.Space();
         (long keys, long changes) = HistorySize.Count(read);
         if (_space.ShouldWarn(now, space, keys, changes, StreamTotals.Of(read).StoredBytes))
         {
@@ -131,6 +140,24 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         {
             _log.QuotaExceeded(space.FileBytes, _settings.QuotaBytes);
             _client.Tell(new SubmitCommand(new Command { Alarm = alarm }, AlarmTimeout));
+        }
+    }
+
+    private void RecoverSpace(TimeSpan now, SpacePressure space, AlarmSet alarms, bool isSweeping)
+    {
+        ulong self = _settings.Members().Self;
+        bool hasAlarm = alarms.SourcesOf(self, AlarmKind.NoSpace).HasFlag(AlarmSources.Request);
+        switch (_recovery.Due(now, space, hasAlarm, isBusy: isSweeping || !_shrinking.IsCompleted))
+        {
+            case SpaceRemedy.Shrink:
+                _log.DiskSpace(LogLevel.Information, "Shrinking the store's file, so that writes can resume.");
+                _shrinking = Task.Run(_settings.ShrinkStore);
+                break;
+            case SpaceRemedy.Disarm when _upkeep.Leader is not null:
+                _log.DiskSpace(LogLevel.Information, "The store is within its quota again: clearing NOSPACE.");
+                var disarm = new AlarmCommand { MemberId = self, Kind = (int)AlarmKind.NoSpace, IsOver = true };
+                _client.Tell(new SubmitCommand(new Command { Alarm = disarm }, AlarmTimeout));
+                break;
         }
     }
 

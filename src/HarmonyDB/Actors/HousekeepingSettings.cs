@@ -28,6 +28,9 @@ internal sealed record HousekeepingSettings(
     /// <summary>The quota of the store's file in bytes; 0 for none.</summary>
     public long QuotaBytes { get; init; }
 
+    /// <summary>Shrinks the store's file, and logs a failure.</summary>
+    public Func<Task> ShrinkStore { get; init; } = () => Task.CompletedTask;
+
     /// <summary>Keeps callers from reading a state that was found corrupt.</summary>
     public Action StopServing { get; init; } = () => { };
 

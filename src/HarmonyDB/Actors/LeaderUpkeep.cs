@@ -18,6 +18,7 @@ namespace HarmonyDB.Actors;
 internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef client, NodeLog log)
 {
     private readonly SessionExpiry _sessions = new(settings.SessionsExpireAfter);
+    private readonly EarlyCompaction _early = new();
     private AutoCompaction _compaction = new(settings.Compaction);
     private TimeSpan? _cacheRetention = settings.Compaction.CacheRetention;
     private ulong _lastProposal;
@@ -30,6 +31,9 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
 
     /// <summary>Whether this node leads.</summary>
     public bool IsLeader => Leader is { IsSelf: true };
+
+    /// <summary>Whether automatic compaction is on.</summary>
+    public bool CompactsItself => _compaction.IsOn;
 
     /// <summary>Notes the leader. A batch of an earlier term is no longer waited for.</summary>
     public void Follow(LeaderKnown leader)
@@ -45,12 +49,14 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
         {
             _compaction = new(settings.Compaction with { Mode = CompactionMode.Periodic, Retention = retention });
             _cacheRetention = null;
+            log.CompactionTurnedOn("An entry of the cache", retention);
         }
     }
 
     /// <summary>Notes the progress of the store. Every member does, so that a new leader knows what is old.</summary>
-    public void Observe(TimeSpan now, ulong applied, KeyspaceState state)
+    public void Observe(TimeSpan now, ulong applied, KeyspaceState state, SpacePressure space)
     {
+        _early.Observe(space, state.Revision, state.CompactedRevision, state.IsSweeping);
         _compaction.Observe(now, state.Revision);
         _sessions.Observe(now, applied);
     }
@@ -109,6 +115,11 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
             _compaction.Proposed(now);
             log.Compacting(revision);
             batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = revision } });
+        }
+        else if (CompactsItself && _early.Due is { } early)
+        {
+            log.CompactingEarly(early);
+            batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = early } });
         }
         else if (state.IsSweeping)
         {

@@ -20,6 +20,9 @@ namespace HarmonyDB.Actors;
 /// </summary>
 internal sealed class StorageActor : ReceiveActor, IWithTimers
 {
+    private const int CheckpointsPerQuota = 32;
+    private const long CheckpointBytesMinimum = 1 << 20;
+
     private static readonly TimeSpan SpaceInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly NodeFiles _files;
@@ -114,6 +117,12 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
+    // Freed pages are reused only two checkpoints later. The writes until then must fit into the quota.
+    private long CheckpointBytes => _settings.QuotaBytes == 0
+        ? _settings.CheckpointBytes
+        : Math.Min(
+            _settings.CheckpointBytes, Math.Max(CheckpointBytesMinimum, _settings.QuotaBytes / CheckpointsPerQuota));
+
     /// <summary>Props with the dispatcher this actor needs.</summary>
     public static Props Props(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold) =>
         Props(files, settings, stallThreshold, TimeProvider.System);
@@ -199,7 +208,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         // Once the new format is durable, an older release rejects the data directory.
         bool hasMigrated = _files.Keyspace.ClusterVersion > versionBefore && applied[0].Index.Value > 1;
         _bytesSinceCheckpoint += hasMigrated ? _settings.CheckpointBytes : bytes;
-        if (_bytesSinceCheckpoint >= _settings.CheckpointBytes)
+        if (_bytesSinceCheckpoint >= CheckpointBytes)
         {
             Checkpoint();
         }

@@ -12,12 +12,12 @@ public sealed record CompactionSettings
     public required CompactionMode Mode { get; init; }
 
     /// <summary>
-    /// With <see cref="CompactionMode.Periodic"/>: how long history is kept at the least. Zero otherwise.
+    /// With <see cref="CompactionMode.Periodic"/>: how long history is kept, unless space is short. Zero otherwise.
     /// </summary>
     public required TimeSpan Retention { get; init; }
 
     /// <summary>
-    /// With <see cref="CompactionMode.Revision"/>: how many revisions are kept at the least. 0 otherwise.
+    /// With <see cref="CompactionMode.Revision"/>: how many revisions are kept, unless space is short. 0 otherwise.
     /// </summary>
     public required long RetentionRevisions { get; init; }
 

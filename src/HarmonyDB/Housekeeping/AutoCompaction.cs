@@ -29,6 +29,9 @@ internal sealed class AutoCompaction
         _revisions = new Timeline(settings.Retention, _interval / SamplesPerInterval);
     }
 
+    /// <summary>Whether it ever compacts.</summary>
+    public bool IsOn => _settings.Mode != CompactionMode.Off;
+
     /// <summary>Records the newest revision. Every node calls it periodically.</summary>
     public void Observe(TimeSpan now, long revision)
     {

@@ -78,6 +78,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             Health = Health,
             Space = _files.MeasureSpace,
             QuotaBytes = Settings.Store.QuotaBytes,
+            ShrinkStore = new Defragmentation(node).ShrinkAsync,
             UploadTimeout = Settings.UploadTimeout,
             StopServing = () =>
             {

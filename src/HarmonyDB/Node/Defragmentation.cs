@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Node;
 
 /// <summary>Shrinks a node's store in steps, and finds out why space or deleted data remains.</summary>
-internal sealed class Defragmentation(LocalNode node, Func<long, ResponseHeader> header)
+internal sealed class Defragmentation(LocalNode node)
 {
     // Applying waits for each step's flush. This many pages are 4 MiB.
     private const int PagesPerStep = 1024;
@@ -26,14 +26,32 @@ internal sealed class Defragmentation(LocalNode node, Func<long, ResponseHeader>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(1);
 
     /// <inheritdoc cref="IHarmonyDb.DefragmentAsync"/>
-    public async Task<DefragmentResult> RunAsync(CancellationToken cancellationToken)
+    public Task<DefragmentResult> RunAsync(Func<long, ResponseHeader> header, CancellationToken cancellationToken) =>
+        WithPartsAsync((parts, token) => DefragmentAsync(parts, header, token), cancellationToken);
+
+    /// <summary>Shrinks the store and keeps the log. A failure is logged.</summary>
+    public async Task ShrinkAsync()
+    {
+        try
+        {
+            await WithPartsAsync((parts, token) => StepAsync(parts, releasesLog: false, token), CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+        catch (HarmonyException e)
+        {
+            node.Log.DiskSpace(LogLevel.Warning, $"The store's file could not be shrunk. {e.Message}");
+        }
+    }
+
+    private async Task<T> WithPartsAsync<T>(
+        Func<PartRefs, CancellationToken, Task<T>> run, CancellationToken cancellationToken)
     {
         NodeIncarnation incarnation = node.Incarnation;
         PartRefs parts = (await incarnation.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false)).Parts;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
         try
         {
-            return await RunAsync(parts, either.Token).ConfigureAwait(false);
+            return await run(parts, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -46,10 +64,23 @@ internal sealed class Defragmentation(LocalNode node, Func<long, ResponseHeader>
     }
 
     // The log comes first, so that the steps bring both checkpoints beyond the entries that it releases.
-    private async Task<DefragmentResult> RunAsync(PartRefs parts, CancellationToken token)
+    private async Task<DefragmentResult> DefragmentAsync(
+        PartRefs parts, Func<long, ResponseHeader> header, CancellationToken token)
     {
         string? warning = await CatchUpAsync(token).ConfigureAwait(false);
         bool isLogReleased = await parts.Log.Ask<bool>(new ReleaseLog(), StepTimeout, token).ConfigureAwait(false);
+        CompactionProgress total = await StepAsync(parts, releasesLog: true, token).ConfigureAwait(false);
+        warning = total.IsFinished && isLogReleased ? warning : BlockedMessage;
+        if (warning is not null)
+        {
+            node.Log.DiskSpace(LogLevel.Warning, warning);
+        }
+
+        return new(header(node.Files.Keyspace.Revision), total.MovedPages, total.FileBytes) { Warning = warning };
+    }
+
+    private static async Task<CompactionProgress> StepAsync(PartRefs parts, bool releasesLog, CancellationToken token)
+    {
         long moved = 0;
         int idle = 0;
         for (bool isFirst = true; ; isFirst = false)
@@ -57,20 +88,14 @@ internal sealed class Defragmentation(LocalNode node, Func<long, ResponseHeader>
             StoreDefragmented step = await parts.Storage
                 .Ask<StoreDefragmented>(new DefragmentStore(PagesPerStep, isFirst), StepTimeout, token)
                 .ConfigureAwait(false);
-            parts.Raft.Tell(new StoreCheckpointed(step.OlderDurable, IsLogReleased: true));
+            parts.Raft.Tell(new StoreCheckpointed(step.OlderDurable, IsLogReleased: releasesLog));
             CompactionProgress progress = step.Progress
                 ?? throw new DiskSpaceException("The disk is full, and defragmenting needs some free space.");
             moved += progress.MovedPages;
             idle = progress.MovedPages > 0 ? 0 : progress.IsInPass ? idle : idle + 1;
             if (progress.IsFinished || idle >= IdleStepsMax)
             {
-                warning = progress.IsFinished && isLogReleased ? warning : BlockedMessage;
-                if (warning is not null)
-                {
-                    node.Log.DiskSpace(LogLevel.Warning, warning);
-                }
-
-                return new(header(node.Files.Keyspace.Revision), moved, progress.FileBytes) { Warning = warning };
+                return progress with { MovedPages = moved };
             }
 
             if (!progress.IsInPass && idle > IdleStepsMax / 2)

@@ -117,7 +117,7 @@ internal sealed class NodeMaintenance
 
     /// <inheritdoc cref="IHarmonyDb.DefragmentAsync"/>
     public Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken) =>
-        new Defragmentation(_node, _header).RunAsync(cancellationToken);
+        new Defragmentation(_node).RunAsync(_header, cancellationToken);
 
     private async Task<(byte[] Data, bool IsEnd)> ReadAsync(
         SnapshotSource source,

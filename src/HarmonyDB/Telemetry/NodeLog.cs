@@ -151,6 +151,20 @@ internal sealed partial class NodeLog
         EventId = 10, Level = LogLevel.Information, Message = "Compacting the history before revision {Revision}")]
     public partial void Compacting(long revision);
 
+    /// <summary>A feature that rewrites keys all the time is in use, and no compaction mode is set.</summary>
+    [LoggerMessage(
+        EventId = 78, Level = LogLevel.Information,
+        Message = "{Cause} turned on periodic compaction: the history of all keys is kept for {Retention}. "
+            + "To choose otherwise, set harmony.compaction.mode on every member.")]
+    public partial void CompactionTurnedOn(string cause, TimeSpan retention);
+
+    /// <summary>The leader gives up history that is within the retention.</summary>
+    [LoggerMessage(
+        EventId = 79, Level = LogLevel.Warning,
+        Message = "Compacting the history before revision {Revision} early, because the store is short of space. "
+            + "Lower harmony.compaction.retention, or give the store a larger quota or disk.")]
+    public partial void CompactingEarly(long revision);
+
     /// <summary>
     /// A write that went through this leader took longer than <c>harmony.slow-operation-threshold</c>.
     /// </summary>

@@ -212,6 +212,30 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         await WritesResumeAsync();
     }
 
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task HistoryExceedsTheQuota_WithAutomaticCompaction_WritesResumeByThemselves()
+    {
+        const string Quota = "harmony.store.quota-bytes = 8MiB";
+        string[] names = ["n1", "n2", "n3"];
+        foreach (string name in names)
+        {
+            await _cluster.StartAsync(name, settings: Quota);
+        }
+
+        EmbeddedNode leader = await _cluster.LeaderAsync();
+        await Poll.UntilAsync("the alarm rejects writes", async () =>
+            !await TryPutAsync(leader, "status") && (await leader.Database.AlarmsAsync()).Alarms.Count > 0);
+        foreach (string name in names)
+        {
+            await _cluster.StopAsync(name);
+            await _cluster.StartAsync(name, settings: $"{Quota}\nharmony.compaction.mode = periodic");
+        }
+
+        leader = await _cluster.LeaderAsync();
+        await Poll.UntilAsync("writes are accepted again", () => TryPutAsync(leader, "later"));
+        Assert.Equal(Value, await leader.GetAsync("status"));
+    }
+
     private async Task<bool> StartOnSmallDisksAsync()
     {
         foreach (string name in (string[])["n1", "n2", "n3"])
