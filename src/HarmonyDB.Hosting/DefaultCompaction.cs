@@ -1,11 +1,10 @@
 using Akka.Actor;
-using Akka.Event;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Hosting;
 
 /// <summary>
-/// Turns on periodic compaction for features that rewrite keys all the time, unless the application has set a mode.
+/// Tells the databases about features that rewrite keys all the time, which turn on <c>compaction.mode = auto</c>.
 /// </summary>
 internal sealed class DefaultCompaction
 {
@@ -22,37 +21,24 @@ internal sealed class DefaultCompaction
     /// <summary>Asks for the default in a database that is known only once all settings are.</summary>
     public void Request(Func<ActorSystem, string?> database, string user) => _requested.Add((database, user));
 
-    /// <summary>Adds the settings below all of the application's, before the databases read them.</summary>
+    /// <summary>Adds the retention below the application's settings, unless they have a mode.</summary>
     public void Apply(ActorSystem system, IReadOnlyList<string?> databases)
     {
         foreach ((Func<ActorSystem, string?> find, string user) in _requested)
         {
             string? database = find(system);
             string section = SectionOf(database);
-            if (databases.Contains(database) && !system.Settings.Config.HasPath($"{section}.mode"))
+            bool isDecided = CauseOf(database) is not null || system.Settings.Config.HasPath($"{section}.mode");
+            if (databases.Contains(database) && !isDecided)
             {
-                system.Settings.InjectTopLevelFallback(
-                    HarmonyConfig.Parse($"{section} {{ mode = periodic, retention = {Retention} }}"));
+                system.Settings.InjectTopLevelFallback(HarmonyConfig.Parse($"{section}.retention = {Retention}"));
                 _applied.Add((database, user));
             }
         }
     }
 
-    /// <summary>Says where the default was applied.</summary>
-    public void Log(ActorSystem system)
-    {
-        foreach ((string? database, string user) in _applied)
-        {
-            string section = SectionOf(database);
-            Logging.GetLogger(system, typeof(DefaultCompaction)).Info(
-                "{0} turned on periodic compaction for {1}: the history of all its keys is kept for {2}. The leader's "
-                + "setting counts, so make this call on every member. To choose otherwise, set {3}.mode.",
-                user,
-                HostedDatabases.Describe(database),
-                system.Settings.Config.GetString($"{section}.retention"),
-                section);
-        }
-    }
+    /// <inheritdoc cref="HostSetup.CompactionCause"/>
+    public string? CauseOf(string? database) => _applied.Find(applied => applied.Database == database).User;
 
     private static string SectionOf(string? database) => $"{HarmonyDbOptions.SectionOf(database)}.compaction";
 }

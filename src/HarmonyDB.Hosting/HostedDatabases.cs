@@ -35,7 +35,8 @@ internal sealed class HostedDatabases : Setup, IExtension
     {
         _builder = builder;
         _systemSettings = new SystemSettings(builder);
-        builder.AddSetup(this).AddSetup(new HostSetup(Prepare, ShutdownOrder.StopDatabases)).WithExtension<Starter>();
+        var setup = new HostSetup(Prepare, ShutdownOrder.StopDatabases) { CompactionCause = Compaction.CauseOf };
+        builder.AddSetup(this).AddSetup(setup).WithExtension<Starter>();
     }
 
     /// <summary>The names of the databases; null is the unnamed one.</summary>
@@ -174,7 +175,6 @@ internal sealed class HostedDatabases : Setup, IExtension
         try
         {
             Prepare(system);
-            Compaction.Log(system);
             ShutdownOrder.StopActorsFirst(system);
             HandleSignals(system);
             foreach (HarmonyDbOptions options in _databases)

@@ -55,7 +55,13 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         var shortage = new MemberShortage(
             system, setup, () => header(0).ClusterId != 0 || started is HarmonyDb { Readiness.KnowsDatabase: true });
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
-        shortage.Remind(new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(database)), database));
+        var log = new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(database)), database);
+        if (setup.Settings.Compaction is { Cause: { } cause } compaction)
+        {
+            log.CompactionTurnedOn(cause, compaction.Retention);
+        }
+
+        shortage.Remind(log);
         return new OpenDatabase(started, setup.Settings, factory, shortage);
     }
 

@@ -20,7 +20,6 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
     private readonly SessionExpiry _sessions = new(settings.SessionsExpireAfter);
     private readonly EarlyCompaction _early = new();
     private AutoCompaction _compaction = new(settings.Compaction);
-    private TimeSpan? _cacheRetention = settings.Compaction.CacheRetention;
     private ulong _lastProposal;
     private bool _isProposing;
     private TimeSpan _checkedAt = settings.Clock();
@@ -45,11 +44,13 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
     /// <summary>With <c>mode = auto</c>, turns on periodic compaction once the cache has an entry.</summary>
     public void DetectCache(ReadTransaction read)
     {
-        if (_cacheRetention is { } retention && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
+        bool isWaiting = !CompactsItself && settings.Compaction.AutoRetention is not null;
+        if (isWaiting && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
         {
-            _compaction = new(settings.Compaction with { Mode = CompactionMode.Periodic, Retention = retention });
-            _cacheRetention = null;
-            log.CompactionTurnedOn("An entry of the cache", retention);
+            const string Cause = "An entry of the cache";
+            CompactionSettings turnedOn = settings.Compaction.TurnOn(Cause);
+            _compaction = new(turnedOn);
+            log.CompactionTurnedOn(Cause, turnedOn.Retention);
         }
     }
 

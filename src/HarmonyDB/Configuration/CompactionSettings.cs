@@ -21,8 +21,16 @@ public sealed record CompactionSettings
     /// </summary>
     public required long RetentionRevisions { get; init; }
 
-    /// <summary>With <c>mode = auto</c>: the retention once the cache is in use. Null otherwise.</summary>
-    internal TimeSpan? CacheRetention { get; init; }
+    /// <summary>While <c>mode = auto</c> is not turned on: the retention that it will have. Null otherwise.</summary>
+    internal TimeSpan? AutoRetention { get; init; }
+
+    /// <summary>What has turned on <c>mode = auto</c>, for the log. Null if nothing has.</summary>
+    internal string? Cause { get; init; }
+
+    /// <summary>Makes <c>mode = auto</c> periodic, for a feature that rewrites keys all the time.</summary>
+    internal CompactionSettings TurnOn(string cause) => AutoRetention is { } retention
+        ? this with { Mode = CompactionMode.Periodic, Retention = retention, AutoRetention = null, Cause = cause }
+        : this;
 
     internal static CompactionSettings From(SettingsReader reader)
     {
@@ -54,25 +62,27 @@ public sealed record CompactionSettings
         // A number meant as minutes, hours or revisions would be read as milliseconds and discard all history.
         string given = reader.Text(RetentionPath);
         var retention = TimeSpan.FromHours(1);
-        if (mode == CompactionMode.Periodic && SettingValues.IsBareNumber(given)
+        bool isTimed = mode == CompactionMode.Periodic || (text == "auto" && reader.CompactionCause is not null);
+        if (isTimed && SettingValues.IsBareNumber(given)
             && SettingValues.ParseTicks(given) < TimeSpan.TicksPerMinute)
         {
             reader.Problems.Add(
                 $"{RetentionPath} is {given} without a unit, which is read as milliseconds: less than a minute of "
                 + $"history. Add the unit, as in {given}m or {given}h.");
         }
-        else if (mode == CompactionMode.Periodic || (mode == CompactionMode.Off && !isNumber))
+        else if (isTimed || (mode == CompactionMode.Off && !isNumber))
         {
             retention = reader.Duration(RetentionPath, RetentionMinimum, RetentionMaximum);
         }
 
-        return new CompactionSettings
+        var settings = new CompactionSettings
         {
             Mode = mode,
             Retention = mode == CompactionMode.Periodic ? retention : TimeSpan.Zero,
             RetentionRevisions = mode == CompactionMode.Revision ? revisions : 0,
-            CacheRetention = text == "auto" ? retention : null,
+            AutoRetention = text == "auto" ? retention : null,
         };
+        return reader.CompactionCause is { } cause ? settings.TurnOn(cause) : settings;
     }
 }
 

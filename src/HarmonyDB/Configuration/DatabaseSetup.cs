@@ -35,7 +35,11 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
 
         Config given = database is null ? system.Settings.Config : SectionOf(system.Settings.Config, database);
         Config config = given.WithFallback(HarmonyConfig.Reference);
-        var reader = new SettingsReader(config) { ConfigureArchive = ArchiveSetup.Of(system, database) };
+        var reader = new SettingsReader(config)
+        {
+            ConfigureArchive = ArchiveSetup.Of(system, database),
+            CompactionCause = HostSetup.Of(system)?.CompactionCause(database),
+        };
         SettingNames.Check(given, reader.Problems);
         IReadOnlyList<MemberSettings> listed = reader.Members("harmony.cluster.members");
         bool followsCluster = reader.Switch("harmony.cluster.members-from-akka-cluster");
@@ -91,6 +95,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         {
             IsAutomatic = true,
             ConfigureArchive = given.ConfigureArchive,
+            CompactionCause = given.CompactionCause,
         };
         reader.Problems.AddRange(given.Problems);
         return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)

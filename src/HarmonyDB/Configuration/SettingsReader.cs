@@ -32,6 +32,9 @@ internal sealed class SettingsReader
     /// <summary>The application's changes to <c>harmony.archive</c>; null if it adds no archive in code.</summary>
     public Func<Archive.ArchiveOptions, Archive.ArchiveOptions>? ConfigureArchive { get; init; }
 
+    /// <summary>The call of the application that turns on <c>compaction.mode = auto</c>, if any.</summary>
+    public string? CompactionCause { get; init; }
+
     /// <summary>Whether remoting encrypts.</summary>
     public bool UsesPeerTls => Switch(
         $"{HarmonyConfig.Tcp}.enable-ssl",

@@ -155,7 +155,8 @@ internal sealed partial class NodeLog
     [LoggerMessage(
         EventId = 78, Level = LogLevel.Information,
         Message = "{Cause} turned on periodic compaction: the history of all keys is kept for {Retention}. "
-            + "To choose otherwise, set harmony.compaction.mode on every member.")]
+            + "The leader's setting counts, so set up all members alike. "
+            + "To choose otherwise, set the database's compaction.mode.")]
     public partial void CompactionTurnedOn(string cause, TimeSpan retention);
 
     /// <summary>The leader gives up history that is within the retention.</summary>
