@@ -58,18 +58,24 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
         IHarmonyDb database = _follower.Database.WithTimeout(Short);
         var local = new HarmonyCollections(database, LocalOptions);
         var queue = new QueueDefinition<int>(SharedCluster.NewName());
+        Task<DictionaryChange<int, int>> watched = local.Open(_numbers).WatchAsync().FirstAsync().AsTask();
 
         await AssertWaitAsync(
             new HarmonyCollections(database).Open(_numbers).TryGetAsync(1).AsTask(),
             local.Open(_numbers, Linearizable).TryGetAsync(1).AsTask(),
             local.Open(_numbers).TryAddAsync(1, 2).AsTask(),
             local.Open(_numbers).GetOrAddAsync(1, _ => 2).AsTask(),
-            local.Open(_numbers).WatchAsync().FirstAsync().AsTask(),
             local.Open(queue).PeekAsync("id").AsTask(),
             local.TransactAsync(scope => scope.Open(_numbers, Local).TryGetAsync(1).AsTask()),
             local.TransactAsync(_ => local.Open(_numbers).TryGetAsync(1).AsTask()),
             local.TransactAsync(_ => Numbers(database).TryGetAsync(1).AsTask()));
         Assert.Same(local.Open(queue), local.Open(queue, Linearizable));
+
+        // A watch outlasts the timeout, and never shows the removed entry.
+        await Numbers(_leader.Database).SetAsync(2, 2);
+        Assert.False(watched.IsCompleted);
+        ResumeStores();
+        Assert.Equal(2, (await watched.WaitAsync(TimeSpan.FromSeconds(50))).Key);
     }
 
     [Theory]
