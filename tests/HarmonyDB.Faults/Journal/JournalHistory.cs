@@ -7,6 +7,9 @@ internal sealed class JournalHistory
 {
     private readonly List<string[]> _reports = [];
 
+    /// <summary>Whether the projection began without its outbox. Events before its first item then give none.</summary>
+    public bool GainsOutbox { get; set; }
+
     public void Record(string[] report)
     {
         lock (_reports)
@@ -69,8 +72,9 @@ internal sealed class JournalHistory
                where final[0] != last
                select "After WaitAsync the projection differed from the journal.",
             .. from outbox in Of("outbox")
-               where outbox[1] != HashChain.FoldSorted(tag.Select(e => e[3]))
-               select $"The outbox's {outbox[0]} items are not one for each of the {tag.Length} events.",
+               let expected = GainsOutbox ? Math.Max(1, (int)Number(outbox[0])) : tag.Length
+               where outbox[1] != HashChain.FoldSorted(tag.TakeLast(expected).Select(e => e[3]))
+               select $"The outbox's {outbox[0]} items are not one for each of the last {expected} events.",
         ];
     }
 

@@ -52,6 +52,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
     {
         Console.WriteLine($"upgrade: {JournalNode.Entities} sharded actors from {release.Name} to this build");
         using var run = new JournalRun(null, seed, cancellationToken);
+        run._history.GainsOutbox = release.Name == "0.3.0";
         await run.UpgradeAsync(Path.Combine(directory, Path.GetFileName(CurrentProgram)));
         return await run.CheckAsync();
     }
