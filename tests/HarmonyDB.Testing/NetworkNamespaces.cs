@@ -210,6 +210,16 @@ public sealed class NetworkNamespaces : IDisposable
         _guard.Dispose();
     }
 
+    /// <summary>Sets the largest packet between the nodes. The switches follow their ports.</summary>
+    internal void SetPeerMtu(int bytes)
+    {
+        for (var node = 0; node < Count; node++)
+        {
+            Ip("link", "set", PeerCable(node), "mtu", $"{bytes}");
+            Ip("-n", Name(node), "link", "set", "eth0", "mtu", $"{bytes}");
+        }
+    }
+
     private void Make()
     {
         // A switch for each group there can be, and one for clients, which has our own address.
