@@ -1,9 +1,12 @@
+using HarmonyDB.Faults;
 using HarmonyDB.Faults.Applications;
 using HarmonyDB.Faults.BitFlips;
 using HarmonyDB.Faults.ClockSteps;
 using HarmonyDB.Faults.Collections;
 using HarmonyDB.Faults.CrashImages;
 using HarmonyDB.Faults.Dataless;
+using HarmonyDB.Faults.Day;
+using HarmonyDB.Faults.Day.Shop;
 using HarmonyDB.Faults.DiskFull;
 using HarmonyDB.Faults.DiskStall;
 using HarmonyDB.Faults.FlushOrder;
@@ -29,6 +32,11 @@ using HarmonyDB.Testing;
 const string Usage = """
     usage: HarmonyDB.Faults VERB [OPTION VALUE] ...
 
+      day           an application with every feature and default settings goes through planned operations and faults;
+                    no data may be wrong, and no call may fail in a planned operation (needs root, iproute2 and cc)
+                    --minutes N (one short round)  --store-mib N (16; 1024 with --minutes)  --seed N (random)
+                    --round-trip-ms N (2)  --flush-ms N (2)  --only NAME,NAME (all): restart, scale, volume,
+                    defragment, certificates, kill, bucket, slow-disks, freeze, cut, down, partition
       kill-leader   kills the leader repeatedly under load; no acknowledged write may be lost
                     --rounds N (10)  --nodes N (3)  --writers N (8)  --seed N (random)
       kills         kills one, two or all members under load; no write may be lost and no read be stale
@@ -61,7 +69,7 @@ const string Usage = """
       membership    members join, vote, lead, leave and are replaced under load; no acknowledged write may be lost
                     --rounds N (10)  --writers N (8)
       dataless      a node without data works on while the leader is killed or stopped; no caller may see an error
-                    --rounds N (50)
+                    --rounds N (50)  --seed N (random)
       journal       sharded actors and a projection under kills, pauses and partitions; no event may be lost,
                     repeated or skipped
                     --rounds N (30)  --seed N (random)
@@ -81,13 +89,15 @@ const string Usage = """
                     --rounds N (9)  --splits N (1) more without a quorum  --nodes N (5), 3 with data  --seed N (random)
       blocked-pool  tasks block the leader's thread pool for 3 s; there must be no election
                     --rounds N (10)  --tasks N (64)  --min-pool-threads N|off (the default setting)
-                    --transport sockets|dotnetty (sockets)
+                    --transport sockets|dotnetty (by the seed)  --seed N (random)
       upgrade       replaces servers of earlier releases one by one under clients, with leader kills and a rollback;
                     then the nodes of a sharded application, one of them without data
                     --release 0.1.0|0.2.0|0.3.0|0.4.0|all (all)  --seed N (random)
       system-calls  compares the system calls of log and store with the simulated disk's record (needs strace)
       flush-order   proves from a trace of system calls that every acknowledged write was flushed first
                     --writers N (64)  --writes N (2000)
+
+    Applications use DotNetty with an even seed, and sockets with an odd one.
 
     On a simulated disk; a case that fails is printed with the options that repeat it alone:
 
@@ -122,12 +132,18 @@ try
     var arguments = new Arguments(
         args,
         "--splits", "--tasks", "--min-pool-threads", "--transport", "--settings",
+        "--only", "--store-mib", "--round-trip-ms", "--flush-ms",
         "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses",
         "--longest", "--cuts", "--file-system", "--folder", "--seconds",
         "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image", "--release");
     var seed = arguments.Number("--seed", Random.Shared.Next(), 0, int.MaxValue);
+    string transport = arguments.Text("--transport", Transports.Of(seed));
     switch (arguments.Verb)
     {
+        case "day":
+            return await DayRun.RunAsync(DayOptions.Parse(arguments, seed), stopping.Token);
+        case ShopHost.Verb:
+            return await ShopHost.RunAsync(arguments.Text("--settings", ""));
         case "kill-leader":
             var options = new KillLeaderOptions(
                 arguments.Number("--rounds", 10, 1, 10_000),
@@ -166,7 +182,7 @@ try
             return await MembershipProgram.RunAsync(
                 arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
         case "dataless":
-            return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), stopping.Token);
+            return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), seed, stopping.Token);
         case "journal":
             return await JournalRun.RunAsync(arguments.Number("--rounds", 30, 1, 1_000), seed, stopping.Token);
         case JournalNode.Verb:
@@ -175,6 +191,7 @@ try
                 arguments.Number("--nodes", 0, 0, JournalNode.Members),
                 arguments.Text("--case", "") == "founder",
                 arguments.Text("--folder", ""),
+                transport,
                 seed);
         case "collections":
             return await CollectionsRun.RunAsync(arguments.Number("--rounds", 20, 1, 1_000), seed, stopping.Token);
@@ -186,7 +203,8 @@ try
         case "lifecycle":
             return await LifecycleRun.RunAsync(arguments.Number("--rounds", 35, 1, 1_000), seed, stopping.Token);
         case LifecycleNode.Verb:
-            return await LifecycleNode.RunAsync(arguments.Text("--members", ""), arguments.Text("--folder", ""), seed);
+            return await LifecycleNode.RunAsync(
+                arguments.Text("--members", ""), arguments.Text("--folder", ""), transport, seed);
         case "large-entries":
             return await LargeEntriesRun.RunAsync(
                 arguments.Number("--count", 5_000_000, 1_000, 100_000_000), stopping.Token);
@@ -203,7 +221,7 @@ try
                 arguments.Number("--rounds", 10, 1, 1_000),
                 arguments.Number("--tasks", 64, 1, 1_000),
                 arguments.Options.GetValueOrDefault("--min-pool-threads"),
-                arguments.Options.GetValueOrDefault("--transport", "sockets"));
+                transport);
         case Application.Verb:
             return await Application.RunAsync(arguments.Text("--settings", ""));
         case "upgrade":

@@ -54,8 +54,7 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
     private static AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka, NodeSettings settings)
     {
         var lease = new HarmonyLeaseOption();
-        akka.AddHocon("harmony.transport = sockets", HoconAddMode.Append)
-            .WithRemoting(settings.Host, settings.Port)
+        akka.WithRemoting(settings.Host, settings.Port)
             .WithClustering(new()
             {
                 SeedNodes = settings.Seeds,

@@ -33,8 +33,9 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
         }
 
         var ledger = new Ledger();
+        string hocon = $"{Settings}\nharmony.transport = {Transports.Of(seed)}";
         using (var network = NetworkNamespaces.Create(nodes))
-        using (var cluster = new ApplicationCluster(network, Settings, ledger.Add))
+        using (var cluster = new ApplicationCluster(network, hocon, ledger.Add))
         {
             await new LeasesRun(network, cluster, ledger, new Random(seed)).RunAsync(rounds, splits);
         }

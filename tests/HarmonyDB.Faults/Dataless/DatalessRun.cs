@@ -22,16 +22,16 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
     private long _followed;
     private long _scans;
 
-    public static async Task<int> RunAsync(int rounds, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(int rounds, int seed, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"dataless: the leader is killed or stopped {rounds} times");
+        Console.WriteLine($"dataless: the leader is killed or stopped {rounds} times, seed {seed}");
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions());
         await cluster.StartAsync(cancellationToken);
         IEnumerable<string> members =
             cluster.Nodes.Select(n => $$"""{ name = {{n.Name}}, raft-address = "{{cluster.RaftAddress(n)}}" }""");
         using var system = ActorSystem.Create("harmony", HarmonyConfig.ForRemoting(HarmonyConfig.Parse($$"""
             harmony.cluster.members = [{{string.Join(", ", members)}}]
-            harmony.transport = sockets
+            harmony.transport = {{Transports.Of(seed)}}
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }
             """)));

@@ -55,7 +55,7 @@ internal static class JournalNode
         }
         """;
 
-    private const string DatabaseSettings = "transport = sockets, log.segment-bytes = 4MiB";
+    private const string DatabaseSettings = "log.segment-bytes = 4MiB";
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
@@ -64,14 +64,16 @@ internal static class JournalNode
     /// <param name="index">Which of them this is.</param>
     /// <param name="isFounder">Whether it forms a new Akka.Cluster.</param>
     /// <param name="directory">Its data directory.</param>
+    /// <param name="transport">The value of <c>harmony.transport</c>.</param>
     /// <param name="seed">Different for each start of a node.</param>
-    public static async Task<int> RunAsync(string[] addresses, int index, bool isFounder, string directory, int seed)
+    public static async Task<int> RunAsync(
+        string[] addresses, int index, bool isFounder, string directory, string transport, int seed)
     {
         string[] seeds =
             [.. addresses.Where((_, i) => i == index == isFounder).Select(address => $"akka.tcp://faults@{address}")];
         var cluster = new ClusterOptions { SeedNodes = seeds, Roles = [index < Members ? "harmony" : "web"] };
         using IHost host = await ApplicationHost.StartAsync("faults", Settings, akka => akka
-            .WithJournalNode(addresses[index], cluster, directory)
+            .WithJournalNode(addresses[index], cluster, directory, transport)
             .WithHarmonyProjection(_ => new HashChain { Tag = Tag })
             .WithShardRegion<Entity>(
                 "entities",
@@ -95,10 +97,14 @@ internal static class JournalNode
 
     /// <summary>Adds remoting at <c>host:port</c>, Akka.Cluster, the database and its persistence plugins.</summary>
     public static AkkaConfigurationBuilder WithJournalNode(
-        this AkkaConfigurationBuilder akka, string address, ClusterOptions cluster, string directory) => akka
+        this AkkaConfigurationBuilder akka,
+        string address,
+        ClusterOptions cluster,
+        string directory,
+        string transport) => akka
         .WithRemoting(address.Split(':')[0], int.Parse(address.Split(':')[1], provider: null))
         .WithClustering(cluster)
-        .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, DatabaseSettings))
+        .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, $"{DatabaseSettings}, transport = {transport}"))
         .WithHarmonyPersistence();
 
     /// <summary>Prints a report for <see cref="JournalProcess"/>.</summary>

@@ -246,6 +246,9 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
             "--case", isFounder ? "founder" : "joiner",
             "--folder", Path.Combine(_root, $"{index}"),
             "--seed", $"{(seed % 100_000 * 10_000) + ++_starts}",
+
+            // The nodes of earlier releases have a fixed transport.
+            .. _programs[index] == CurrentProgram ? ["--transport", Transports.Of(seed)] : Array.Empty<string>(),
         ];
         JournalProcess started = _nodes[index] = new JournalProcess(command, _history.Record);
         if (_isWriting)

@@ -36,7 +36,7 @@ internal sealed class Deployment(LifecycleHistory history, int seed, Cancellatio
     /// <summary>A new pod, which is not started yet.</summary>
     public Pod Create()
     {
-        _created.Add(new Pod($"p{_created.Count + 1}", Root));
+        _created.Add(new Pod($"p{_created.Count + 1}", Root, Transports.Of(seed)));
         return _created[^1];
     }
 

@@ -34,8 +34,9 @@ internal sealed class LifecycleNode(IServiceProvider services)
     /// <summary>Runs a node until it is stopped, downed, or its input closes.</summary>
     /// <param name="address">Its <c>host:port</c>.</param>
     /// <param name="directory">Its data directory.</param>
+    /// <param name="transport">The value of <c>harmony.transport</c>.</param>
     /// <param name="seed">Different for each start of a node.</param>
-    public static async Task<int> RunAsync(string address, string directory, int seed)
+    public static async Task<int> RunAsync(string address, string directory, string transport, int seed)
     {
         using IHost host = await ApplicationHost.StartAsync("faults", JournalNode.Settings, Configure, Log);
         new LifecycleNode(host.Services).Start(seed);
@@ -43,7 +44,7 @@ internal sealed class LifecycleNode(IServiceProvider services)
         return Environment.ExitCode;
 
         AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka) => akka
-            .WithJournalNode(address, new() { Roles = ["harmony"] }, directory)
+            .WithJournalNode(address, new() { Roles = ["harmony"] }, directory, transport)
             .WithShardRegion<Entity>(
                 "entities",
                 id => Props.Create(() => new Entity(id)),

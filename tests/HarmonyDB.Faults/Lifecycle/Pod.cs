@@ -4,7 +4,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Lifecycle;
 
 /// <summary>A place for a <see cref="LifecycleNode"/>: a data directory, an address, and the process on them.</summary>
-internal sealed class Pod(string name, string root) : IDisposable
+internal sealed class Pod(string name, string root, string transport) : IDisposable
 {
     private volatile string _health = "unknown";
 
@@ -32,7 +32,7 @@ internal sealed class Pod(string name, string root) : IDisposable
         string[] command =
         [
             "dotnet", typeof(Pod).Assembly.Location, LifecycleNode.Verb,
-            "--members", Address, "--folder", DataDirectory, "--seed", $"{seed}",
+            "--members", Address, "--folder", DataDirectory, "--transport", transport, "--seed", $"{seed}",
         ];
         string log = $"{DataDirectory}.log";
         File.AppendAllText(log, $"[{DateTime.Now:HH:mm:ss.fff}] ---- start at {Address}\n");

@@ -1,0 +1,61 @@
+using System.Collections.Concurrent;
+using HarmonyDB.Faults.Day.Shop;
+
+namespace HarmonyDB.Faults.Day;
+
+/// <summary>Compares the shop's data with what its customers sent and were told. Thread-safe.</summary>
+internal sealed class Audit
+{
+    // A crash can hold a job up for its claim of 30 s, and two faults can follow each other.
+    private const int MaxJobGapSeconds = 120;
+
+    private readonly ConcurrentQueue<Deposit> _sent = [];
+    private readonly ConcurrentQueue<Receipt> _receipts = [];
+
+    public void Add(DepositSent sent) => _sent.Enqueue(new Deposit(sent.Account, sent.Amount));
+
+    public void Add(Receipt receipt) => _receipts.Enqueue(receipt);
+
+    /// <param name="books">The data.</param>
+    /// <param name="closedAt">When the load ended, in Unix seconds.</param>
+    public string[] Violations(Books books, long closedAt)
+    {
+        Receipt[] stored = [.. books.Journal.GroupBy(deposit => deposit.Account).SelectMany(Replay)];
+        var sums = books.Journal.GroupBy(d => d.Account).ToDictionary(all => all.Key, all => all.Sum(d => d.Amount));
+        var reminders = books.Journal.Where(d => d.NeedsReminder())
+            .Select(deposit => KeyValuePair.Create(deposit.Amount, deposit.Account));
+        IEnumerable<long> jobGaps = books.JobRuns.Zip([.. books.JobRuns.Skip(1), closedAt], (run, next) => next - run);
+        string?[] findings =
+        [
+            _receipts.IsEmpty ? "No deposit was acknowledged." : null,
+            Any("Acknowledged deposits are not in the journal", _receipts.Except(stored)),
+            Any("Events were never sent", books.Journal.Except(_sent)),
+            Any("Events are repeated", books.Journal.CountBy(deposit => deposit).Where(count => count.Value > 1)),
+            Any("The read model differs from the journal", Difference(books.Balances, sums)),
+            Any("The worker's sums differ from the journal", Difference(books.Posted, sums)),
+            Any("The reminders differ from the journal", Difference(books.Reminded, reminders)),
+            Any("The index differs from its dictionary", Difference(books.Indexed, books.Visits)),
+            Any("The watch differs from its dictionary", Difference(books.Watched, books.Visits)),
+            books.Queued > 0 ? $"The outbox still has {books.Queued} items." : null,
+            books.JobRuns is [] ? "The job never ran." : null,
+            Any("The job paused for too many seconds", jobGaps.Where(gap => gap > MaxJobGapSeconds)),
+        ];
+        return [.. findings.OfType<string>()];
+    }
+
+    private static IEnumerable<Receipt> Replay(IEnumerable<Deposit> events)
+    {
+        long sequenceNr = 0, balance = 0;
+        foreach ((string account, long amount) in events)
+        {
+            balance += amount;
+            yield return new Receipt(account, ++sequenceNr, amount, balance);
+        }
+    }
+
+    private static IEnumerable<T> Difference<T>(IEnumerable<T> one, IEnumerable<T> other) =>
+        one.Except(other).Concat(other.Except(one));
+
+    private static string? Any<T>(string what, IEnumerable<T> cases) =>
+        cases.ToArray() is [var first, ..] all ? $"{what}: {all.Length} cases, such as {first}." : null;
+}

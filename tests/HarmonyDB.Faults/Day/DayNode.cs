@@ -1,0 +1,148 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using HarmonyDB.Faults.Day.Shop;
+using HarmonyDB.Testing;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace HarmonyDB.Faults.Day;
+
+/// <summary>The process of one <see cref="ShopHost"/>, through all its restarts, and what it has reported.</summary>
+internal sealed class DayNode(
+    int index, ShopSettings settings, IReadOnlyList<string> wrapper, Timeline timeline, Audit audit) : IDisposable
+{
+    private readonly ConcurrentDictionary<string, CommandEnded> _replies = new();
+    private readonly TextWriter _log =
+        TextWriter.Synchronized(new StreamWriter($"{settings.DataDirectory}.log") { AutoFlush = true });
+
+    private volatile ShopStatus? _status;
+    private int _logLines;
+    private int _calls;
+
+    public int Index => index;
+
+    public string Name => settings.Name;
+
+    public ShopSettings Settings => settings;
+
+    /// <summary>Its last start; null before the first.</summary>
+    public ChildProcess? Process { get; private set; }
+
+    public bool IsRunning => Process is { IsRunning: true };
+
+    /// <summary>The latest status of this start; null before the first.</summary>
+    public ShopStatus? Status => _status;
+
+    public bool IsReady => IsRunning && Status is { Health: not HealthStatus.Unhealthy };
+
+    /// <summary>Whether this start has been given load.</summary>
+    public bool IsAdmitted { get; private set; }
+
+    public int LogLines => _logLines;
+
+    /// <summary>How many of its database calls have succeeded.</summary>
+    public int Calls => _calls;
+
+    public void Start(int seed, bool isAlone)
+    {
+        Process?.Dispose();
+        (_status, IsAdmitted) = (null, false);
+        Log("---- start");
+        string json = JsonSerializer.Serialize(
+            settings with { Seed = seed, SeedHosts = isAlone ? [settings.Host] : settings.SeedHosts });
+        string[] command =
+            [.. wrapper, "dotnet", typeof(ShopHost).Assembly.Location, ShopHost.Verb, "--settings", json];
+        Process = new ChildProcess(command, new()
+        {
+            OnLine = Received,
+
+            // Five nodes share one machine, so they spin and recompile less. The first recompiles as usual, since late
+            // compilation would look like a growth of its memory.
+            Environment =
+            {
+                ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+                ["DOTNET_TieredPGO"] = "0",
+                ["DOTNET_TC_CallCountThreshold"] = index == 0 ? null : "0x1000",
+            },
+        });
+    }
+
+    public void Admit()
+    {
+        IsAdmitted = true;
+        Send("admit");
+    }
+
+    public void Send(string command)
+    {
+        _replies.TryRemove(command, out _);
+        Process!.Send(command);
+    }
+
+    public CommandEnded? ReplyTo(string command) => _replies.GetValueOrDefault(command);
+
+    public void Wipe()
+    {
+        if (Directory.Exists(settings.DataDirectory))
+        {
+            Directory.Delete(settings.DataDirectory, recursive: true);
+        }
+    }
+
+    public void Dispose()
+    {
+        Process?.Dispose();
+        _log.Dispose();
+    }
+
+    public override string ToString() => $"{Name}: {Status?.NodesUp} nodes up, {Status?.Health} {Status?.Reason}";
+
+    private void Received(string line)
+    {
+        switch (line is ['{', '"', '$', .., '}'] ? JsonSerializer.Deserialize<ShopReport>(line) : null)
+        {
+            case CallEnded call:
+                timeline.Add(Name, call);
+                _calls += call is { IsRequest: false, Error: null } ? 1 : 0;
+                break;
+            case DepositSent sent:
+                audit.Add(sent);
+                break;
+            case Receipt receipt:
+                audit.Add(receipt);
+                break;
+            case WrongData wrong:
+                timeline.Fail($"{Name}: {wrong.Text}");
+                break;
+            case CommandEnded reply:
+                _replies[reply.Command] = reply;
+                break;
+            case ShopStatus status:
+                if (status.Health != _status?.Health)
+                {
+                    Log($"---- {status.Health} {status.Reason}");
+                }
+
+                _status = status;
+                break;
+            default:
+                Interlocked.Increment(ref _logLines);
+                Log(line);
+                CheckLog(line);
+                break;
+        }
+    }
+
+    // Akka.Remote logs errors whenever a peer stops, so only the database's own errors count.
+    private void CheckLog(string line)
+    {
+        bool isError = line.StartsWith("fail: HarmonyDB", StringComparison.Ordinal)
+            || line.StartsWith("crit: ", StringComparison.Ordinal);
+        if ((isError && timeline.Phases[^1].Kind == PhaseKind.Planned)
+            || line.StartsWith("Unhandled exception", StringComparison.Ordinal))
+        {
+            timeline.Fail($"{Name} logged: {line[..Math.Min(line.Length, 400)]}");
+        }
+    }
+
+    private void Log(string line) => _log.WriteLine($"[{DateTime.Now:HH:mm:ss.fff}] {line}");
+}

@@ -1,0 +1,27 @@
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Faults.Day.Shop;
+
+/// <summary>The shop's collections.</summary>
+internal static class Schema
+{
+    /// <summary>The read model: the sum of each account's deposits.</summary>
+    public static readonly DictionaryDefinition<string, long> Balances = new("balances");
+
+    /// <summary>The outbox, with an item for each deposit.</summary>
+    public static readonly QueueDefinition<Deposit> Postings = new("postings");
+
+    /// <summary>The same sums as in the read model, kept by the outbox's worker.</summary>
+    public static readonly DictionaryDefinition<string, long> Posted = new("posted");
+
+    /// <summary>The account of each amount whose reminder has fired.</summary>
+    public static readonly DictionaryDefinition<long, string> Reminded = new("reminded");
+
+    /// <summary>The accounts that the job counted, by its due time in Unix seconds.</summary>
+    public static readonly DictionaryDefinition<long, long> JobRuns = new("job-runs");
+
+    /// <summary>A counter for each start of a node.</summary>
+    public static readonly DictionaryDefinition<string, long> Visits = new("visits");
+
+    public static readonly IndexDefinition<long, long> VisitsByCount = new(Visits, "count", count => count);
+}
