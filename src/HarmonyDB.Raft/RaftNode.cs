@@ -389,6 +389,21 @@ public sealed partial class RaftNode
     public void SnapshotFailed(MemberId peer) => _behavior.SnapshotFailed(peer);
 
     /// <summary>
+    /// Replaces a peer's request of <see cref="Ready.LogReads"/> by one of <see cref="Ready.SnapshotsToSend"/>, for
+    /// all that is applied. A host calls it when a snapshot costs less than the entries. If the snapshot fails, the
+    /// entries are requested again.
+    /// </summary>
+    /// <param name="request">The request, before <see cref="EntriesRead"/> has responded to it.</param>
+    /// <returns>
+    /// False if nothing changed: the request is obsolete, its entries are not applied, or the peer can get no snapshot.
+    /// </returns>
+    public bool TryPreferSnapshot(LogRead request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        return _behavior.TryPreferSnapshot(request);
+    }
+
+    /// <summary>
     /// Responds to a request of <see cref="Ready.LogReads"/>. One that is no longer of interest is ignored.
     /// </summary>
     /// <param name="request">The request.</param>

@@ -23,6 +23,8 @@ internal static class Scripts
             LogSegmentBytes = 72 << 10,
             RetainLogBytes = compacts ? 0 : long.MaxValue,
             RetainLogForFollowersBytes = 0,
+            HasAutoRetention = false,
+            SnapshotOverheadBytes = long.MaxValue,
         };
         var simulation = new ClusterSimulation(settings, new Trace(SeedRun.LastEvents));
         simulation.BeginOperations();

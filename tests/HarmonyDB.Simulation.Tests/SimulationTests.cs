@@ -79,6 +79,25 @@ public sealed class SimulationTests
         Assert.InRange(results.Sum(result => result.Faults[FaultKind.Snapshot]), 1, long.MaxValue);
     }
 
+    [Fact]
+    public void LogsAreKeptWhole_SnapshotsAreSentByChoice()
+    {
+        long installed = 0;
+        foreach (SeedSettings settings in Enumerable.Range(1, 400)
+            .Select(seed => SeedSettings.Draw((ulong)seed, 3, Duration, Canary.None))
+            .Where(drawn => drawn.SnapshotOverheadBytes < 0 && !drawn.Faults.Contains(FaultKind.FullDisk))
+            .Where(drawn => drawn.Raft.MaximumTailBytes <= 64 << 10)
+            .Take(6))
+        {
+            (SeedResult? result, string? failure) =
+                SeedRun.Run(settings with { RetainLogBytes = long.MaxValue, HasAutoRetention = false });
+            Assert.True(result is not null, $"seed {settings.Seed}: {failure}");
+            installed += result.Faults[FaultKind.Snapshot];
+        }
+
+        Assert.InRange(installed, 2, long.MaxValue);
+    }
+
     [Theory]
     [MemberData(nameof(Canaries))]
     public void M2_DeliberateDefect_IsFound(string canary)

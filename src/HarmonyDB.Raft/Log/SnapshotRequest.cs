@@ -7,6 +7,7 @@ namespace HarmonyDB.Raft;
 /// heartbeats. When the peer's host has the whole snapshot, it passes the matching
 /// <see cref="Messages.InstallSnapshot"/> to its node.
 /// </summary>
+/// <remarks>The host can also cause one with <see cref="RaftNode.TryPreferSnapshot"/>.</remarks>
 /// <param name="Peer">The peer that needs it.</param>
 /// <param name="MinimumIndex">
 /// The least index that a snapshot must reach, or the log could not continue from it.

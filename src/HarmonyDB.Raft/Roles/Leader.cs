@@ -226,6 +226,9 @@ internal sealed class Leader : RoleBehavior
     public override void SnapshotSent(MemberId peer, LogIndex index) => _replication.Find(peer)?.SnapshotSent(index);
 
     /// <inheritdoc/>
+    public override bool TryPreferSnapshot(LogRead request) => _replication.TryPreferSnapshot(request);
+
+    /// <inheritdoc/>
     public override void SnapshotFailed(MemberId peer) => _replication.Find(peer)?.SnapshotFailed();
 
     /// <inheritdoc/>

@@ -162,6 +162,18 @@ internal sealed class Replication(RaftNode node)
         IsDue |= entries.Count > 0;
     }
 
+    /// <summary>Requests a snapshot in place of the entries that are being read back for a peer.</summary>
+    public bool TryPreferSnapshot(LogRead request)
+    {
+        if (Find(request.Peer) is not { } peer || peer.PendingRead?.Id != request.Id
+            || peer.Next > request.From || request.From > node.Applied)
+        {
+            return false;
+        }
+        RequestSnapshot(peer, node.Applied);
+        return peer.State == ProgressState.Snapshot;
+    }
+
     /// <summary>Sends what can be sent now.</summary>
     public void Send()
     {
@@ -212,7 +224,7 @@ internal sealed class Replication(RaftNode node)
         }
         if (peer.Next < Log.FirstIndex)
         {
-            RequestSnapshot(peer);
+            RequestSnapshot(peer, Log.FirstIndex.Previous);
             return false;
         }
         var allowance = peer.Allowance(node.Options);
@@ -258,12 +270,12 @@ internal sealed class Replication(RaftNode node)
 
     // A removed member needs no snapshot; it learns of its removal when it requests votes. A peer with an unanswered
     // probe gets none until it responds.
-    private void RequestSnapshot(Progress peer)
+    private void RequestSnapshot(Progress peer, LogIndex minimum)
     {
         if (peer.RemovedAt == LogIndex.Zero && !peer.IsProbeSent)
         {
-            peer.AwaitSnapshot();
-            node.Outbox.Request(new SnapshotRequest(peer.Member, Log.FirstIndex.Previous, node.Term));
+            peer.AwaitSnapshot(minimum);
+            node.Outbox.Request(new SnapshotRequest(peer.Member, minimum, node.Term));
         }
     }
 

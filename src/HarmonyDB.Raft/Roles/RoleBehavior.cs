@@ -103,6 +103,9 @@ internal abstract class RoleBehavior(RaftNode node)
     {
     }
 
+    /// <summary>The host would rather send a snapshot than these entries.</summary>
+    public virtual bool TryPreferSnapshot(LogRead request) => false;
+
     /// <summary>A peer did not get a snapshot.</summary>
     public virtual void SnapshotFailed(MemberId peer)
     {

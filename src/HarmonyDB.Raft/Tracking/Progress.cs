@@ -9,6 +9,7 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
 {
     private readonly OutstandingEntries _inflight = new();
     private LogIndex _sentCommit;
+    private LogIndex _snapshotMinimum;
     private bool _isInstalling;
     private bool _hasLostEntries;
 
@@ -126,9 +127,11 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         _hasLostEntries &= match < Match;
         Match = LogIndex.Max(Match, match);
         Next = LogIndex.Max(Next, Match.Next);
-        // A peer that waits for a snapshot resumes as soon as the log can continue from its position, however it got
-        // there. A peer that is installing one may still respond to earlier messages.
-        var isBehind = State == ProgressState.Snapshot ? match.Next < firstIndex : _isInstalling && match.Next < Next;
+        // A peer that waits for a snapshot resumes once it has what was requested and the log can continue, however it
+        // got there. A peer that is installing one may still respond to earlier messages.
+        var isBehind = State == ProgressState.Snapshot
+            ? match < _snapshotMinimum || match.Next < firstIndex
+            : _isInstalling && match.Next < Next;
         if (!IsReplicating && match >= Match && !isBehind)
         {
             State = ProgressState.Replicate;
@@ -186,9 +189,10 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// <summary>A message of this term came from the peer.</summary>
     public void Heard(TimeSpan now) => HeardAt = now;
 
-    /// <summary>The peer needs a snapshot.</summary>
-    public void AwaitSnapshot()
+    /// <summary>The peer needs a snapshot that reaches at least this index.</summary>
+    public void AwaitSnapshot(LogIndex minimum)
     {
+        _snapshotMinimum = minimum;
         Probe(Next);
         State = ProgressState.Snapshot;
         PendingRead = null;
@@ -210,12 +214,13 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         }
     }
 
-    /// <summary>The peer did not get the snapshot. It is requested again when the peer next responds.</summary>
+    /// <summary>The peer did not get the snapshot. It gets entries or another when it next responds.</summary>
     public void SnapshotFailed()
     {
         if (State == ProgressState.Snapshot)
         {
-            Probe(Match.Next);
+            // Not from Match, which is zero under a new leader: the log may still reach back to where the peer is.
+            Probe(Next);
             IsProbeSent = true;
         }
     }

@@ -80,6 +80,19 @@ internal sealed class Segment : IDisposable
         }
     }
 
+    public long BytesBetween(ulong fromIndex, ulong toIndexExclusive)
+    {
+        var first = Math.Max(fromIndex, FirstEntry);
+        var end = Math.Min(toIndexExclusive, FirstEntry + (ulong)EntryCount);
+        if (first >= end)
+        {
+            return 0;
+        }
+
+        var (lastOffset, lastBytes) = Locate(end - 1);
+        return lastOffset + lastBytes - Locate(first).Offset;
+    }
+
     public void Dispose()
     {
         File.Dispose();

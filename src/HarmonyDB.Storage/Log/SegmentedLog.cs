@@ -282,6 +282,15 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
+    /// The bytes that a range of entries takes in the files, with the records between them. It reads nothing, and
+    /// indexes outside the log count as empty.
+    /// </summary>
+    /// <param name="fromIndex">The first entry.</param>
+    /// <param name="toIndexExclusive">The index after the last entry.</param>
+    public long BytesBetween(ulong fromIndex, ulong toIndexExclusive) =>
+        _index.Segments.Sum(segment => segment.BytesBetween(fromIndex, toIndexExclusive));
+
+    /// <summary>
     /// Deletes segments of which no entry is needed any more, and the directory entries durably. The hard state stays.
     /// </summary>
     /// <param name="firstIndexToKeep">

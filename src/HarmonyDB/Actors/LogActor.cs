@@ -47,7 +47,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
             _gathering = false;
             FlushGathered();
         });
-        Receive<ReadLogEffect>(read => Sender.Tell(new LogRangeRead(read.Request, _log.Read(read.Request))));
+        Receive<ReadLogEffect>(read => Sender.Tell(new LogRangeRead(
+            read.Request, _log.Read(read.Request), _log.MeasureCatchUp(read, files, archive?.Invoke()))));
         Receive<ReadKeptEntries>(read => Sender.Tell(new LogRangeRead(
             read.Request, read.Request.From.Value < files.Log.FirstIndex ? [] : _log.Read(read.Request))));
         Receive<TruncateLogEffect>(truncate =>
@@ -161,7 +162,9 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         // A deletion flushes them anyway, and is slow.
         FlushGathered();
         LogIndex? first = null;
-        _meter.Time("compaction of the log", () => first = _log.Truncate(truncate, archive));
+        var budget = LogBudget.Measure(_files);
+        _meter.Time(
+            "compaction of the log", () => first = _log.Truncate(budget.Limit(truncate), budget.Limit(archive)));
         if (!_log.HasReleasedEntries)
         {
             _heldBack = null;

@@ -133,7 +133,7 @@ internal sealed class RaftActor : ReceiveActor
         On<PeerFrame>(FromPeer);
         On<EntriesApplied>(Applied);
         AcceptHandshakeTimeAndLog();
-        On<LogRangeRead>(read => _replica.LogRangeRead(read.Request, read.Entries));
+        On<LogRangeRead>(read => _replica.LogRangeRead(read.Request, read.Entries, read.Cost));
         On<LogTruncated>(truncated => _replica.LogTruncated(truncated.FirstIndex));
         On<StoreCheckpointed>(done => _replica.StoreCheckpointed(done.OlderDurable, done.IsLogReleased));
         On<SnapshotChunk>(FromPeer);

@@ -82,10 +82,15 @@ public sealed partial record HarmonySettings
     internal ArchiveOptions? Archive { get; init; }
 
     /// <summary>The size below which the log is not truncated, in bytes.</summary>
+    /// <remarks>With <c>auto</c> this is the upper bound: a small store or volume retains less.</remarks>
     public required long LogRetainBytes { get; init; }
 
     /// <summary>The size in bytes up to which the log keeps entries that a live follower lacks.</summary>
+    /// <remarks>With <c>auto</c> this is the upper bound: a small volume retains less.</remarks>
     public required long LogRetainForFollowersBytes { get; init; }
+
+    /// <summary>Which of those two sizes are <c>auto</c>.</summary>
+    internal AutoRetention AutoRetention { get; init; }
 
     /// <summary>How long a log write or flush may take before it is logged and counted as a stall.</summary>
     public required TimeSpan LogStallThreshold { get; init; }
@@ -168,6 +173,8 @@ public sealed partial record HarmonySettings
             .. members.Select(m => m.Name == name && m.ClientUrls.Count == 0 ? m with { ClientUrls = clientUrls } : m),
         ];
         MemberSettings self = CheckMembers(reader, name, members);
+        long? retained = reader.BytesOrAuto("harmony.log.retain-bytes", 1 << 20, long.MaxValue);
+        long? forFollowers = reader.BytesOrAuto("harmony.log.retain-for-followers-bytes", 1 << 20, long.MaxValue);
         var settings = new HarmonySettings
         {
             Name = name,
@@ -191,8 +198,9 @@ public sealed partial record HarmonySettings
             HashCheck = HashCheckSettings.From(reader),
             Raft = RaftSettings.From(reader),
             LogSegmentBytes = reader.Bytes("harmony.log.segment-bytes", 64 << 10, 1 << 30),
-            LogRetainBytes = reader.Bytes("harmony.log.retain-bytes", 1 << 20, long.MaxValue),
-            LogRetainForFollowersBytes = reader.Bytes("harmony.log.retain-for-followers-bytes", 1 << 20, long.MaxValue),
+            LogRetainBytes = retained ?? (1L << 30),
+            LogRetainForFollowersBytes = forFollowers ?? (4L << 30),
+            AutoRetention = new AutoRetention(ForAll: retained is null, ForFollowers: forFollowers is null),
             LogStallThreshold = reader.Duration(
                 "harmony.log.stall-threshold", 10 * Millisecond, TimeSpan.FromMinutes(10)),
             SlowOperationThreshold = reader.DurationOrOff(
@@ -259,6 +267,7 @@ public sealed partial record HarmonySettings
     {
         RetainLogBytes = LogRetainBytes,
         RetainLogForFollowersBytes = LogRetainForFollowersBytes,
+        AutoRetention = AutoRetention,
         AutoUpgrade = AutoUpgrade,
         Joins = Joins,
         RestoresIfEmpty = Archive is { RestoreIfEmpty: true },

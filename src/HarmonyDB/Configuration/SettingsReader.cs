@@ -118,6 +118,10 @@ internal sealed class SettingsReader
         maximum,
         FormatBytes);
 
+    /// <summary>A size; null for <c>auto</c>.</summary>
+    public long? BytesOrAuto(string path, long minimum, long maximum) =>
+        Text(path) == "auto" ? null : Bytes(path, minimum, maximum);
+
     public TimeSpan Duration(string path, TimeSpan minimum, TimeSpan maximum)
     {
         long? ticks = Parse(path, SettingValues.ParseTicks, "a duration such as 250ms, 1.5s, 5m, 1h30m or 7d");

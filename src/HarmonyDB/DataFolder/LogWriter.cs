@@ -114,6 +114,14 @@ internal sealed class LogWriter
             r => new Entry(new LogIndex(r.Index), new Term(r.Term), (EntryKind)r.Kind, r.Payload));
     }
 
+    /// <summary>Measures what the peer of a read lacks; null if no snapshot should replace those entries.</summary>
+    /// <remarks>A snapshot leaves its receiver without the entries that a failing archive may need from it.</remarks>
+    public CatchUpCost? MeasureCatchUp(ReadLogEffect read, NodeFiles files, LogHold? archive = null) =>
+        read.Request.Peer.IsNone || archive is { IsFailing: true }
+            ? null
+            : new CatchUpCost(
+                _log.BytesBetween(read.Request.From.Value, read.Applied.Next.Value), files.MeasureSpace().UsedBytes);
+
     /// <summary>
     /// Ends the current segment, and exempts the entries so far from <see cref="TruncateLogEffect.RetainBytes"/>. They
     /// stay only while the store, a follower or the archive needs them.
@@ -259,4 +267,8 @@ internal sealed class LogWriter
 }
 
 /// <summary>The entries from an index on are kept, until the log has reached a size.</summary>
-internal sealed record LogHold(ulong From, long MaxBytes);
+internal sealed record LogHold(ulong From, long MaxBytes)
+{
+    /// <summary>Whether the archive has a fault, so that the entries may wait for long.</summary>
+    public bool IsFailing { get; init; }
+}

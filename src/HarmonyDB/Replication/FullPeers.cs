@@ -18,6 +18,9 @@ internal sealed class FullPeers(TimeSpan activeFor)
     /// <summary>Whether any follower has reported a full disk.</summary>
     public bool Any => _full.Count > 0;
 
+    /// <summary>Whether this follower has reported a full disk.</summary>
+    public bool Contains(MemberId member) => _full.ContainsKey(member);
+
     /// <summary>Raft has processed a peer's frame.</summary>
     public void Heard(PeerFrame frame, RaftNode node, TimeSpan now)
     {

@@ -154,6 +154,7 @@ internal sealed partial class Replica
         {
             FollowersNeedFrom = LogIndex.Min(_truncatedTo, FollowersNeedFrom(node)),
             FollowersRetainBytes = _space.IsFull && !_keepsLogOnFullDisk ? 0 : _options.RetainLogForFollowersBytes,
+            Auto = _options.AutoRetention,
             KeepsUnarchived = retainsBytes && !_space.IsFull,
         });
     }
@@ -211,9 +212,16 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: a range of the log was read.</summary>
-    public void LogRangeRead(LogRead request, IReadOnlyList<Entry> entries)
+    /// <summary>Event: a range of the log was read. With a cost, its peer may get a snapshot instead.</summary>
+    public void LogRangeRead(LogRead request, IReadOnlyList<Entry> entries, CatchUpCost? cost = null)
     {
+        // A snapshot needs space on both sides.
+        if (cost?.FavorsSnapshot(_options.SnapshotOverheadBytes) == true
+            && !_space.IsFull && !_fullPeers.Contains(request.Peer))
+        {
+            _sending.Prefer(request, cost.Value, _node!);
+        }
+
         _node!.EntriesRead(request, entries);
         Pump();
     }

@@ -535,7 +535,7 @@ internal sealed partial class Replica
             _sending.Begin(ready.SnapshotsToSend, _node, _now);
             for (int i = 0; i < ready.LogReads.Count; i++)
             {
-                _effects.Add(new ReadLogEffect(ready.LogReads[i]));
+                _effects.Add(new ReadLogEffect(ready.LogReads[i]) { Applied = _node.Applied });
             }
 
             _clients.Take(ready, _now);

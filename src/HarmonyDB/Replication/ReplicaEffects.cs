@@ -29,7 +29,11 @@ internal sealed record ApplyEffect(IReadOnlyList<Entry> Entries) : ReplicaEffect
 }
 
 /// <summary>Read a range of the log. Report <see cref="Replica.LogRangeRead"/>.</summary>
-internal sealed record ReadLogEffect(LogRead Request) : ReplicaEffect;
+internal sealed record ReadLogEffect(LogRead Request) : ReplicaEffect
+{
+    /// <summary>The last entry that a snapshot would replace, for the <see cref="CatchUpCost"/>.</summary>
+    public LogIndex Applied { get; init; }
+}
 
 /// <summary>
 /// Delete whole log segments below this index, oldest first, while at least <paramref name="RetainBytes"/> remain.
@@ -48,6 +52,9 @@ internal sealed record TruncateLogEffect(LogIndex FirstIndexToKeep, long RetainB
 
     /// <summary>Whether entries that the archive lacks are kept, up to its bound. A full disk overrides that.</summary>
     public bool KeepsUnarchived { get; init; }
+
+    /// <summary>Which of the two sizes the host lowers to suit the store and the volume.</summary>
+    public AutoRetention Auto { get; init; }
 }
 
 /// <summary>

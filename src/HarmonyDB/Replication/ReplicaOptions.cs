@@ -22,6 +22,12 @@ internal sealed record ReplicaOptions(
     /// </summary>
     public long RetainLogForFollowersBytes { get; init; }
 
+    /// <summary>Which of those two sizes follow the store and the volume.</summary>
+    public AutoRetention AutoRetention { get; init; }
+
+    /// <summary>The fixed cost of a snapshot, in bytes of log. A peer that lacks less always replays it.</summary>
+    public long SnapshotOverheadBytes { get; init; } = 32 << 20;
+
     /// <summary>
     /// Whether a leader with a lease serves ReadIndex requests from it. Otherwise it asks a quorum, and only reads that
     /// check the lease directly use it.

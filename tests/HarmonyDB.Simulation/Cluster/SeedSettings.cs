@@ -64,6 +64,12 @@ internal sealed record SeedSettings
     /// <summary>How much of it more for followers that still need it, in bytes.</summary>
     public required long RetainLogForFollowersBytes { get; init; }
 
+    /// <summary>Whether both sizes shrink with the free space.</summary>
+    public bool HasAutoRetention { get; init; }
+
+    /// <summary>The fixed cost of a snapshot. A negative one makes even a short log lose against a snapshot.</summary>
+    public long SnapshotOverheadBytes { get; init; }
+
     /// <summary>Whether messages travel in their wire form, as bytes.</summary>
     public required bool UsesWireForm { get; init; }
 
@@ -127,6 +133,10 @@ internal sealed record SeedSettings
             UsesWireForm = random.Chance(100),
             Canary = canary,
             HasStreams = canary == Canary.LostDelete,
+            HasAutoRetention = faults.Contains(FaultKind.Snapshot) && random.Chance(500),
+            SnapshotOverheadBytes = faults.Contains(FaultKind.Snapshot)
+                ? random.Pick([0, long.MinValue])
+                : long.MaxValue,
         };
     }
 

@@ -54,11 +54,11 @@ internal sealed class SimulatedLogDevice
                 ReportSpace(replica);
                 break;
             case ReadLogEffect read:
-                replica.LogRangeRead(read.Request, _log.Read(read.Request));
+                replica.LogRangeRead(read.Request, _log.Read(read.Request), _log.MeasureCatchUp(read, _files));
                 break;
             case TruncateLogEffect truncate:
                 FlushGathered(replica);
-                if (_log.Truncate(truncate) is { } first)
+                if (_log.Truncate(LogBudget.Measure(_files).Limit(truncate)) is { } first)
                 {
                     replica.LogTruncated(first);
                     _waiting.Enqueue(truncate);

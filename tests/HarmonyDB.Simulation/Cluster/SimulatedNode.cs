@@ -47,6 +47,8 @@ internal sealed partial class SimulatedNode : IDisposable
             MayEvict = true,
             RetainLogBytes = seed.RetainLogBytes,
             RetainLogForFollowersBytes = seed.RetainLogForFollowersBytes,
+            AutoRetention = new AutoRetention(seed.HasAutoRetention, seed.HasAutoRetention),
+            SnapshotOverheadBytes = seed.SnapshotOverheadBytes,
         };
         _folder = new FolderHistory(isAlone: seed.Nodes == 1);
         Disk = new NodeDisk(() => simulation.NewDisk(random));

@@ -86,6 +86,23 @@ public sealed class LogActorTests : TestKit
     }
 
     [Fact]
+    public void Read_ForAPeer_MeasuresTheAppliedEntriesUnlessTheArchiveFails()
+    {
+        Entry[] entries = [.. Append(1, firstIndex: 2, count: 9).Entries
+            .Select(e => new Entry(e.Index, e.Term, EntryKind.Noop, new byte[1000]))];
+        var request = new LogRead(1, new LogIndex(4), new LogIndex(5), 1 << 20, new MemberId(2));
+        var read = new ReadLogEffect(request) { Applied = new LogIndex(8) };
+        _log.Tell(new AppendEffect(1, null, entries, MustFlush: true), TestActor);
+        _log.Tell(read, TestActor);
+
+        CatchUpCost cost = Assert.NotNull(((LogRangeRead)FishForMessage(m => m is LogRangeRead)).Cost);
+
+        Assert.InRange(cost.LogBytes, 5000, 5500);
+        Assert.Equal(SnapshotSource.EstimateBytes(_files.Store), cost.SnapshotBytes);
+        Assert.Null(new LogWriter(_files.Log).MeasureCatchUp(read, _files, new LogHold(2, 0) { IsFailing = true }));
+    }
+
+    [Fact]
     public void Append_ReplacesATailThatWasNotReportedYet_TheLaterOneCounts()
     {
         _log.Tell(Append(1, firstIndex: 2, term: 1, count: 3), TestActor);

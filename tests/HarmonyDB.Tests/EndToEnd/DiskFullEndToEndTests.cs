@@ -66,6 +66,34 @@ public sealed class DiskFullEndToEndTests : IDisposable
         Assert.False((await node.StopAsync()).Failed);
     }
 
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
+    public async Task DefaultRetention_MoreIsWrittenThanTheVolumeHolds_TheLogLeavesRoom()
+    {
+        using SmallDisk disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 64)
+            ?? throw new SkipException(SmallDisk.Requirement);
+        EmbeddedNode node = await EmbeddedNode.StartAsync(TestSettings.Parse($$"""
+            harmony {
+              name = n1
+              data-dir = {{HoconPath.Quote(_folder.File("data"))}}
+              cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
+              log.segment-bytes = 2MiB
+              store.checkpoint-bytes = 1MiB
+            }
+            """));
+        var volume = new DriveInfo(_folder.FullPath);
+        string value = new('v', ValueBytes);
+        long leastFreeBytes = long.MaxValue;
+        for (int i = 0; i < 700; i++)
+        {
+            PutResult put = await node.PutAsync("key", value);
+            await node.Database.CompactAsync(new CompactRequest(put.Header.Revision));
+            leastFreeBytes = Math.Min(leastFreeBytes, volume.AvailableFreeSpace);
+        }
+
+        Assert.False((await node.StopAsync()).Failed);
+        Assert.InRange(leastFreeBytes >> 20, 8, 64);
+    }
+
     // Writes until a put is rejected for lack of space and the status reports it. That may not last, since a checkpoint
     // can free space. A put with an unknown outcome also ends the loop.
     private static async Task<int> FillAsync(EmbeddedNode node, string value)

@@ -278,7 +278,8 @@ internal sealed class ReplicaCluster
             case ReadLogEffect read:
                 node.Replica.LogRangeRead(
                     read.Request,
-                    node.Log.FindAll(e => e.Index >= read.Request.From && e.Index < read.Request.ToExclusive));
+                    node.Log.FindAll(e => e.Index >= read.Request.From && e.Index < read.Request.ToExclusive),
+                    node.CatchUpCost);
                 break;
             case MeasureDiskEffect:
                 node.Replica.DiskMeasured(node.Disk);
@@ -353,6 +354,9 @@ internal sealed class ReplicaCluster
         public SnapshotHost Snapshots { get; } = new();
 
         public DiskMeasure Disk { get; set; } = new(StoreBytes: 100, RoomBytes: 10, MaxSnapshotBytes: 100);
+
+        /// <summary>What its host reports with each read of the log.</summary>
+        public CatchUpCost? CatchUpCost { get; set; }
 
         public List<Entry> Applied { get; } = [];
 

@@ -175,19 +175,6 @@ public sealed class SnapshotResumptionTests
     }
 
     [Fact]
-    public void Window_OnASlowLink_StaysSmall()
-    {
-        var window = new SnapshotWindow(TimeSpan.Zero);
-        for (int acknowledged = 1; acknowledged < 100; acknowledged++)
-        {
-            Enumerable.Range(0, window.RequestChunks()).ToList().ForEach(_ => window.Add(new byte[Chunk], false));
-            Assert.Equal(SnapshotWindow.MinBytes, window.ReadBytes - window.AcknowledgedBytes);
-            window.Acknowledge(
-                acknowledged * Chunk, SnapshotWindow.MaxBytes, TimeSpan.FromMilliseconds(50 * acknowledged));
-        }
-    }
-
-    [Fact]
     public void OldReceiver_LeaderChanges_FormerLeaderReleasesItsState()
     {
         _cluster.Rewrites = FromOldReceiver;

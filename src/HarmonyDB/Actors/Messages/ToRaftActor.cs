@@ -9,7 +9,8 @@ namespace HarmonyDB.Actors;
 internal sealed record LogAppended(ulong Number) : INoSerializationVerificationNeeded;
 
 /// <summary>From LogActor: the entries of a range.</summary>
-internal sealed record LogRangeRead(LogRead Request, IReadOnlyList<Entry> Entries) : INoSerializationVerificationNeeded;
+internal sealed record LogRangeRead(LogRead Request, IReadOnlyList<Entry> Entries, CatchUpCost? Cost = null)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>From LogActor: the identity file is durable.</summary>
 internal sealed record IdentitySaved(NodeIdentity Identity) : INoSerializationVerificationNeeded;

@@ -230,9 +230,9 @@ internal sealed class NodeArchive
         ulong through = state.Progress?.Through
             ?? (_node.View.Configuration?.Lineage.RestoredIndex is { } restored and > 0 ? restored : state.Index);
 
-        // The free space falls as the log grows, so the log stops at half of what it could take.
-        long maxBytes = Math.Min(_source.Options.MaxBacklogBytes, _node.Files.MeasureSpace().DiskFreeBytes);
-        Hold = _timelines.IsExcluded ? null : new LogHold(through + 1, maxBytes);
+        Hold = _timelines.IsExcluded
+            ? null
+            : new LogHold(through + 1, _source.Options.MaxBacklogBytes) { IsFailing = Fault is not null };
         return _timelines.IsExcluded ? Task.CompletedTask : _points.StepAsync(isStopping: false, token);
     }
 

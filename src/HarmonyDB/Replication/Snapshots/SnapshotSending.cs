@@ -36,6 +36,10 @@ internal sealed class SnapshotSending
     // Peers that need a snapshot and are still receiving one from an earlier term, with its last entry.
     private readonly Dictionary<MemberId, LogIndex> _awaited = [];
 
+    // The end of the log when a snapshot was last preferred for a peer, or delivered to it. The peer replays up to
+    // there: a failed snapshot falls back to the log, and a slow one is not followed by the next.
+    private readonly Dictionary<MemberId, LogIndex> _replaysThrough = [];
+
     // A response to a transfer from before a restart must not be mistaken for one to a current transfer.
     private ulong _lastId;
 
@@ -90,6 +94,22 @@ internal sealed class SnapshotSending
             .Concat(_catchingUp.Values.Select(c => c.From))
             .Concat(_reports.Indexes)
             .Aggregate(new LogIndex(ulong.MaxValue), LogIndex.Min);
+    }
+
+    /// <summary>Has the core request a snapshot in place of a peer's entries, if a transfer can begin now.</summary>
+    public void Prefer(LogRead read, CatchUpCost cost, RaftNode node)
+    {
+        if (_transfers.Count < TransfersMaximum
+            && read.From > _replaysThrough.GetValueOrDefault(read.Peer)
+            && node.TryPreferSnapshot(read))
+        {
+            _replaysThrough[read.Peer] = node.LastIndex;
+            _emit(new NoticeEffect(
+                NoticeKind.Snapshot,
+                false,
+                $"Member {read.Peer} lacks {cost.LogBytes >> 10} KiB of the log. "
+                    + $"A snapshot is smaller: about {cost.SnapshotBytes >> 10} KiB."));
+        }
     }
 
     /// <summary>
@@ -162,6 +182,7 @@ internal sealed class SnapshotSending
         _awaited.Clear();
         _catchingUp.Clear();
         _pausing.Clear();
+        _replaysThrough.Clear();
     }
 
     /// <summary>The host has pinned the store's newest state, which has about so many bytes.</summary>
@@ -340,6 +361,7 @@ internal sealed class SnapshotSending
     private void Delivered(MemberId peer, LogIndex index, RaftNode node, TimeSpan now)
     {
         _catchingUp[peer] = new CatchUp(index, node.LastIndex, now);
+        _replaysThrough[peer] = node.LastIndex;
         node.SnapshotSent(peer, index);
     }
 
@@ -385,7 +407,7 @@ internal sealed class SnapshotSending
         }
 
         SnapshotRequest request = transfer.Request;
-        while (transfer.Window.TryTakeNext(out SnapshotWindow.Chunk next))
+        while (transfer.Window.TryTakeNext(now, out SnapshotWindow.Chunk next))
         {
             transfer.SentAt = now;
             var chunk = new SnapshotChunk(
@@ -442,7 +464,7 @@ internal sealed class SnapshotSending
 
         public TimeSpan BeganAt { get; } = now;
 
-        public SnapshotWindow Window { get; } = new(now);
+        public SnapshotWindow Window { get; } = new();
 
         public LogIndex Pinned { get; set; }
 

@@ -5,10 +5,10 @@ namespace HarmonyDB.Replication;
 /// where the receiver is. Pure.
 /// </summary>
 /// <remarks>
-/// Heartbeats share the connection and wait behind the chunks. So the window is what the receiver acknowledged in the
-/// last 100 ms: it fills a fast link with a long round trip, and stays small on a slow link.
+/// Heartbeats share the connection and wait behind the chunks. So the window is what the link delivers in its shortest
+/// round trip plus 100 ms: it fills a long link, and about 100 ms of chunks queue up before a slow one.
 /// </remarks>
-internal sealed class SnapshotWindow(TimeSpan now)
+internal sealed class SnapshotWindow
 {
     /// <summary>The length of every chunk but the last: well below any frame size.</summary>
     public const int ChunkBytes = 64 << 10;
@@ -25,10 +25,14 @@ internal sealed class SnapshotWindow(TimeSpan now)
     /// </summary>
     public const int RetainedBytes = 13 << 20;
 
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxQueueDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly List<Chunk> _chunks = [];
-    private (TimeSpan At, long Bytes) _periodStart = (now, 0);
+
+    // Only chunks that were sent once are timed: an acknowledgement does not say which copy arrived.
+    private readonly Queue<TimedChunk> _timed = new();
+    private long _firstUnsent;
+    private TimeSpan _shortestRoundTrip = TimeSpan.MaxValue;
     private int _windowBytes = MinBytes;
     private int _requestedChunks;
     private long _nextOffset;
@@ -66,7 +70,7 @@ internal sealed class SnapshotWindow(TimeSpan now)
     }
 
     /// <summary>Takes the next chunk to send, if the window has room for one.</summary>
-    public bool TryTakeNext(out Chunk chunk)
+    public bool TryTakeNext(TimeSpan now, out Chunk chunk)
     {
         long index = _chunks.Count == 0 ? 0 : (_nextOffset - _chunks[0].Offset) / ChunkBytes;
         if (index >= _chunks.Count || _nextOffset + ChunkBytes > FirstUnacknowledged + _windowBytes)
@@ -77,6 +81,12 @@ internal sealed class SnapshotWindow(TimeSpan now)
 
         chunk = _chunks[(int)index];
         _nextOffset += ChunkBytes;
+        if (_nextOffset > _firstUnsent)
+        {
+            _firstUnsent = _nextOffset;
+            _timed.Enqueue(new TimedChunk(_nextOffset, now, _nextOffset - AcknowledgedBytes));
+        }
+
         return true;
     }
 
@@ -87,11 +97,9 @@ internal sealed class SnapshotWindow(TimeSpan now)
         _nextOffset = Math.Max(_nextOffset, FirstUnacknowledged);
         _chunks.RemoveAll(chunk => chunk.Offset + ChunkBytes <= bytes - RetainedBytes);
         _windowBytes = Math.Max(_windowBytes, MinBytes);
-        if (now - _periodStart.At >= Period)
+        while (_timed.TryPeek(out TimedChunk chunk) && chunk.End <= bytes)
         {
-            double perPeriod = (bytes - _periodStart.Bytes) * (Period / (now - _periodStart.At));
-            _windowBytes = (int)Math.Clamp(perPeriod, MinBytes, Math.Clamp(receiverWindowBytes, MinBytes, MaxBytes));
-            _periodStart = (now, bytes);
+            Resize(_timed.Dequeue(), Math.Clamp(receiverWindowBytes, MinBytes, MaxBytes), now);
         }
     }
 
@@ -106,6 +114,7 @@ internal sealed class SnapshotWindow(TimeSpan now)
 
         AcknowledgedBytes = bytes;
         _nextOffset = FirstUnacknowledged;
+        _timed.Clear();
         return true;
     }
 
@@ -114,8 +123,27 @@ internal sealed class SnapshotWindow(TimeSpan now)
     {
         _nextOffset = FirstUnacknowledged;
         _windowBytes = isProbe ? ChunkBytes : MinBytes;
+        _timed.Clear();
+        if (isProbe)
+        {
+            // The receiver may return on another route.
+            _shortestRoundTrip = TimeSpan.MaxValue;
+        }
+    }
+
+    private void Resize(TimedChunk acknowledged, int maxBytes, TimeSpan now)
+    {
+        TimeSpan roundTrip = now - acknowledged.SentAt;
+        _shortestRoundTrip = roundTrip < _shortestRoundTrip ? roundTrip : _shortestRoundTrip;
+
+        // At most doubled in a round trip, since a rate limiter lets a first burst through at full speed.
+        double factor = Math.Min(2, (_shortestRoundTrip + MaxQueueDelay) / roundTrip);
+        int fitting = (int)Math.Clamp(factor * acknowledged.InFlightBytes, MinBytes, maxBytes);
+        _windowBytes = factor >= 1 ? Math.Max(_windowBytes, fitting) : Math.Min(_windowBytes, fitting);
     }
 
     /// <summary>A piece of the stream.</summary>
     public readonly record struct Chunk(long Offset, ReadOnlyMemory<byte> Data, bool IsLast);
+
+    private readonly record struct TimedChunk(long End, TimeSpan SentAt, long InFlightBytes);
 }
