@@ -4,7 +4,10 @@ namespace HarmonyDB.Client;
 internal interface IInPlaceDatabase : IHarmonyDb
 {
     /// <summary>Reads another key at the revision of an entry. The result is valid as long as that entry.</summary>
-    /// <param name="entry">What this database's <see cref="IHarmonyDb.ReadAsync"/> gave to the calling reader.</param>
+    /// <param name="entry">
+    /// What this database's <see cref="IHarmonyDb.ReadAsync"/> gave to the calling reader, with a
+    /// <see cref="KeyEntry.SnapshotOwner"/>. An entry from another member has none.
+    /// </param>
     /// <param name="key">The other key; not empty.</param>
     KeyEntry ReadBeside(scoped in KeyEntry entry, ReadOnlySpan<byte> key);
 }

@@ -25,8 +25,10 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
     /// <param name="shortage">The members that the database is waiting for, with the remedy; null if none.</param>
     public HarmonyDbHealthCheck(IHarmonyDb database, Func<string?> shortage)
     {
-        _database = database.WithTimeout(Timeout);
         _member = database as HarmonyDb;
+
+        // A member's own store must respond: a rollout may stop the next voter only when this one has caught up.
+        _database = (_member?.WithoutSession ?? database).WithTimeout(Timeout);
         _shortage = shortage;
     }
 

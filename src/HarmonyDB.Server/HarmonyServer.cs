@@ -275,7 +275,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         if (database is HarmonyDb node)
         {
             startup = new StartupGate(node.Settings.Limits.RequestTimeout, options.MaxPendingRequests);
-            _ = startup.OpenWhenStartedAsync(node, stopping);
+            _ = startup.OpenWhenStartedAsync(node.WithoutSession, stopping);
         }
 
         var invoker = new RpcInvoker(

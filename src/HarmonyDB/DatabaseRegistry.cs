@@ -78,7 +78,10 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         if (node.PeerProblem is null)
         {
             string name = new ActorPaths(system, setup.Settings.DatabaseName).RootName;
-            IActorRef server = system.SystemActorOf(RemoteServerActor.Props(database, node.Describe), name);
+
+            // Calls of other nodes are never diverted again.
+            var own = (IMemberDatabase)database.WithoutSession;
+            IActorRef server = system.SystemActorOf(RemoteServerActor.Props(own, node.Describe), name);
             node.LeaderChanged += () => server.Tell(new RemoteServerActor.StateChanged(), ActorRefs.NoSender);
             node.Completion.ContinueWith(_ => server.Tell(PoisonPill.Instance), TaskScheduler.Default);
         }

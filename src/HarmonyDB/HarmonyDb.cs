@@ -64,7 +64,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
         _members = new MemberAdministration(node, options.Timeout);
         _guard = options.Caller is { } caller ? new ReadGuard(node, caller) : null;
         _leases = new LeaseAdministration(node, options, _guard);
-        _reads = new NodeReads(node, options.Timeout);
+        _reads = new NodeReads(node, options.Timeout, options.IsApplication);
         _maintenance = other?._maintenance ?? new NodeMaintenance(node, node.Header);
     }
 
@@ -77,7 +77,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     /// <summary>
     /// The same node without automatic retries: a write whose leader failed throws
     /// <see cref="OutcomeUnknownException"/> at once. Such writes are cheaper, because members do not cache their
-    /// results. etcd's clients are served this way, except for the queue entries of locks and elections.
+    /// results. Reads and watches use only this member's store, also while that catches up. etcd's clients are served
+    /// this way, except for the queue entries of locks and elections.
     /// </summary>
     public IHarmonyDb WithoutSession => new HarmonyDb(_node, _options with { UsesSession = false }, this);
 
@@ -111,8 +112,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
         _writes.WriteAsync,
         (query, cancellationToken) =>
         {
-            IAsyncEnumerable<StreamPage> pages =
-                NodeStreams.ReadAsync(_node, query, _options.Timeout, cancellationToken);
+            IAsyncEnumerable<StreamPage> pages = NodeStreams.ReadAsync(_node, query, _options, cancellationToken);
             return _guard?.Guard(pages) ?? pages;
         });
 
@@ -273,7 +273,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
         IAsyncEnumerable<WatchResponse> watch = ((IMemberDatabase)this).WatchOrFailAsync(request, cancellationToken);
 
         // A network client gets the failure, and tries another node.
-        return _guard is null && _options.UsesSession ? watch.WhenAvailableAsync(cancellationToken) : watch;
+        return _options.IsApplication ? watch.WhenAvailableAsync(cancellationToken) : watch;
     }
 
     /// <inheritdoc/>
@@ -283,6 +283,12 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
         request.ThrowIfInvalid();
+        if (_options.IsApplication)
+        {
+            request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
+            return DivertedWatch.WatchAsync(_node, _watches, request, _options.Timeout, cancellationToken);
+        }
+
         return _guard?.WatchAsync(request, _watches, cancellationToken)
             ?? _watches.WatchAsync(request, cancellationToken);
     }
@@ -495,14 +501,19 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
                 InvalidRequestReason.Malformed, $"The limit is {request.Limit}; it must be 0, for none, or more.");
         }
 
-        Task confirmed = _node.ConfirmReadAsync(request.Consistency, _options.Timeout, cancellationToken);
-        if (!confirmed.IsCompleted)
+        Task<DivertedRead?> confirmed = _reads.ConfirmAsync(request.Consistency, cancellationToken);
+        if (confirmed is not { IsCompletedSuccessfully: true, Result: null })
         {
             // The caller may reuse its memory as soon as it has the task.
             request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
         }
 
-        await confirmed.ConfigureAwait(false);
+        if (await confirmed.ConfigureAwait(false) is { } diverted
+            && await diverted.RangeAsync(request, cancellationToken).ConfigureAwait(false) is { } elsewhere)
+        {
+            return elsewhere;
+        }
+
         _guard?.CheckRead(request.Key, request.RangeEnd);
         RangeResult result = _reads.Range(request);
         _guard?.CheckRead(request.Key, request.RangeEnd);
@@ -512,7 +523,15 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     private async Task<CommandResult> ReadAsync(
         TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken)
     {
-        await _node.ConfirmReadAsync(consistency, _options.Timeout, cancellationToken).ConfigureAwait(false);
+        if (await _reads.ConfirmAsync(consistency, cancellationToken).ConfigureAwait(false) is { } diverted)
+        {
+            var read = new TxnRead { Txn = txn, Consistency = (int)ReadConsistency.Linearizable };
+            if (await diverted.CallAsync(RemoteMethods.Txn, read, cancellationToken).ConfigureAwait(false) is { } other)
+            {
+                return other;
+            }
+        }
+
         _guard?.CheckRead(txn);
         CommandResult result = _reads.Txn(txn, share);
         _guard?.CheckRead(txn);

@@ -122,6 +122,21 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task LaggingStore_OtherMembersRespond_ServesCollectionsThroughThem()
+    {
+        await StallStoreAsync(_follower, silent: []);
+        await Numbers(_leader.Database).SetAsync(1, 2);
+        HarmonyDictionary<int, int> local = Numbers(_follower.Database);
+        Task watched = local.WatchAsync().FirstAsync(change => change.Value == 3).AsTask();
+
+        Assert.Equal((true, 2), await new HarmonyCollections(_follower.Database).Open(_numbers).TryGetAsync(1));
+        Assert.Equal((true, 2), await local.TryGetAsync(1));
+        await local.SetAsync(1, 3);
+        Assert.Equal((true, 3), await local.TryGetAsync(1));
+        await watched.WaitAsync(TimeSpan.FromSeconds(50));
+    }
+
+    [Fact]
     public async Task NodeWithoutData_ReadsLinearizably()
     {
         IHarmonyDb database = shared.Cluster["c1"].Database;
@@ -244,7 +259,7 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
         Assert.Equal((true, 2), await Numbers(old.Database).TryGetAsync(1));
 
         // It hears the leader all the time.
-        await StallStoreAsync(old);
+        await StallStoreAsync(old, cluster.Members);
         await majority.SetAsync(1, 3);
         await Poll.UntilAsync("it stops serving", async () => await Record.ExceptionAsync(
             () => old.Database.WithTimeout(Short).GetAsync(_key, Local)) is RequestTimeoutException);
@@ -267,12 +282,21 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
     ];
 
     /// <summary>Brings a member up to date, and keeps it from applying further entries.</summary>
-    private async Task StallStoreAsync(TestNode node)
+    // By default no other member serves remote calls, so that a read has only this store.
+    private async Task StallStoreAsync(TestNode node, IEnumerable<TestNode>? silent = null)
     {
         await node.Database.GetAsync(_key);
         await node.Database.GetAsync(_key, Local);
-        _stalled.Add((IInternalActorRef)await node.System.ActorSelection("/user/harmony/storage")
-            .ResolveOne(TimeSpan.FromSeconds(30)));
+        await SuspendAsync(node, "/user/harmony/storage");
+        foreach (TestNode other in (silent ?? shared.Cluster.Members).Except([node]))
+        {
+            await SuspendAsync(other, "/system/harmony");
+        }
+    }
+
+    private async Task SuspendAsync(TestNode node, string path)
+    {
+        _stalled.Add((IInternalActorRef)await node.System.ActorSelection(path).ResolveOne(TimeSpan.FromSeconds(30)));
         _stalled[^1].Suspend();
     }
 

@@ -16,15 +16,30 @@ internal sealed class PointReader<TResult>(
 {
     private const int MaxStackBytes = 512;
 
-    public ValueTask<TResult> ReadAsync(byte[] key, CancellationToken token) =>
-        scope is StandaloneScope { InPlace: { } database } standalone
-            ? database.ReadAsync(
-                stored.Keys.Definition,
-                (Reader: this, database, standalone.Time, key),
-                static (descriptor, call) => call.Reader.Read(descriptor, call.database, call.Time, call.key),
-                standalone.Consistency,
-                token)
-            : ReadInTransactionAsync(key, token);
+    public ValueTask<TResult> ReadAsync(byte[] key, CancellationToken token)
+    {
+        if (scope is not StandaloneScope { InPlace: { } database } standalone)
+        {
+            return ReadInTransactionAsync(key, token);
+        }
+
+        ValueTask<TResult?> read = database.ReadAsync(
+            stored.Keys.Definition,
+            (Reader: this, database, standalone.Time, key),
+            static (descriptor, call) => descriptor.SnapshotOwner is null
+                ? (TResult?)null
+                : call.Reader.Read(descriptor, call.database, call.Time, call.key),
+            standalone.Consistency,
+            token);
+        return read.IsCompletedSuccessfully ? FinishAsync(read.Result, key, token) : FinishAsync(read, key, token);
+    }
+
+    // Without a result, the member is behind and had no snapshot to read.
+    private ValueTask<TResult> FinishAsync(TResult? result, byte[] key, CancellationToken token) =>
+        result is { } found ? new(found) : ReadInTransactionAsync(key, token);
+
+    private async ValueTask<TResult> FinishAsync(ValueTask<TResult?> read, byte[] key, CancellationToken token) =>
+        await FinishAsync(await read.ConfigureAwait(false), key, token).ConfigureAwait(false);
 
     private TResult Read(in KeyEntry descriptor, IInPlaceDatabase database, TimeProvider time, byte[] key)
     {

@@ -23,7 +23,7 @@ internal sealed class HttpEndpoints
         _gate = gate;
         _node = database as HarmonyDb;
         _metrics = new MetricsEndpoint(database, calls);
-        _checks = new HealthChecks(database, healthTimeout);
+        _checks = new HealthChecks(_node?.WithoutSession ?? database, healthTimeout);
     }
 
     public Task HandleAsync(HttpContext http)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
+using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
@@ -44,8 +45,12 @@ internal sealed class LeaseAdministration
         if (request.Keys)
         {
             // The keys are read locally, once this node's store is as new as the leader's response.
-            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
-                .ConfigureAwait(false);
+            if (await ConfirmOrCallAsync(RemoteMethods.TimeToLive, request, cancellationToken).ConfigureAwait(false)
+                is { } result)
+            {
+                return result;
+            }
+
             keys = _node.Read(read =>
             {
                 _guard?.CheckLeases(read, [request.Id]);
@@ -60,15 +65,24 @@ internal sealed class LeaseAdministration
     /// <summary>All leases.</summary>
     public async Task<LeasesResult> ListAsync(CancellationToken cancellationToken)
     {
-        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
-            .ConfigureAwait(false);
-        return _node.Read(read =>
+        LeasesResult? result =
+            await ConfirmOrCallAsync(RemoteMethods.Leases, default, cancellationToken).ConfigureAwait(false);
+        return result ?? _node.Read(read =>
         {
             long[] ids = [.. LeaseReader.All(read).Select(lease => lease.Id)];
             _guard?.CheckLeases(read, ids);
             return new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), ids);
         });
     }
+
+    // Null if the local store is recent enough.
+    private async Task<TResult?> ConfirmOrCallAsync<TRequest, TResult>(
+        RemoteMethod<TRequest, TResult> method, TRequest request, CancellationToken token)
+        where TResult : class =>
+        await _node.ConfirmOrDivertAsync(ReadConsistency.Linearizable, _options.Timeout, _options.IsApplication, token)
+            .ConfigureAwait(false) is { } diverted
+            ? await diverted.CallAsync(method, request, token).ConfigureAwait(false)
+            : null;
 
     private ResponseHeader Here() => _node.Header(_node.Files.Keyspace.Revision);
 

@@ -44,7 +44,11 @@ internal sealed class LocalNode
         Log = log;
         Versions = new LocalVersionGate(this);
         Auth = new NodeAuth(this);
-        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions);
+        Diversion = new ReadDiversion(this, system);
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions)
+        {
+            IsDiverting = () => Diversion.IsOn,
+        };
         Freshness = new StoreFreshness(this, TimeProvider.System);
         _leave = new GracefulLeave(this);
         _lifecycle = new NodeLifecycle(this, files, restore, log);
@@ -74,6 +78,9 @@ internal sealed class LocalNode
 
     /// <summary>Says whether the store may serve a local read.</summary>
     public StoreFreshness Freshness { get; }
+
+    /// <summary>Says where the application reads.</summary>
+    public ReadDiversion Diversion { get; }
 
     /// <summary>Says whether the cluster version allows a request.</summary>
     public IVersionGate Versions { get; }
@@ -239,7 +246,7 @@ internal sealed class LocalNode
             Term = view.Term.Value,
             Leader = view.Leader.Value,
             LeaderAddress = view.LeaderAddress ?? "",
-            IsServing = !view.Identity.IsBlank && incarnation.IsServing
+            IsServing = !view.Identity.IsBlank && incarnation.IsServing && !(Diversion.IsOn && !view.Leader.IsNone)
                 && !incarnation.Stopping.IsCancellationRequested,
             AwaitsRestore = AwaitsRestore,
             MemberAddresses = { view.Configuration?.Members.Select(m => view.AddressOf(m.Id)).OfType<string>() ?? [] },

@@ -1,15 +1,20 @@
 using HarmonyDB.Client;
+using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Decides by a member's own applied state whether the cluster version allows a request.</summary>
+/// <summary>Decides on a member whether the cluster version allows a request.</summary>
 internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
 {
+    private volatile Confirmation? _confirmed;
+
     /// <inheritdoc/>
-    public int KnownVersion => node.Incarnation.OpenFiles?.Keyspace.ClusterVersion ?? ClusterVersion.V1;
+    public int KnownVersion => Math.Max(
+        node.Incarnation.OpenFiles?.Keyspace.ClusterVersion ?? ClusterVersion.V1,
+        _confirmed is { } confirmed && confirmed.Incarnation == node.Incarnation ? confirmed.Version : 0);
 
     /// <summary>Describes the members that do not support a version, or are not known to.</summary>
     public static string[] MembersBelow(int version, ReplicaView view) =>
@@ -31,7 +36,17 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
         }
 
         // This node may lag behind the entry that raised the version. A store that is being rebuilt says nothing.
-        await node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken).ConfigureAwait(false);
+        var claim = new Confirmation(node.Incarnation, version);
+        DivertedRead? diverted = await node
+            .ConfirmOrDivertAsync(ReadConsistency.Linearizable, timeout, mayDivert: true, cancellationToken)
+            .ConfigureAwait(false);
+        if (diverted is not null
+            && await diverted.CallAsync(claim.CheckAsync, cancellationToken).ConfigureAwait(false) is not null)
+        {
+            _confirmed = version > KnownVersion ? claim : _confirmed;
+            return;
+        }
+
         int current = node.ServingIncarnation.Files.Keyspace.ClusterVersion;
         if (current < version)
         {
@@ -40,6 +55,16 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
                 : "All members support it: make sure that all of them run, then run: harmony upgrade finalize.";
             throw new ClusterVersionException(
                 $"The request needs cluster version {version}, and the cluster is at version {current}. {remedy}");
+        }
+    }
+
+    /// <summary>A version that another member confirms while this member's store is behind.</summary>
+    private sealed record Confirmation(NodeIncarnation Incarnation, int Version)
+    {
+        public async Task<Confirmation> CheckAsync(RemoteCaller caller, CancellationToken cancellationToken)
+        {
+            await caller.CallAsync(RemoteMethods.RequireVersion, Version, cancellationToken).ConfigureAwait(false);
+            return this;
         }
     }
 }

@@ -107,6 +107,7 @@ internal sealed class NodeLifecycle
             incarnation.Release();
         }
 
+        _node.Diversion.Follow(view, incarnation);
         if (view.Leader != before.Leader || (view.Term != before.Term && !view.Leader.IsNone))
         {
             LeaderChanged?.Invoke();
@@ -236,6 +237,7 @@ internal sealed class NodeLifecycle
             _node.Gateway.Stop(stopped);
             _ending?.End(stopped);
             _incarnation.End(stopped);
+            _node.Diversion.End();
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
+using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
@@ -15,15 +16,23 @@ internal sealed class NodeReads
 {
     private readonly LocalNode _node;
     private readonly TimeSpan _timeout;
+    private readonly bool _mayDivert;
 
     /// <summary>Creates the read API of a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="timeout">How long a read may wait for the leader.</param>
-    public NodeReads(LocalNode node, TimeSpan timeout)
+    /// <param name="mayDivert">Whether reads go to other members while the store is behind.</param>
+    public NodeReads(LocalNode node, TimeSpan timeout, bool mayDivert = false)
     {
         _node = node;
         _timeout = timeout;
+        _mayDivert = mayDivert;
     }
+
+    /// <summary>Waits until a read of the local store has this consistency, unless the read is diverted.</summary>
+    /// <inheritdoc cref="ReadBarrier.ConfirmOrDivertAsync" path="/returns"/>
+    public Task<DivertedRead?> ConfirmAsync(ReadConsistency consistency, CancellationToken cancellationToken) =>
+        _node.ConfirmOrDivertAsync(consistency, _timeout, _mayDivert, cancellationToken);
 
     /// <inheritdoc cref="IHarmonyDb.ReadAsync"/>
     public ValueTask<TResult> ReadAsync<TState, TResult>(
@@ -52,7 +61,7 @@ internal sealed class NodeReads
         KeyReader<TState, TResult> read,
         ReadConsistency consistency,
         CancellationToken cancellationToken) =>
-        _node.MayReadNow(consistency, cancellationToken)
+        _node.MayReadNow(consistency, _mayDivert, cancellationToken)
             ? new ValueTask<TResult>(Read(key.Span, state, read))
             : ConfirmAndReadAsync(key, state, read, consistency, cancellationToken);
 
@@ -78,7 +87,7 @@ internal sealed class NodeReads
     }
 
     private ValueTask<long> ReadNowOrConfirmedAsync<TState>(RangeCall<TState> call) =>
-        _node.MayReadNow(call.Consistency, call.CancellationToken)
+        _node.MayReadNow(call.Consistency, _mayDivert, call.CancellationToken)
             ? new ValueTask<long>(Read(call))
             : ConfirmAndReadAsync(call);
 
@@ -87,21 +96,37 @@ internal sealed class NodeReads
         ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         request.ThrowIfOutOfRange();
-        await _node.ConfirmReadAsync(request.Consistency, _timeout, cancellationToken).ConfigureAwait(false);
         ReadOnlyMemory<byte> start = request.Key;
-        ScanPage page;
+        if (await ConfirmAsync(request.Consistency, cancellationToken).ConfigureAwait(false) is { } diverted)
+        {
+            ScanRequest whole = request with { Consistency = ReadConsistency.Linearizable };
+            await foreach (ScanPage page in diverted
+                .StreamAsync((caller, token) => caller.ScanAsync(whole, token), cancellationToken).ConfigureAwait(false))
+            {
+                yield return page;
+                if (!Continues(page))
+                {
+                    yield break;
+                }
+            }
+        }
+
+        // This node has applied the revision of the first page, so the next pages need no read index.
+        ScanPage local;
         do
         {
             cancellationToken.ThrowIfCancellationRequested();
-            ReadOnlyMemory<byte> from = start;
-            page = _node.Read(snapshot => KeyspaceReader.Page(snapshot, request, from.Span, _node.Header(0)));
-            yield return page;
+            local = _node.Read(snapshot => KeyspaceReader.Page(snapshot, request, start.Span, _node.Header(0)));
+            yield return local;
+        }
+        while (Continues(local));
 
-            // This node has applied the revision, so the next pages need no read index.
+        bool Continues(ScanPage page)
+        {
             request = request with { Revision = page.Header.Revision };
             start = page.More ? RangeEnd.JustAfter(page.KeyValues[^1].Key.Span) : start;
+            return page.More;
         }
-        while (page.More);
     }
 
     /// <summary>Reads a range from the current snapshot.</summary>
@@ -147,15 +172,22 @@ internal sealed class NodeReads
     {
         // The caller may reuse its memory as soon as it has the task.
         byte[] copy = key.ToArray();
-        await _node.ConfirmReadAsync(consistency, _timeout, cancellationToken).ConfigureAwait(false);
-        return Read(copy, state, read);
+        return await ConfirmAsync(consistency, cancellationToken).ConfigureAwait(false) is { } diverted
+            && await diverted.RangeAsync(new RangeRequest(copy), cancellationToken).ConfigureAwait(false) is { } result
+                ? CopyingReads.Read(result, state, read)
+                : Read(copy, state, read);
     }
 
     private async ValueTask<long> ConfirmAndReadAsync<TState>(RangeCall<TState> call)
     {
         call = call with { Key = call.Key.ToArray(), RangeEnd = call.RangeEnd.ToArray() };
-        await _node.ConfirmReadAsync(call.Consistency, _timeout, call.CancellationToken).ConfigureAwait(false);
-        return Read(call);
+        if (await ConfirmAsync(call.Consistency, call.CancellationToken).ConfigureAwait(false) is null)
+        {
+            return Read(call);
+        }
+
+        IAsyncEnumerable<ScanPage> pages = ScanAsync(new ScanRequest(call.Key, call.RangeEnd), call.CancellationToken);
+        return await CopyingReads.ReadAsync(pages, call.State, call.Read, call.CancellationToken).ConfigureAwait(false);
     }
 
     private static KeyEntry ToEntry(ReadOnlySpan<byte> key, KeyRecord record, long revision) => new(null, revision)

@@ -1,12 +1,14 @@
 using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
+using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Requests;
 using HarmonyDB.Watches;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Runs the queries of event streams on a member's own store, a page at a time.</summary>
+/// <summary>Runs the queries of event streams on a member, a page at a time.</summary>
 internal static class NodeStreams
 {
     /// <summary>
@@ -14,7 +16,7 @@ internal static class NodeStreams
     /// a live query forever, and any other for its timeout.
     /// </summary>
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
-        LocalNode node, StreamQuery query, TimeSpan timeout,
+        LocalNode node, StreamQuery query, RequestOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (StreamLayout.Problem(query.Journal.Length, query.Name.Length, needsName: false) is { } problem)
@@ -25,7 +27,8 @@ internal static class NodeStreams
         ulong topic = StreamLayout.Topic(query.Of, query.Journal.Span, query.Name.Span);
         NodeIncarnation? incarnation = null;
         StreamSignals.Subscription? subscription = null;
-        var patience = new WaitLimit(query.Follows ? null : timeout);
+        IAsyncEnumerator<StreamPage>? elsewhere = null;
+        var patience = new WaitLimit(query.Follows ? null : options.Timeout);
         try
         {
             for (StreamPage? page = null; page is not { IsLast: true };)
@@ -33,26 +36,11 @@ internal static class NodeStreams
                 cancellationToken.ThrowIfCancellationRequested();
                 try
                 {
-                    if (incarnation is null)
-                    {
-                        await node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken)
-                            .ConfigureAwait(false);
-                        incarnation = node.ServingIncarnation;
-                        subscription?.Dispose();
-                        subscription = query.Follows ? incarnation.Files.StreamSignals.Subscribe(topic) : null;
-                    }
-                    else if (page!.IsCaughtUp && subscription is not null)
-                    {
-                        await subscription.Signal.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-                    }
-
-                    DeferredIndex deferred = incarnation.Files.Keyspace.DeferredIndex;
-                    page = node.Read(incarnation, snapshot => StreamPageReader.Read(snapshot, query, deferred));
-                    page.ClusterId = node.View.Identity.ClusterId;
+                    page = await NextAsync(page).ConfigureAwait(false);
                 }
                 catch (HarmonyException e) when (page is not null && e.IsTransient && patience.HasTime)
                 {
-                    incarnation = null;
+                    (incarnation, elsewhere) = (null, null);
                     await Task.Delay(patience.NextPause(), cancellationToken).ConfigureAwait(false);
                     continue;
                 }
@@ -65,6 +53,44 @@ internal static class NodeStreams
         finally
         {
             subscription?.Dispose();
+            await (elsewhere?.DisposeAsync() ?? default).ConfigureAwait(false);
         }
+
+        async ValueTask<StreamPage> NextAsync(StreamPage? last)
+        {
+            if (incarnation is not null && last!.IsCaughtUp && subscription is not null)
+            {
+                await subscription.Signal.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+                incarnation = options.IsApplication && node.Diversion.IsOn ? null : incarnation;
+            }
+
+            if (incarnation is null)
+            {
+                elsewhere ??= await ConfirmOrDivertAsync(node, query, options, cancellationToken).ConfigureAwait(false);
+                if (elsewhere is not null && await elsewhere.MoveNextAsync().ConfigureAwait(false))
+                {
+                    return elsewhere.Current;
+                }
+
+                (elsewhere, incarnation) = (null, node.ServingIncarnation);
+                subscription?.Dispose();
+                subscription = query.Follows ? incarnation.Files.StreamSignals.Subscribe(topic) : null;
+            }
+
+            DeferredIndex deferred = incarnation.Files.Keyspace.DeferredIndex;
+            StreamPage page = node.Read(incarnation, snapshot => StreamPageReader.Read(snapshot, query, deferred));
+            page.ClusterId = node.View.Identity.ClusterId;
+            return page;
+        }
+    }
+
+    // Null if the local store is recent enough; otherwise the pages of the other members, until it is.
+    private static async ValueTask<IAsyncEnumerator<StreamPage>?> ConfirmOrDivertAsync(
+        LocalNode node, StreamQuery query, RequestOptions options, CancellationToken token)
+    {
+        DivertedRead? diverted = await node
+            .ConfirmOrDivertAsync(ReadConsistency.Linearizable, options.Timeout, options.IsApplication, token)
+            .ConfigureAwait(false);
+        return diverted?.StreamAsync((caller, end) => caller.ReadAsync(query, end), token).GetAsyncEnumerator(token);
     }
 }

@@ -8,26 +8,35 @@ namespace HarmonyDB.Node;
 internal static class ReadBarrier
 {
     private static readonly TimeSpan CatchUpInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly Task<DivertedRead?> Confirmed = Task.FromResult<DivertedRead?>(null);
 
     /// <summary>Waits until a read of the local store has the requested consistency.</summary>
     public static Task ConfirmReadAsync(
-        this LocalNode node, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+        this LocalNode node, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken) =>
+        node.ConfirmOrDivertAsync(consistency, timeout, mayDivert: false, cancellationToken);
+
+    /// <summary>The same, unless the read may be diverted and the store is behind.</summary>
+    /// <returns>Null if the caller may read the local store now; otherwise its way to the other members.</returns>
+    public static Task<DivertedRead?> ConfirmOrDivertAsync(
+        this LocalNode node, ReadConsistency consistency, TimeSpan timeout, bool mayDivert, CancellationToken token)
     {
         node.ThrowIfStopped();
-        return node.MayReadNow(consistency, cancellationToken) ? Task.CompletedTask : consistency switch
+        return node.MayReadNow(consistency, mayDivert, token) ? Confirmed : consistency switch
         {
-            ReadConsistency.Serializable => node.Incarnation.ReleasedAsync(timeout, cancellationToken),
-            ReadConsistency.Local when node.Freshness.IsCurrent => TimeSlice.YieldAsync(cancellationToken),
-            ReadConsistency.Local => node.Freshness.ConfirmAsync(timeout, cancellationToken),
-            _ => ReadIndexAsync(node, timeout, cancellationToken),
+            ReadConsistency.Serializable when !(mayDivert && node.Diversion.OverridesStore) =>
+                AfterAsync(node.Incarnation.ReleasedAsync(timeout, token)),
+            ReadConsistency.Local when node.Freshness.IsCurrent => AfterAsync(TimeSlice.YieldAsync(token)),
+            ReadConsistency.Local => node.Freshness.ConfirmAsync(timeout, mayDivert, token),
+            _ => ReadIndexAsync(node, timeout, mayDivert, token),
         };
     }
 
     /// <summary>Whether a read with this consistency may begin without waiting.</summary>
     public static bool MayReadNow(
-        this LocalNode node, ReadConsistency consistency, CancellationToken cancellationToken) => consistency switch
+        this LocalNode node, ReadConsistency consistency, bool mayDivert, CancellationToken cancellationToken) =>
+        consistency switch
         {
-            ReadConsistency.Serializable => !node.Incarnation.IsHeld,
+            ReadConsistency.Serializable => !node.Incarnation.IsHeld && !(mayDivert && node.Diversion.OverridesStore),
             ReadConsistency.Lease => HoldsLease(node),
             ReadConsistency.Local =>
                 node.Freshness.IsCurrent && !cancellationToken.IsCancellationRequested && TimeSlice.TryContinue(),
@@ -42,7 +51,7 @@ internal static class ReadBarrier
         {
             try
             {
-                await ReadIndexAsync(node, node.Settings.Limits.RequestTimeout, incarnation.Ended)
+                await ReadIndexAsync(node, node.Settings.Limits.RequestTimeout, mayDivert: false, incarnation.Ended)
                     .ConfigureAwait(false);
             }
             catch (Exception e) when (e is HarmonyException or OperationCanceledException)
@@ -63,14 +72,30 @@ internal static class ReadBarrier
             && files.Keyspace.AppliedIndex >= view.Commit.Value;
     }
 
-    // A store that lacked data has caught up once a ReadIndex request of its own incarnation succeeds.
-    private static async Task ReadIndexAsync(LocalNode node, TimeSpan timeout, CancellationToken cancellationToken)
+    private static async Task<DivertedRead?> AfterAsync(Task wait)
     {
+        await wait.ConfigureAwait(false);
+        return null;
+    }
+
+    // A store that lacked data has caught up once a ReadIndex request of its own incarnation succeeds.
+    private static async Task<DivertedRead?> ReadIndexAsync(
+        LocalNode node, TimeSpan timeout, bool mayDivert, CancellationToken token)
+    {
+        if (mayDivert && node.Diversion.IsOn)
+        {
+            return new DivertedRead(node, timeout);
+        }
+
+        long responses = node.Diversion.Responses;
         NodeIncarnation incarnation;
         do
         {
             incarnation = node.Incarnation;
-            await node.Gateway.ReadIndexAsync(timeout, cancellationToken).ConfigureAwait(false);
+            if (await node.Gateway.ReadIndexAsync(timeout, token, mayDivert).ConfigureAwait(false) is { } left)
+            {
+                return new DivertedRead(node, left);
+            }
         }
         while (incarnation != node.Incarnation);
 
@@ -78,5 +103,8 @@ internal static class ReadBarrier
         {
             incarnation.CaughtUp();
         }
+
+        node.Diversion.Cover(responses);
+        return null;
     }
 }

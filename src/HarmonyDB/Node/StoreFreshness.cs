@@ -33,17 +33,25 @@ internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
     public void Invalidate() => Interlocked.Increment(ref _invalidations);
 
     /// <summary>Waits as a linearizable read does, and renews that proof in the background from then on.</summary>
-    public async Task ConfirmAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    /// <inheritdoc cref="ReadBarrier.ConfirmOrDivertAsync" path="/returns"/>
+    public async Task<DivertedRead?> ConfirmAsync(TimeSpan timeout, bool mayDivert, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var proof = new Proof(node.Incarnation, Epoch, time.GetTimestamp(), time.GetUtcNow());
-        await node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken).ConfigureAwait(false);
+        if (await node.ConfirmOrDivertAsync(ReadConsistency.Linearizable, timeout, mayDivert, cancellationToken)
+            .ConfigureAwait(false) is { } diverted)
+        {
+            return diverted;
+        }
+
         _proof = proof;
         if (Interlocked.Exchange(ref _isRenewing, 1) == 0)
         {
             // Without the caller's execution context, which the loop would keep alive.
             ThreadPool.UnsafeQueueUserWorkItem(static self => _ = self.RenewAsync(), this, preferLocal: false);
         }
+
+        return null;
     }
 
     private async Task RenewAsync()
@@ -55,7 +63,7 @@ internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
             while (true)
             {
                 await Task.Delay(_bound / RenewalsPerBound, time, ended).ConfigureAwait(false);
-                await ConfirmAsync(node.Settings.Limits.RequestTimeout, ended).ConfigureAwait(false);
+                await ConfirmAsync(node.Settings.Limits.RequestTimeout, mayDivert: false, ended).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is HarmonyException or OperationCanceledException)

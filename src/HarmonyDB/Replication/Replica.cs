@@ -40,6 +40,7 @@ internal sealed partial class Replica
     private readonly HistoryGuard _history;
     private readonly RejoinWait? _rejoin;
     private readonly MajorityWait _majority;
+    private readonly StoreLag _lag;
 
     private NodeIdentity _identity;
     private RaftNode? _node;
@@ -82,6 +83,7 @@ internal sealed partial class Replica
         _history = new HistoryGuard(Emit, _retirement);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum);
         _majority = new MajorityWait(options, restore);
+        _lag = new StoreLag(raft.ElectionTimeoutMaximum / 2);
         if (!restore.Identity.IsBlank)
         {
             Begin(restore, mayBeOldCopy: true);
@@ -111,6 +113,8 @@ internal sealed partial class Replica
         SupportedVersions = _versions.Supported,
         Progress = _monitor.Report(_node),
         IsHeld = _node is not null && IsHeld,
+        IsBehind = _lag.IsBehind,
+        UnlistedLeaderAddress = FindUnlistedLeader(),
         AwaitsArchive = _options.RestoresIfEmpty && FindFounders() is not null,
         MissingMajority = _majority.Reason,
         Readiness = _membership.Readiness,
@@ -274,6 +278,7 @@ internal sealed partial class Replica
             case SnapshotChunk chunk when _node is not null && !IsHeld && !_writes.IsInstalling
                 && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
                 _receiving.Take(chunk, _node, _now);
+                _lag.Heard(chunk);
                 break;
             case SnapshotAck ack when _node is not null && Admits(ack.ClusterId, ack.From, ack.To, from):
                 _sending.Acknowledged(ack, _node, _now);
@@ -470,6 +475,7 @@ internal sealed partial class Replica
         }
 
         node.Step(message);
+        _lag.Heard(frame);
         _sending.Heard(frame, node, _now);
         _monitor.Heard(frame, node, Configuration, _now);
         _fullPeers.Heard(frame, node, _now);
@@ -546,6 +552,7 @@ internal sealed partial class Replica
             return;
         }
 
+        _lag.Observe(_node.Role, _node.Commit, _node.Applied, _now);
         _clients.Observe(_node, _now);
         _clients.CompleteReads(_node.Applied);
         _changes.Settle(_node, Configuration);
@@ -603,6 +610,12 @@ internal sealed partial class Replica
             Emit(new SendEffect(address, message));
         }
     }
+
+    private string? FindUnlistedLeader() =>
+        _node is { Role: Role.Follower, Leader: { IsNone: false } leader } && Configuration?.Find(leader) is null
+        && _peers.FindOutsider(leader, Configuration) is { } address && _membership.MayContact(address)
+            ? address
+            : null;
 
     private void NoticeRole()
     {

@@ -71,8 +71,14 @@ internal sealed record ReplicaView(
     /// <summary>The zone of each member that has reported one.</summary>
     public IReadOnlyDictionary<MemberId, string> Zones { get; init; } = ImmutableDictionary<MemberId, string>.Empty;
 
+    /// <summary>Whether its store is far behind the committed log; see <see cref="StoreLag"/>.</summary>
+    public bool IsBehind { get; init; }
+
+    /// <summary>Where a leader was heard that this member's configuration does not list yet.</summary>
+    public string? UnlistedLeaderAddress { get; init; }
+
     /// <summary>Where the leader's remoting listens; null when none is known.</summary>
-    public string? LeaderAddress => AddressOf(Leader);
+    public string? LeaderAddress => AddressOf(Leader) ?? UnlistedLeaderAddress;
 
     /// <summary>Where a member may be contacted; null if that is not known.</summary>
     public string? AddressOf(MemberId member) =>

@@ -27,7 +27,11 @@ internal sealed record CommandResponse(CommandResult? Result, HarmonyException? 
     : INoSerializationVerificationNeeded;
 
 /// <summary>Respond with a <see cref="ReadResponse"/> once all that is committed by now is applied here.</summary>
-internal sealed record SubmitRead(TimeSpan Timeout) : ClientRequest(Timeout, 0);
+internal sealed record SubmitRead(TimeSpan Timeout) : ClientRequest(Timeout, 0)
+{
+    /// <summary>Whether its caller can read on another member, if this one's store turns out to be behind.</summary>
+    public bool MayDivert { get; init; }
+}
 
 /// <summary>The read may proceed, unless there is a failure.</summary>
 internal sealed record ReadResponse(HarmonyException? Failure) : INoSerializationVerificationNeeded;

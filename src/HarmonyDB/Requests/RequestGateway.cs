@@ -27,6 +27,7 @@ internal sealed class RequestGateway
     private readonly AdmissionLimit _writes;
     private readonly AdmissionLimit _reads;
     private readonly CallCompletions _completions = new();
+    private readonly VersionQueue _versionQueue = new();
 
     // One list for each processor, so that callers rarely contend.
     private readonly WaitingCallList[] _lists = [.. Enumerable
@@ -56,6 +57,9 @@ internal sealed class RequestGateway
     /// <summary>Where <c>ClientActor</c> lets reads wait for its next ReadIndex request.</summary>
     public HeldReads HeldReads { get; }
 
+    /// <summary>Whether the store is behind, so that reads that may be diverted stop waiting for it.</summary>
+    public Func<bool> IsDiverting { get; init; } = () => false;
+
     /// <summary>How many admitted writes ended without a result: rejected, timed out, canceled or unknown.</summary>
     public long FailedWrites => Volatile.Read(ref _failedWrites);
 
@@ -84,11 +88,14 @@ internal sealed class RequestGateway
             static call => call.Gateway.CommitAsync(call.command, call.options, call.convert, call.cancellationToken));
 
     /// <summary>Waits until this node has applied all that was committed before the call (ReadIndex).</summary>
+    /// <returns>Null; for a read that may be diverted and has stopped waiting, what is left of its time.</returns>
     /// <exception cref="HarmonyException">No leader confirmed the read in time, or the node stopped.</exception>
-    public async ValueTask ReadIndexAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<TimeSpan?> ReadIndexAsync(
+        TimeSpan timeout, CancellationToken cancellationToken, bool mayDivert = false)
     {
         using Activity? activity = NodeActivities.Start("ReadIndex");
-        await Send(new SubmitRead(timeout), _reads, cancellationToken).ConfigureAwait(false);
+        var request = new SubmitRead(timeout) { MayDivert = mayDivert };
+        return (TimeSpan?)await Send(request, _reads, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Sends the waiting requests, and all later ones, to a new <c>ClientActor</c>.</summary>
@@ -169,11 +176,14 @@ internal sealed class RequestGateway
             throw problem;
         }
 
-        if (_versions is { KnownVersion: < ClusterVersion.Newest and var known }
+        Task allowed = _versions is { KnownVersion: < ClusterVersion.Newest and var known }
             && ClusterVersion.RequiredBy(command) is var required
-            && required > known)
+            && required > known
+                ? _versions.RequireAsync(required, options.Timeout, cancellationToken)
+                : Task.CompletedTask;
+        if (!options.UsesSession)
         {
-            await _versions.RequireAsync(required, options.Timeout, cancellationToken).ConfigureAwait(false);
+            await allowed.ConfigureAwait(false);
         }
 
         var request = new SubmitCommand(command, options.Timeout)
@@ -181,7 +191,10 @@ internal sealed class RequestGateway
             UsesSession = options.UsesSession,
             Activity = NodeActivities.Current,
         };
-        var result = (CommandResult)(await Send(request, _writes, cancellationToken).ConfigureAwait(false))!;
+        ValueTask<object?> outcome = !options.UsesSession || (allowed.IsCompletedSuccessfully && _versionQueue.IsEmpty)
+            ? Send(request, _writes, cancellationToken)
+            : SendInTurn(allowed, request, cancellationToken);
+        var result = (CommandResult)(await outcome.ConfigureAwait(false))!;
         HarmonyException? rejection = CommandRefusals.ForAuth(result)
             ?? CommandRefusals.ForAlarm(result) ?? CommandRefusals.ForLease(command, result);
         return rejection is null ? convert(result) : throw rejection;
@@ -201,6 +214,9 @@ internal sealed class RequestGateway
             return false;
         }
     }
+
+    private ValueTask<object?> SendInTurn(Task allowed, SubmitCommand request, CancellationToken token) =>
+        _versionQueue.SendAsync(allowed, () => Send(request, _writes, token), request.Timeout, token);
 
     private ValueTask<object?> Send(ClientRequest request, AdmissionLimit limit, CancellationToken cancellationToken)
     {
@@ -266,16 +282,21 @@ internal sealed class RequestGateway
     {
         Interlocked.Exchange(ref _isTimerSet, 0);
         long now = _time.GetTimestamp();
+        bool isDiverting = IsDiverting();
         foreach (WaitingCallList list in _lists)
         {
             lock (list.Gate)
             {
                 foreach (WaitingCall call in list.Calls())
                 {
-                    bool isOverdue = _time.GetElapsedTime(call.StartedAt, now) >= call.Request.Timeout;
-                    if (isOverdue && (!call.IsSent || ++call.OverdueSweeps > MaxOverdueSweeps))
+                    TimeSpan left = call.Request.Timeout - _time.GetElapsedTime(call.StartedAt, now);
+                    if (left <= TimeSpan.Zero && (!call.IsSent || ++call.OverdueSweeps > MaxOverdueSweeps))
                     {
                         Complete(call, TimedOut(call));
+                    }
+                    else if (isDiverting && left > TimeSpan.Zero && call.Request is SubmitRead { MayDivert: true })
+                    {
+                        Complete(call, left);
                     }
                 }
 

@@ -11,4 +11,9 @@ internal readonly record struct RequestOptions(TimeSpan Timeout, bool UsesSessio
 {
     /// <summary>Returns the network client that the current request is for; null for trusted code.</summary>
     public Func<Caller>? Caller { get; init; }
+
+    /// <summary>
+    /// Whether the caller is the application in this process. Unlike a network client, it cannot try another node.
+    /// </summary>
+    public bool IsApplication => UsesSession && Caller is null;
 }

@@ -106,7 +106,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
         await _node.Gateway.ReadIndexAsync(WaitLimit, default);
         _node.Gateway.Suspend();
 
-        Task proving = freshness.ConfirmAsync(WaitLimit, default);
+        Task proving = freshness.ConfirmAsync(WaitLimit, mayDivert: false, default);
         clocks.HasStepped = true;
         _node.Gateway.Connect(actors.Parts.Client);
         await proving;
@@ -120,7 +120,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
         var time = new FakeTimeProvider();
         var freshness = new StoreFreshness(_node, time);
         Assert.False(freshness.IsCurrent);
-        await freshness.ConfirmAsync(WaitLimit, default);
+        await freshness.ConfirmAsync(WaitLimit, mayDivert: false, default);
         Assert.True(freshness.IsCurrent);
 
         time.Advance(_node.Settings.Raft.MaxReadStaleness);

@@ -10,7 +10,8 @@ namespace HarmonyDB.Dataless;
 
 /// <summary>
 /// The root actor of a node without data. It keeps a channel to every member, sends calls to one healthy member, and
-/// notifies its child <see cref="ClientActor"/>, which forwards the node's writes, of the leader.
+/// notifies its child <see cref="ClientActor"/>, which forwards the node's writes, of the leader. A member that is
+/// behind has one without that child.
 /// </summary>
 internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
 {
@@ -28,7 +29,7 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     public RemoteClientActor(RemoteClientSettings settings)
     {
         _settings = settings;
-        _client = Context.Watch(Context.ActorOf(settings.Client, "client"));
+        _client = settings.Client is { } props ? Context.Watch(Context.ActorOf(props, "client")) : ActorRefs.Nobody;
         settings.Started(_client);
 
         Receive<MemberFrames>(Receive);
@@ -79,6 +80,9 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     {
         foreach (MemberChannel channel in _channels.Values)
         {
+            // The member would go on serving them until it drops the channel.
+            channel.AbandonIdempotentCalls();
+            channel.Flush();
             channel.Reset();
         }
 
@@ -265,7 +269,7 @@ internal sealed record ContinueCall(ClientFrame Frame) : INoSerializationVerific
 /// <param name="Locate">Finds the <see cref="RemoteServerActor"/> at an address.</param>
 /// <param name="KeepAliveInterval">The time between two keep-alives to a member.</param>
 /// <param name="Clock">The monotonic clock.</param>
-/// <param name="Client">Props of the child that forwards writes.</param>
+/// <param name="Client">Props of the child that forwards writes; null on a member, which has its own.</param>
 /// <param name="Started">Receives that child.</param>
 /// <param name="Publish">Receives the newest state of the cluster.</param>
 /// <param name="Stopped">Called once both actors have stopped, with the child's failure if it had one.</param>
@@ -274,7 +278,7 @@ internal sealed record RemoteClientSettings(
     Func<string, ICanTell> Locate,
     TimeSpan KeepAliveInterval,
     Func<TimeSpan> Clock,
-    Props Client,
+    Props? Client,
     Action<IActorRef> Started,
     Action<MemberState> Publish,
     Action<Exception?> Stopped)

@@ -100,45 +100,16 @@ internal static class RemoteReads
     public static async IAsyncEnumerable<WatchResponse> WatchAsync(
         this RemoteCaller caller, WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        WatchProgress progress = request.Progress ?? new WatchProgress();
-        bool wantsProgress = request.ProgressNotify || request.Progress is not null;
-        (long resumeFrom, ulong? clusterId) = (request.StartRevision, null);
-
-        // Of the revision at resumeFrom: the events that were delivered, and those that the member will send again.
-        (int delivered, int repeated) = (0, 0);
-        IAsyncEnumerable<WatchResponse> responses =
-            caller.StreamAsync(RemoteMethods.Watch, Resume, progress, cancellationToken);
+        var position = new WatchPosition(request);
+        IAsyncEnumerable<WatchResponse> responses = caller.StreamAsync(
+            RemoteMethods.Watch, () => RemoteMethod.Encode(position.Resume()), request.Progress ?? new WatchProgress(),
+            cancellationToken);
         await foreach (WatchResponse response in responses.ConfigureAwait(false))
         {
-            if (response.IsCreated && clusterId is not null)
-            {
-                if (clusterId != response.Header.ClusterId)
-                {
-                    throw new CompactedRevisionException("The cluster was restored from a snapshot. Read again.");
-                }
-
-                // A request for progress may have been lost with the last member.
-                request.Progress?.Request();
-                continue;
-            }
-
-            int skipped = Math.Min(repeated, response.Events.Count);
-            WatchResponse fresh = skipped == 0
-                ? response
-                : response with { Events = [.. response.Events.Skip(skipped)] };
-            delivered = (response.ResumeFrom == resumeFrom ? delivered : 0)
-                + fresh.Events.Count(e => e.Revision == response.ResumeFrom);
-            (resumeFrom, clusterId, repeated) = (response.ResumeFrom, response.Header.ClusterId, repeated - skipped);
-            if (response.IsProgress ? wantsProgress : response.IsCreated || fresh.Events.Count > 0)
+            if (position.Advance(response) is { } fresh)
             {
                 yield return fresh;
             }
-        }
-
-        byte[] Resume()
-        {
-            repeated = delivered;
-            return RemoteMethod.Encode(request with { StartRevision = resumeFrom, Progress = null });
         }
     }
 }
