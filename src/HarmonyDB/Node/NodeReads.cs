@@ -100,8 +100,9 @@ internal sealed class NodeReads
         if (await ConfirmAsync(request.Consistency, cancellationToken).ConfigureAwait(false) is { } diverted)
         {
             ScanRequest whole = request with { Consistency = ReadConsistency.Linearizable };
-            await foreach (ScanPage page in diverted
-                .StreamAsync((caller, token) => caller.ScanAsync(whole, token), cancellationToken).ConfigureAwait(false))
+            IAsyncEnumerable<ScanPage> pages =
+                diverted.StreamAsync((caller, token) => caller.ScanAsync(whole, token), cancellationToken);
+            await foreach (ScanPage page in pages.ConfigureAwait(false))
             {
                 yield return page;
                 if (!Continues(page))

@@ -19,7 +19,7 @@ internal sealed class StoreLag(TimeSpan limit)
     /// <summary>Whether an entry has exceeded the limit, and no later one has met it.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>Notes what an admitted message says is committed. A heartbeat names only entries that are here.</summary>
+    /// <summary>Notes what a message says is committed. A heartbeat names only entries that are here.</summary>
     public void Heard(IPeerMessage message) => _committed = LogIndex.Max(_committed, message switch
     {
         PeerFrame { Message: AppendEntries append } => append.LeaderCommit,

@@ -5,7 +5,7 @@ using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Dataless;
 
-/// <summary>The channels from a member that is behind to the rest of its cluster. They open at the first call.</summary>
+/// <summary>The channels from a member that is behind to the other members. They open at the first call.</summary>
 /// <remarks>Thread-safe.</remarks>
 /// <param name="system">Where the actor runs.</param>
 /// <param name="settings">The member's settings.</param>
