@@ -18,8 +18,11 @@ public sealed partial class RaftNode
         internal set
         {
             _leader = value;
-            _ledTerm = value.IsNone ? _ledTerm : Term;
-            MayReuseTerm &= value.IsNone;
+            if (!value.IsNone)
+            {
+                MayReuseTerm = false;
+                Pace.LeaderKnown();
+            }
         }
     }
 

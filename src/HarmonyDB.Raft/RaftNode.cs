@@ -25,7 +25,6 @@ public sealed partial class RaftNode
     private SnapshotMetadata? _snapshot;
     private bool _removalEmitted;
     private MemberId _leader;
-    private Term _ledTerm;
 
     /// <summary>Starts a member from what is on its disk. It starts as a follower without a leader.</summary>
     /// <param name="options">Its settings.</param>
@@ -45,7 +44,7 @@ public sealed partial class RaftNode
         Options = options;
         Log = new RaftLog(restore, options.MaximumTailBytes);
         Now = now;
-        Term = _ledTerm = restore.HardState.Term;
+        Term = restore.HardState.Term;
         Vote = restore.HardState.Vote;
         Random = random;
         MayReuseTerm = restore.MayBeOldCopy;
@@ -57,6 +56,7 @@ public sealed partial class RaftNode
         _emittedHardState = restore.HardState;
         Numbers = new RequestNumbers(random);
         Ballot = new Ballot(this);
+        Pace = new ElectionPace(this);
         _behavior = new Follower(this);
         _behavior.Enter();
         _emittedRole = CurrentRole;
@@ -84,28 +84,14 @@ public sealed partial class RaftNode
 
     internal Ballot Ballot { get; }
 
+    internal ElectionPace Pace { get; }
+
     internal TimeSpan Now { get; private set; }
 
     internal MemberId Vote { get; private set; }
 
     /// <summary>Whether the next term may have had a leader that this member, or a voter, has forgotten.</summary>
     internal bool MayReuseTerm { get; set; }
-
-    /// <summary>
-    /// The time added to the election timeout for recent terms without a leader. If votes take longer than the timeout
-    /// to become durable, every election would otherwise time out just before it is won.
-    /// </summary>
-    internal TimeSpan ElectionAllowance
-    {
-        get
-        {
-            var undecided = Term.Value - Math.Min(Term.Value, _ledTerm.Value + 1);
-            var maximum = 2 * Options.ElectionTimeoutMaximum;
-            return undecided >= (ulong)(maximum / Options.ElectionTimeoutMinimum)
-                ? maximum
-                : undecided * Options.ElectionTimeoutMinimum;
-        }
-    }
 
     internal TimeSpan DiskStallsAt =>
         Log.Durability.FlushingSince is { } since ? since + (2 * Options.ElectionTimeoutMaximum) : TimeSpan.MaxValue;
@@ -325,6 +311,7 @@ public sealed partial class RaftNode
         if (readyNumber > Log.Durability.Number)
         {
             Log.Persisted(readyNumber, Now);
+            Pace.Persisted();
             _behavior.Persisted();
         }
     }
@@ -446,9 +433,11 @@ public sealed partial class RaftNode
     internal void Campaign(bool isLeadershipTransfer)
     {
         Invariant.Check(_membership.MayBeNeededToWin, $"Member {Id} is not a voter and cannot campaign.");
+        var previous = Term;
         Term = MayReuseTerm ? new Term(Term.Next.Value + (Random.NextUInt64() % MaximumSkippedTerms)) : Term.Next;
         MayReuseTerm = false;
         Vote = Id;
+        Pace.TermBegan(previous);
         Leader = MemberId.None;
         Become(new Candidate(this, isLeadershipTransfer));
     }
@@ -474,7 +463,11 @@ public sealed partial class RaftNode
     {
         Invariant.Check(
             Vote.IsNone || Vote == candidate, $"Vote for {candidate} in term {Term}, after one for {Vote}.");
-        Vote = candidate;
+        if (Vote.IsNone)
+        {
+            Vote = candidate;
+            Pace.Voted();
+        }
     }
 
     internal void Append(Entry entry, Configuration? configuration)
@@ -516,8 +509,10 @@ public sealed partial class RaftNode
         // Stepping down within a term keeps the vote: forgetting it would allow a second one (R25).
         if (term > Term)
         {
+            var previous = Term;
             Term = term;
             Vote = MemberId.None;
+            Pace.TermBegan(previous);
         }
         Leader = leader;
         Become(new Follower(this));

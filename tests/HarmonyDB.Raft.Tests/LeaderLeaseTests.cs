@@ -171,7 +171,7 @@ public sealed class LeaderLeaseTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void R38_DiskStallsWhileStanding_ThenItStandsNoMore(bool preVote)
+    public void R38_DiskStallsWhileStanding_ThenItBeginsNoOtherElection(bool preVote)
     {
         var cluster = new TestCluster(3, options => Defaults(options) with { PreVote = preVote });
         var node = cluster[1];
@@ -181,14 +181,15 @@ public sealed class LeaderLeaseTests
         Assert.True(cluster.Run(
             TimeSpan.FromMilliseconds(510), () => node.Node.Role == (preVote ? Role.PreCandidate : Role.Candidate)));
 
-        Assert.True(cluster.Run(TimeSpan.FromSeconds(1), () => node.Node.Role == Role.Follower));
-        var term = node.Node.Term;
-        Assert.False(
-            cluster.Run(TimeSpan.FromSeconds(5), () => node.Node.Role != Role.Follower || node.Node.Term != term));
+        // A candidate waits for its vote to be saved, and has asked no peer yet.
+        var waiting = (preVote ? Role.Follower : Role.Candidate, node.Node.Term);
+        cluster.Run(TimeSpan.FromSeconds(1), () => false);
+        Assert.False(cluster.Run(TimeSpan.FromSeconds(5), () => (node.Node.Role, node.Node.Term) != waiting));
 
         node.HoldDisk = false;
         node.Flush();
-        Assert.True(cluster.Run(TimeSpan.FromMilliseconds(510), () => node.Node.Role != Role.Follower));
+        Assert.True(cluster.Run(
+            TimeSpan.FromMilliseconds(preVote ? 510 : 10_510), () => (node.Node.Role, node.Node.Term) != waiting));
     }
 
     [Fact]

@@ -37,10 +37,8 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
         {
             return;
         }
-        if (!_isVoteDurable && !Node.IsDiskStalled)
+        if (Node.Pace.AwaitsVotes)
         {
-            // No vote request has been sent yet. Moving to the next term would discard every election just before a
-            // slow disk lets it begin.
             _electionTimer.Restart(_electionTimeout);
         }
         else if (!Node.TryCampaign())
@@ -81,7 +79,7 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
         if (!_isVoteDurable && durable.Term == Node.Term && durable.Vote == Node.Id)
         {
             _isVoteDurable = true;
-            _electionTimer.Restart(_electionTimeout + Node.ElectionAllowance);
+            _electionTimer.Restart(_electionTimeout + Node.Pace.Allowance);
             Count(Node.Id, true);
         }
     }

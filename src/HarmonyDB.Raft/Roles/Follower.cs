@@ -31,7 +31,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     {
         if (_electionTimer.HasElapsed(isLate))
         {
-            if (Node.TryCampaign())
+            if (!Node.Pace.AwaitsVotes && Node.TryCampaign())
             {
                 return;
             }
@@ -52,7 +52,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         switch (message)
         {
             case RequestVote vote when Node.Ballot.Answer(vote):
-                _electionTimer.Restart(Node.Options.DrawElectionTimeout(Node.Random) + Node.ElectionAllowance);
+                _electionTimer.Restart(Node.Options.DrawElectionTimeout(Node.Random) + Node.Pace.Allowance);
                 break;
             case TimeoutNow when message.From == Node.Leader:
                 OnTimeoutNow();
