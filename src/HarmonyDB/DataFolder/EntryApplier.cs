@@ -65,7 +65,7 @@ internal sealed class EntryApplier
         using ApplyBatch batch = _keyspace.BeginApply();
         foreach ((Entry entry, bool isResultAwaited) in _waiting)
         {
-            if (bytes + batch.AnswerBytes >= TransactionBytesMaximum)
+            if (bytes + batch.AnswerBytes >= TransactionBytesMaximum || batch.HasReadEnough)
             {
                 break;
             }

@@ -66,6 +66,9 @@ internal sealed class ApplyBatch : IDisposable
     /// <inheritdoc cref="CommandApplier.AnswerBytes"/>
     public long AnswerBytes => _commands.AnswerBytes;
 
+    /// <inheritdoc cref="ReadBudget.IsSpent"/>
+    public bool HasReadEnough => _writer.Reads.IsSpent;
+
     /// <summary>Whether an entry compacts the history. Readers see all of it until <see cref="Commit"/>.</summary>
     public bool Compacts { get; private set; }
 

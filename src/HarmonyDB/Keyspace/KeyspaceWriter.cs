@@ -26,7 +26,7 @@ internal sealed class KeyspaceWriter
         _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
         _leases = new LeaseWriter(transaction);
         _sessions = new SessionWriter(transaction);
-        _history = new HistoryWriter(transaction, _latest, state);
+        _history = new HistoryWriter(transaction, _latest, state, Reads);
         _stateHash = state.Hash;
         Revision = state.Revision;
         ClusterVersion = state.ClusterVersion;
@@ -46,6 +46,9 @@ internal sealed class KeyspaceWriter
 
     /// <summary>The memory budget of the current command's result.</summary>
     public ResultBudget Answer { get; } = new();
+
+    /// <summary>The transaction's budget for reads.</summary>
+    public ReadBudget Reads { get; } = new();
 
     /// <summary>The keyspace's current state.</summary>
     public KeyspaceState State => new(
@@ -359,6 +362,7 @@ internal sealed class KeyspaceWriter
         var pointers = SkipPointers.Read(ref rest);
         var before = KeyRecord.Read(rest);
         var lease = before.Lease;
+        Reads.Count(stored.Length);
         Keep(key, before, previous);
         _stateHash.Remove(key, rest);
         _history.AppendDelete(at, key, new Predecessor(before.ModifiedAt, isDelete: false, pointers), stored);

@@ -44,6 +44,40 @@ public sealed class EntryApplierTests : IDisposable
         Assert.Equal(3, transactions);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void ApplyWaiting_SmallEntriesThatSweepOrDeleteLargeValues_AreAppliedSomeAtATime(bool sweeps)
+    {
+        string[] keys = [.. Enumerable.Range(0, 10).Select(i => $"k{i}")];
+        Array.ForEach(keys, key => _keyspace.Put(key, new string('v', ValueBytes)));
+        if (sweeps)
+        {
+            _keyspace.Apply(new Command { Compact = new() { Revision = _keyspace.StateMachine.Revision } });
+        }
+
+        ulong index = _keyspace.StateMachine.AppliedIndex;
+        var applier = new EntryApplier(_keyspace.StateMachine);
+        applier.Add(new ApplyEffect([.. keys.Select(EntryFor)]));
+
+        Assert.Equal(sweeps ? 1 : 4, applier.ApplyWaiting(out _).Count);
+        while (applier.AnyWaiting)
+        {
+            Assert.NotEmpty(applier.ApplyWaiting(out _));
+        }
+
+        Assert.Equal(index, _keyspace.StateMachine.AppliedIndex);
+
+        Entry EntryFor(string key)
+        {
+            Command command = sweeps
+                ? new() { Put = Put("small").Put }
+                : new() { DeleteRange = new() { Key = ByteString.CopyFromUtf8(key) } };
+            byte[] payload = new CommandBatch { Commands = { command } }.ToByteArray();
+            return new Entry(new LogIndex(++index), new Term(1), EntryKind.Command, payload);
+        }
+    }
+
     [Fact]
     public void ApplyWaiting_NobodyWaits_ReadsNothing()
     {

@@ -24,11 +24,13 @@ internal sealed class HistoryWriter
     private readonly TreeWriter _latest;
     private readonly TreeWriter _events;
     private readonly TreeWriter _deleted;
+    private readonly ReadBudget _reads;
 
     /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
-    public HistoryWriter(WriteTransaction transaction, TreeWriter latest, KeyspaceState state)
+    public HistoryWriter(WriteTransaction transaction, TreeWriter latest, KeyspaceState state, ReadBudget reads)
     {
         _latest = latest;
+        _reads = reads;
         _events = transaction.OpenTree(KeyspaceLayout.HistoryTree);
         _deleted = transaction.OpenTree(KeyspaceLayout.DeletedTree);
         CompactedRevision = state.CompactedRevision;
@@ -153,7 +155,9 @@ internal sealed class HistoryWriter
             }
 
             var value = cursor.Value;
-            bytes += value.Length + SweepEvent(EventRecord.Read(at, value));
+            var read = value.Length + SweepEvent(EventRecord.Read(at, value));
+            bytes += read;
+            _reads.Count(read);
         }
 
         Swept = end;

@@ -22,18 +22,20 @@ internal sealed class EventStreamWriter
     private readonly StreamSweeper _sweeper;
     private readonly UploadWriter _uploads;
     private readonly TreeWriter _system;
+    private readonly ReadBudget _reads;
     private long _floor;
     private bool _isVersion3;
     private long _sweepUnits;
 
     /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
-    public EventStreamWriter(WriteTransaction transaction, DeferredIndex deferred)
+    public EventStreamWriter(WriteTransaction transaction, DeferredIndex deferred, ReadBudget reads)
     {
+        _reads = reads;
         _trees = new StreamTrees(transaction);
-        _index = new StreamIndexWriter(_trees, deferred);
+        _index = new StreamIndexWriter(_trees, deferred, reads);
         _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
         _deletions = new DeletionMarks(_system);
-        _sweeper = new StreamSweeper(_trees, _deletions);
+        _sweeper = new StreamSweeper(_trees, _deletions, reads);
         _uploads = new UploadWriter(_trees, _sweeper);
         _floor = new RestoreMarks(new TreeView(_system)).Floor;
     }
@@ -337,6 +339,7 @@ internal sealed class EventStreamWriter
                 return Outcome.Done;
             }
 
+            _reads.Count(stored.Length);
             var snapshot = SnapshotRecord.Read(ref stored);
             if (snapshot.Timestamp >= filter.MinTimestamp && snapshot.Timestamp <= filter.MaxTimestamp)
             {

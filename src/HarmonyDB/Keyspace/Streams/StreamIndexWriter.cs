@@ -6,7 +6,7 @@ namespace HarmonyDB.Keyspace;
 /// Writes the streams' records and their index. From cluster version 3 on it defers both, and merges them into their
 /// trees in key order and in slices. When it merges, and how far, depends on the log alone.
 /// </summary>
-internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index)
+internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index, ReadBudget reads)
 {
     // An event weighs one, and one more for each of these. So a start reads a bounded number of bytes.
     private const int BytesPerWeight = 256;
@@ -148,6 +148,7 @@ internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index)
             int next = entries.CountThrough(Math.Max(merged, stored.DeletedThrough));
             if (stored.Number == 0 || next == entries.Count)
             {
+                reads.Count(name.Length);
                 continue;
             }
 

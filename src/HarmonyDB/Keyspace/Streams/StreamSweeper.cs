@@ -6,7 +6,7 @@ namespace HarmonyDB.Keyspace;
 /// <summary>
 /// Frees the space of deleted events, purged streams and dropped uploads, in steps whose size depends on the log alone.
 /// </summary>
-internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
+internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks, ReadBudget reads)
 {
     // The unit of work is a key; hashing this many bytes takes about as long as deleting one.
     private const int BytesPerUnit = 16 << 10;
@@ -40,6 +40,7 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
             (StreamKey journal, JournalRecord counters, long number) = First();
             StreamRecord stream = StreamRecord.Find(
                 new TreeView(trees[StreamTree.Streams]), journal, number, out ReadOnlySpan<byte> name);
+            reads.Count(name.Length);
             bool isGone = stream.Number == 0;
             bool isMarked = isGone || !InternalStreams.Contains(name);
             SweepEvents(journal, counters, number, isGone ? long.MaxValue : stream.DeletedThrough, isMarked);
@@ -54,6 +55,12 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
                 trees.Delete(StreamTree.Garbage, journal.With(number).Span);
             }
         }
+    }
+
+    private void Spend(int recordBytes)
+    {
+        _units -= 1 + (recordBytes / BytesPerUnit);
+        reads.Count(recordBytes);
     }
 
     private (StreamKey Journal, JournalRecord Counters, long Number) First()
@@ -102,7 +109,8 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
 
             counters.Events--;
             counters.EventBytes -= found.Encoded.Length;
-            _units -= 1 + count + (found.Encoded.Length / BytesPerUnit);
+            _units -= count;
+            Spend(found.Encoded.Length);
             trees.Delete(StreamTree.Events, key.Span);
             trees.Delete(StreamTree.Index, index.With(sequence).Span);
             foreach (long tag in tags[..count])
@@ -119,13 +127,13 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
         while (_units > 0
             && trees.TryFirst(StreamTree.Snapshots, prefix, 0, out long sequence, out ReadOnlySpan<byte> value))
         {
-            _units -= 1 + (value.Length / BytesPerUnit);
+            Spend(value.Length);
             DeleteSnapshot(journal, counters, number, sequence, SnapshotRecord.Read(ref value));
         }
 
         while (_units > 0 && trees.TryFirst(StreamTree.Chunks, prefix, 0, out long index, out ReadOnlySpan<byte> chunk))
         {
-            _units -= 1 + (chunk.Length / BytesPerUnit);
+            Spend(chunk.Length);
             trees.Delete(StreamTree.Chunks, prefix.With(index).Span);
         }
     }
