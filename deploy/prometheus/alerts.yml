@@ -82,7 +82,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The certificate of {{ $labels.subject }} on {{ $labels.instance }} has less than a week left."
-          description: New connections with peers fail once it has expired. Replace the files in harmony.peer.tls.
+          description: New connections with peers fail once it has expired. Replace it; see docs/security.md.
 
       - alert: HarmonyDBBackupTooOld
         expr: min by (job) (harmonydb_backup_age_seconds) > 2 * 3600

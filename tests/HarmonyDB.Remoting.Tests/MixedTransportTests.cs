@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -61,6 +62,33 @@ public sealed class MixedTransportTests() : NodeSystems("sockets")
         Assert.Equal(RemoteSystem.AddressOf(dotNetty).WithPort(1), RemoteSystem.AddressOf(sockets).WithPort(1));
         await AssertReachesAsync(sockets, dotNetty);
         await AssertReachesAsync(dotNetty, sockets);
+    }
+
+    [Theory]
+    [InlineData("", -2)]
+    [InlineData(DotNetty, 2)]
+    public async Task Pkcs12File_ItsExpiryIsReported(string transport, int daysLeft)
+    {
+        var reported = new List<double>();
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, self) =>
+        {
+            if (instrument.Name == "harmonydb.peer.certificate.remaining")
+            {
+                self.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<double>(
+            (_, seconds, _, _) => reported.Add(Math.Round(seconds / TimeSpan.SecondsPerDay)));
+        listener.Start();
+
+        Create(NodeConfig($"{TestCertificates.EndingIn(daysLeft)}\n{transport}"));
+
+        await AwaitAssertAsync(() =>
+        {
+            listener.RecordObservableInstruments();
+            Assert.Contains(daysLeft, reported);
+        });
     }
 
     [Theory]

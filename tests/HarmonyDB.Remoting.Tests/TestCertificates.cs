@@ -38,6 +38,9 @@ internal static class TestCertificates
     /// <summary>The settings of a system whose certificate is in order and for the given host.</summary>
     public static string For(string host, string more = "") => Settings(Issue(Trusted, host), more);
 
+    /// <summary>The settings of a system whose certificate ends in so many days.</summary>
+    public static string EndingIn(int days) => Settings(Issue(Trusted, "127.0.0.1", days), "");
+
     /// <summary>The settings of a system that accepts every peer, and should itself be rejected.</summary>
     /// <param name="fault">What is wrong with its certificate.</param>
     public static string Bad(string fault) => fault switch

@@ -35,10 +35,40 @@ internal sealed class CertificateExpiry : IDisposable
             "Time until this node's peer certificate or one of its CAs expires; negative afterwards.");
     }
 
+    /// <summary>Reports on a PKCS #12 file's certificate, which is used until a restart, on the thread pool.</summary>
+    public static void ReportUntil(Task stopped, X509Certificate2 certificate, ILoggingAdapter log)
+    {
+        // Its CAs are those that the process trusts.
+        using var chain = new X509Chain();
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.DisableCertificateDownloads = true;
+        Validity first = FirstToExpire(certificate, chain, anchors: null);
+        _ = Task.Run(async () =>
+        {
+            using var expiry = new CertificateExpiry(TimeProvider.System, log);
+            while (!stopped.IsCompleted)
+            {
+                expiry.Report(first, Pkcs12File.Setting, "Replace the file, and restart the node.");
+                await Task.WhenAny(stopped, Task.Delay(CertificateFiles.ReloadInterval)).ConfigureAwait(false);
+            }
+        });
+    }
+
     /// <summary>Takes the files' current contents for the metric, and logs if their end is near or past.</summary>
     public void Check(CertificateFiles.Contents contents)
     {
-        Validity first = _first = FirstToExpire(contents);
+        TrustAnchors anchors = contents.Anchors!;
+        using var chain = new X509Chain { ChainPolicy = anchors.CreatePolicy(TrustAnchors.ServerUsage) };
+        chain.ChainPolicy.ExtraStore.AddRange(contents.Certificate.IntermediateCertificates.ToArray());
+        Validity first = FirstToExpire(contents.Certificate.TargetCertificate, chain, anchors);
+        Report(first, "harmony.peer.tls", "Replace the file; no restart is needed.");
+    }
+
+    public void Dispose() => _meter.Dispose();
+
+    private void Report(Validity first, string setting, string remedy)
+    {
+        _first = first;
         TimeSpan left = first.End - _time.GetUtcNow();
         if (left > MaxNotice || left > (first.End - first.Start) * NoticeShare)
         {
@@ -48,8 +78,8 @@ internal sealed class CertificateExpiry : IDisposable
         bool hasExpired = left < TimeSpan.Zero;
         string text = string.Create(
             CultureInfo.InvariantCulture,
-            $"The certificate of {first.Subject} in harmony.peer.tls {(hasExpired ? "expired" : "expires")} at "
-            + $"{first.End:u}. From then on, new connections with peers fail. Replace the file; no restart is needed.");
+            $"The certificate of {first.Subject} in {setting} {(hasExpired ? "expired" : "expires")} at "
+            + $"{first.End:u}. From then on, new connections with peers fail. {remedy}");
         if (text != _logged.Text || _time.GetElapsedTime(_logged.At) >= RepeatInterval)
         {
             _logged = (text, _time.GetTimestamp());
@@ -57,17 +87,11 @@ internal sealed class CertificateExpiry : IDisposable
         }
     }
 
-    public void Dispose() => _meter.Dispose();
-
     // Only the chain up to its anchor counts: the CA file may still hold a CA that was replaced.
-    private static Validity FirstToExpire(CertificateFiles.Contents contents)
+    private static Validity FirstToExpire(X509Certificate2 own, X509Chain chain, TrustAnchors? anchors)
     {
-        TrustAnchors anchors = contents.Anchors!;
-        using var chain = new X509Chain { ChainPolicy = anchors.CreatePolicy(TrustAnchors.ServerUsage) };
-        chain.ChainPolicy.ExtraStore.AddRange(contents.Certificate.IntermediateCertificates.ToArray());
-        _ = chain.Build(contents.Certificate.TargetCertificate);
-
-        Validity first = ValidityOf(contents.Certificate.TargetCertificate);
+        _ = chain.Build(own);
+        Validity first = ValidityOf(own);
         bool isAboveAnchor = false;
         foreach (X509ChainElement element in chain.ChainElements)
         {
@@ -77,7 +101,7 @@ internal sealed class CertificateExpiry : IDisposable
                 first = ValidityOf(certificate);
             }
 
-            isAboveAnchor |= anchors.Contains(certificate);
+            isAboveAnchor |= anchors?.Contains(certificate) == true;
         }
 
         return first;

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -74,6 +75,10 @@ internal sealed class TlsTransport : Transport
         }
 
         trust?.ReloadUntil(system.WhenTerminated, log);
+        if (!setup.Get<DotNettySslSetup>().HasValue && config.GetBoolean("enable-ssl"))
+        {
+            ReportPkcs12Expiry(config.GetConfig("ssl"), log);
+        }
     }
 
     public override string SchemeIdentifier => _tcp.SchemeIdentifier;
@@ -112,6 +117,25 @@ internal sealed class TlsTransport : Transport
             }
 
             return problem is null;
+        }
+    }
+
+    // DotNetty does not show the certificate that it has loaded, so the file is read again.
+    private void ReportPkcs12Expiry(Config ssl, ILoggingAdapter log)
+    {
+        if (ssl.GetBoolean("certificate.use-thumbprint-over-file") || !File.Exists(ssl.GetString("certificate.path")))
+        {
+            return;
+        }
+
+        try
+        {
+            using X509Certificate2 certificate = Pkcs12File.Load(ssl);
+            CertificateExpiry.ReportUntil(System.WhenTerminated, certificate, log);
+        }
+        catch (CryptographicException e)
+        {
+            log.Warning("The expiry of the certificate in {0} cannot be reported: {1}", Pkcs12File.Setting, e.Message);
         }
     }
 

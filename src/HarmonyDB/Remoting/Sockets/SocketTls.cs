@@ -28,12 +28,15 @@ internal sealed class SocketTls
         (_trust, _log) = (trust, log);
         if (trust is null)
         {
-            _pkcs12 = Load(ssl.GetString("certificate.path"), ssl.GetString("certificate.password"));
+            _pkcs12 = Load(ssl);
             _isMutual = ssl.GetBoolean("require-mutual-authentication", true);
             _ignored = (ssl.GetBoolean("suppress-validation") ? SslPolicyErrors.RemoteCertificateChainErrors : 0)
                 | (ssl.GetBoolean("validate-certificate-hostname") ? 0 : SslPolicyErrors.RemoteCertificateNameMismatch);
         }
     }
+
+    /// <summary>The certificate of the PKCS #12 file; null with PEM files.</summary>
+    public X509Certificate2? Pkcs12Certificate => _pkcs12?.TargetCertificate;
 
     private SslStreamCertificateContext Certificate => _pkcs12 ?? _trust!.Current.Certificate;
 
@@ -64,19 +67,17 @@ internal sealed class SocketTls
         return Handshake(socket, peer.ToString(), options.TargetHost, stream => stream.AuthenticateAsClient(options));
     }
 
-    private static SslStreamCertificateContext Load(string path, string password)
+    private static SslStreamCertificateContext Load(Config ssl)
     {
         try
         {
-            // The operator's own file, which DotNetty loads without limits too.
-            X509Certificate2 certificate = X509CertificateLoader.LoadPkcs12FromFile(
-                path, password, loaderLimits: Pkcs12LoaderLimits.DangerousNoLimits);
-            return SslStreamCertificateContext.Create(certificate, null, offline: true);
+            return SslStreamCertificateContext.Create(Pkcs12File.Load(ssl), null, offline: true);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
         {
+            string path = ssl.GetString("certificate.path");
             throw new ConfigurationProblemException(
-                $"{HarmonyConfig.Tcp}.ssl.certificate.path '{path}' cannot be used: {e.GetBaseException().Message} "
+                $"{Pkcs12File.Setting} '{path}' cannot be used: {e.GetBaseException().Message} "
                 + "Name a PKCS #12 file with a private key, and its password.");
         }
     }

@@ -57,6 +57,10 @@ internal sealed class SocketTransport : Transport
         PeerTrust? trust = pem is null ? null : PeerTrust.Open(pem);
         _tls = usesTls ? new SocketTls(trust, config.GetConfig("ssl"), _log) : null;
         trust?.ReloadUntil(system.WhenTerminated, _log);
+        if (_tls?.Pkcs12Certificate is { } certificate)
+        {
+            CertificateExpiry.ReportUntil(system.WhenTerminated, certificate, _log);
+        }
     }
 
     public override string SchemeIdentifier => _tls is null ? "tcp" : "ssl.tcp";
