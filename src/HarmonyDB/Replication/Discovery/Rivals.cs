@@ -93,35 +93,21 @@ internal static class Rivals
 
     private static bool Serves(CensusEntry node) => node.Report!.Phase == NodePhase.Serving;
 
-    // It has its first configuration, and has never had a leader.
-    private static bool IsEmpty(CensusEntry node) => node.Report!.LastIndex == 1 && !Serves(node);
+    // It has its first configuration, and has never had a leader. An import can have data at that index.
+    private static bool IsEmpty(CensusEntry node) =>
+        node.Report is { LastIndex: 1, Lineage: not { Restores: > 0 } } && !Serves(node);
+
+    // It was bootstrapped, and none of its nodes here has logged anything since.
+    private static bool IsUnusedBootstrap(Census census, CensusEntry node) =>
+        node.Report!.Lineage is { CreatedAt: not 0, Restores: 0 }
+        && Members(census)
+            .Where(member => member.Identity!.ClusterId == node.Identity!.ClusterId)
+            .All(member => member.Report!.LastIndex <= 1 && !Serves(member));
 
     private static Contest Judge(Census census, CensusEntry own, CensusEntry other, CensusEntry rival)
     {
-        bool isOwnRedundant = IsRedundant(own.Report!, other.Report!);
-        bool isOtherRedundant = IsRedundant(other.Report!, own.Report!);
-        bool hasMajority = HasMajority(census, own);
-        (bool? wins, string reason) =
-
-            // Empty nodes may have bootstrapped just before the nodes with the data joined.
-            IsEmpty(own) != IsEmpty(other)
-                ? HasMajority(census, IsEmpty(own) ? other : own)
-                    ? (IsEmpty(other), "the second is empty")
-                    : (null, "one is empty, and the other has no majority of its voters here")
-            : hasMajority != HasMajority(census, other) ? (hasMajority, "only it has a majority of its voters here")
-            : !hasMajority ? (null, "neither has a majority of its voters here")
-            : Serves(own) != Serves(other) ? (Serves(own), "it already serves")
-            : own.Report!.HasQuorum != other.Report!.HasQuorum ? (own.Report.HasQuorum, "only it has a leader")
-
-            // One has come from elsewhere, and so has joined later.
-            : Serves(own) ? (Age(census, own) > Age(census, other), "it has served here for longer")
-            : isOwnRedundant || isOtherRedundant
-                ? (isOtherRedundant && (!isOwnRedundant || own.Identity!.ClusterId > other.Identity!.ClusterId),
-                    "both were restored from the same backup")
-                : ((bool?)null, "each has a majority of its voters here");
-        ContestOutcome outcome =
-            wins is null ? ContestOutcome.Undecided : wins.Value ? ContestOutcome.Won : ContestOutcome.Lost;
-        return new Contest(own, other, rival, outcome, reason);
+        Verdict verdict = new Rules(census, own, other).Decide();
+        return new Contest(own, other, rival, verdict.Outcome, verdict.Reason);
     }
 
     // A clone that has run elsewhere may have the longer log, but the other members do not share its configuration.
@@ -149,6 +135,70 @@ internal static class Rivals
             CultureInfo.InvariantCulture,
             $"{entry.Identity!.ClusterId:x16} at {entry.Address} ({age}{restored}, "
             + $"{report.StoreBytes / 1048576.0:F1} MiB, {report.LastIndex} log entries)");
+    }
+
+    // The reason names the rule in the log and in the health check.
+    private sealed record Verdict(ContestOutcome Outcome, string Reason)
+    {
+        public static Verdict Undecided(string reason) => new(ContestOutcome.Undecided, reason);
+
+        public static Verdict WonIf(bool wins, string reason) =>
+            new(wins ? ContestOutcome.Won : ContestOutcome.Lost, reason);
+    }
+
+    // The first rule that applies decides. Each gives the two sides opposite outcomes, or leaves both undecided.
+    private sealed class Rules(Census census, CensusEntry own, CensusEntry other)
+    {
+        public Verdict Decide() =>
+            DataBeatsEmpty()
+            ?? OnlyOne(side => HasMajority(census, side), "only it has a majority of its voters here")
+            ?? WaitWithoutMajority()
+            ?? OnlyOne(Serves, "it already serves")
+            ?? OnlyOne(side => side.Report!.HasQuorum, "only it has a leader")
+            ?? LongerServiceWins()
+            ?? UnusedRestoreYields()
+            ?? OneUnusedBootstrapYields()
+            ?? Verdict.Undecided("each has a majority of its voters here");
+
+        // Empty nodes may have bootstrapped just before the nodes with the data joined.
+        private Verdict? DataBeatsEmpty()
+        {
+            if (IsEmpty(own) == IsEmpty(other))
+            {
+                return null;
+            }
+
+            return HasMajority(census, IsEmpty(own) ? other : own)
+                ? Verdict.WonIf(IsEmpty(other), "the second is empty")
+                : Verdict.Undecided("one is empty, and the other has no majority of its voters here");
+        }
+
+        private Verdict? WaitWithoutMajority() =>
+            HasMajority(census, own) ? null : Verdict.Undecided("neither has a majority of its voters here");
+
+        // One has come from elsewhere, and so has joined later.
+        private Verdict? LongerServiceWins() =>
+            Serves(own) ? Verdict.WonIf(Age(census, own) > Age(census, other), "it has served here for longer") : null;
+
+        private Verdict? UnusedRestoreYields()
+        {
+            const string Reason = "both were restored from the same backup";
+            return IsRedundant(own.Report!, other.Report!) && IsRedundant(other.Report!, own.Report!)
+                ? HigherIdWins(Reason)
+                : OnlyOne(side => !IsRedundant(side.Report!, (side == own ? other : own).Report!), Reason);
+        }
+
+        // Each has a majority here, of which one node would have logged any committed write.
+        private Verdict? OneUnusedBootstrapYields() =>
+            IsUnusedBootstrap(census, own) && IsUnusedBootstrap(census, other)
+                ? HigherIdWins("both are empty, and it has the higher id")
+                : null;
+
+        private Verdict? OnlyOne(Func<CensusEntry, bool> has, string reason) =>
+            has(own) == has(other) ? null : Verdict.WonIf(has(own), reason);
+
+        private Verdict HigherIdWins(string reason) =>
+            Verdict.WonIf(own.Identity!.ClusterId > other.Identity!.ClusterId, reason);
     }
 }
 
