@@ -377,6 +377,26 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
         Assert.All(empty, pod => Assert.True(pod.View.Identity.IsBlank));
     }
 
+    [Fact]
+    public void W4_CorruptMemberMovesWhileItWaits_AndItsClockJumps_ItMayStop()
+    {
+        SimulatedNode[] old = _world.Bootstrap(3);
+        _world.Stop(old);
+        VolumeImage lost = old[0].Unmount();
+        IdentityFile.Write(lost.Disk, NodeSettings.DataDirectory, lost.Identity! with { IsRemoved = true });
+        SimulatedNode corrupt = _world.Start(lost);
+        _world.Run(seconds: 1);
+        _world.Kill(corrupt);
+
+        SimulatedNode moved = _world.Start(corrupt.Unmount(), old[1]);
+        _world.Run(seconds: 1);
+        moved.Clock.Jump(_world.Simulation.Now, TimeSpan.TicksPerHour);
+        moved.ClockChanged();
+
+        _world.Await("it to stop", () => !moved.IsUp);
+        Assert.Contains("quorum-timeout", moved.StopReason, StringComparison.Ordinal);
+    }
+
     private static void AssertWaitsForAChoice(SimulatedNode node)
     {
         Assert.Null(node.ReadAt);

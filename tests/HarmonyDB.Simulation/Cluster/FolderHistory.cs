@@ -46,7 +46,8 @@ internal sealed class FolderHistory(bool isAlone)
     public bool IsBlank => MemberId == 0;
 
     /// <summary>Whether the cluster may say that it does not want it.</summary>
-    public bool MayBeRefused => RemovalAsked || IsGivenUp || (IsBlank && (_wasLost || Joins));
+    /// <remarks>A directory that replaces lost files says so itself, also after a move to another node.</remarks>
+    public bool MayBeRefused => RemovalAsked || IsGivenUp || (IsBlank && (_wasLost || Replaces != 0 || Joins));
 
     /// <summary>The data directory was opened, or now records its member.</summary>
     public void Identified(StoredIdentity identity)
