@@ -55,14 +55,8 @@ internal sealed class DayNode(
         {
             OnLine = Received,
 
-            // Five nodes share one machine, so they spin and recompile less. The first recompiles as usual, since late
-            // compilation would look like a growth of its memory.
-            Environment =
-            {
-                ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
-                ["DOTNET_TieredPGO"] = "0",
-                ["DOTNET_TC_CallCountThreshold"] = index == 0 ? null : "0x1000",
-            },
+            // Five nodes share the CPUs of one machine.
+            Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "0" },
         });
     }
 

@@ -80,7 +80,7 @@ internal sealed class Fleet(DayNode[] nodes, Timeline timeline, int seed, Cancel
             node.Status is { Health: HealthStatus.Healthy } status
             && status.At > since
             && status.NodesUp == _wanted.Count
-            && (!IsOpen || node.Calls > calls[node.Index] + 10)));
+            && (!IsOpen || node.Calls > calls[node.Index] + 5)));
     }
 
     public Task WaitAsync(TimeSpan duration)

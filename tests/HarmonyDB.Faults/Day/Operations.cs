@@ -48,6 +48,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
         IssueCertificates();
         await RepairAsync();
         fleet.IsOpen = true;
+        await fleet.SettleAsync();
         timeline.Begin("fill", PhaseKind.Planned);
         timeline.Say($"write {options.StoreMebibytes} MiB");
         await FillAsync(options.StoreMebibytes);
@@ -194,8 +195,10 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
     // The leader's disk, and then all.
     private async Task SlowDisksAsync()
     {
-        site.Disks.SetFlushTime(Leader.Index, SlowFlush);
-        await fleet.WaitAsync(FaultTime);
+        DayNode slow = Leader;
+        site.Disks.SetFlushTime(slow.Index, SlowFlush);
+        await fleet.UntilAsync(
+            "a member with a fast disk leads", () => Usual.Any(node => node != slow && node.Status is { Leads: true }));
         site.Disks.SetFlushTime(SlowFlush);
         await fleet.WaitAsync(FaultTime);
         site.Disks.SetFlushTime(options.FlushTime);

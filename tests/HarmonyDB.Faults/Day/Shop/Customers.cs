@@ -30,7 +30,7 @@ internal sealed class Customers(IServiceProvider services, ShopSettings settings
     {
         await _admitted.Task.WaitAsync(stoppingToken);
         await Task.WhenAll(
-            RepeatAsync(DepositAsync, 1000), RepeatAsync(VisitAsync, 400), RepeatAsync(CacheAsync, 1000));
+            RepeatAsync(DepositAsync, 1500), RepeatAsync(VisitAsync, 500), RepeatAsync(CacheAsync, 2000));
 
         async Task RepeatAsync(Func<Task> request, int pauseMilliseconds)
         {

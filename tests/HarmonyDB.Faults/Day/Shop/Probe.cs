@@ -8,13 +8,13 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Faults.Day.Shop;
 
-/// <summary>Runs the readiness probe twice a second, and reports the node's status.</summary>
+/// <summary>Runs the readiness probe each second, and reports the node's status.</summary>
 internal sealed class Probe(IServiceProvider services, HealthCheckService checks) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         var cluster = Cluster.Get(services.GetRequiredService<ActorSystem>());
-        for (; ; await Task.Delay(500, stoppingToken))
+        for (; ; await Task.Delay(1000, stoppingToken))
         {
             long at = Stopwatch.GetTimestamp();
             HealthReport health = await checks.CheckHealthAsync(check => check.Tags.Contains("ready"), stoppingToken);
