@@ -73,6 +73,12 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
             _ => throw new ArgumentOutOfRangeException(nameof(name)),
         });
         await fleet.SettleAsync();
+
+        // Requests for the victim's shards would otherwise fail in the rest that follows.
+        if (options.IsLong && name is "kill" or "partition")
+        {
+            await fleet.WaitAsync(RemovalMargin);
+        }
     }
 
     /// <summary>Ends all faults and returns to three nodes, as after an operation that did not finish.</summary>
