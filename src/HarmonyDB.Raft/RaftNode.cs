@@ -196,6 +196,18 @@ public sealed partial class RaftNode
     public ProposeResult Propose(ReadOnlyMemory<byte> payload) => _behavior.Propose(payload);
 
     /// <summary>
+    /// Lets a follower commit the entry that was just proposed, as soon as it and the leader have flushed it. That
+    /// saves a round trip if the follower's client waits for it. Call it once, after an accepted proposal. It has no
+    /// effect unless the two are a quorum of a committed configuration.
+    /// </summary>
+    /// <remarks>
+    /// Until the leader learns of the commit it has no lease, and a follower may get the entry as its read index. A
+    /// host must therefore repeat a read whose index is not applied within two heartbeat intervals.
+    /// </remarks>
+    /// <param name="follower">The member that forwarded the command.</param>
+    public void DelegateCommit(MemberId follower) => (_behavior as Leader)?.DelegateCommit(follower);
+
+    /// <summary>
     /// Proposes another configuration: to add learners, promote, demote, remove or replace members, several at once, or
     /// to change what the payload says of them. A leader goes there in one step or through a joint configuration, which
     /// it leaves by itself once that is committed (Raft paper, section 6; etcd's automatic transition). The change is

@@ -60,6 +60,9 @@ internal sealed record Bounds
     /// <summary>Whether leaders check their quorum, and members protect a leader that they hear.</summary>
     public bool CheckQuorum { get; init; } = true;
 
+    /// <summary>The members to which a leader delegates the commit of a command; none for plain proposals.</summary>
+    public IReadOnlyList<int> Delegates { get; init; } = [];
+
     /// <summary>What the members begin with.</summary>
     public IReadOnlyList<string> Starts { get; init; } = ["blank", "elected", "diverged"];
 }

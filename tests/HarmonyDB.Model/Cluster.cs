@@ -107,7 +107,10 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
         }
         if (view.Role == Role.Leader && ledger.Spent(Budget.Entries) < bounds.Entries)
         {
-            Add(MemberActionKind.Propose);
+            foreach (var follower in bounds.Delegates.DefaultIfEmpty())
+            {
+                Add(MemberActionKind.Propose, follower);
+            }
         }
         if (!view.Leader.IsNone && ledger.Spent(Budget.Reads) < bounds.Reads)
         {

@@ -102,6 +102,16 @@ internal sealed class Member
         {
             CheckImmediateResponse(read);
         }
+        if (message is AppendEntries append && Node.Commit > LogIndex.Max(before.Commit, append.LeaderCommit))
+        {
+            ModelViolationException.ThrowIf(
+                Node.Commit > _disk.LastIndex, $"R68: entry {Node.Commit} is committed here before it is flushed");
+        }
+        if (effects.Messages.OfType<AppendEntries>().FirstOrDefault(m => (int)m.Delegated.Value > before.LastIndex)
+            is { } delegation)
+        {
+            CheckDelegation(delegation);
+        }
         new MemberView(this).CheckAfter(before, isRestarted: action.Kind == MemberActionKind.Crash);
         return effects;
     }
@@ -128,7 +138,10 @@ internal sealed class Member
                 break;
             case MemberActionKind.Propose:
                 // Index and term name an entry already; the payload says in addition who proposed it.
-                Node.Propose(new[] { (byte)Node.Id.Value });
+                if (Node.Propose(new[] { (byte)Node.Id.Value }).Status == ProposeStatus.Accepted && action.Argument > 0)
+                {
+                    Node.DelegateCommit(new MemberId((ulong)action.Argument));
+                }
                 break;
             case MemberActionKind.Read:
                 Node.ReadIndex((ulong)action.Argument);
@@ -163,6 +176,15 @@ internal sealed class Member
             : null;
         ModelViolationException.ThrowIf(
             missing is not null, $"{MessageText.Of(read)} gets its index at once, without {missing}");
+    }
+
+    // As above, three members are too few for these to lose an entry.
+    private void CheckDelegation(AppendEntries message)
+    {
+        var missing = Log.Any(entry => entry.Kind == EntryKind.Configuration && entry.Index > Node.Commit)
+            ? "a committed configuration (R74)"
+            : NewestConfiguration.IsVoter(message.To) ? null : "a majority (R67)";
+        ModelViolationException.ThrowIf(missing is not null, $"{MessageText.Of(message)} is sent without {missing}");
     }
 
     private RaftNode Start()
@@ -275,6 +297,7 @@ internal sealed class Member
                 durable.Term > vote.Term || (durable.Term == vote.Term && durable.Vote == vote.To),
             AppendEntriesResponse { Success: true } append =>
                 append.MatchIndex <= _disk.LastIndex && durable.Term >= append.Term,
+            AppendEntries entries => entries.Delegated <= _disk.LastIndex,
             _ => true,
         };
         ModelViolationException.ThrowIf(

@@ -15,7 +15,7 @@ internal enum MemberActionKind
     /// <summary>Its state machine has applied all that was handed out.</summary>
     Apply,
 
-    /// <summary>A client proposes a command.</summary>
+    /// <summary>A client proposes a command; the argument is the follower that may commit it, or 0.</summary>
     Propose,
 
     /// <summary>A client asks for a read index; the argument is the number of the request.</summary>

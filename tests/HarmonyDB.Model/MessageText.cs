@@ -13,7 +13,8 @@ internal static class MessageText
             + $"after {append.PrevLogIndex}/"
             + $"{append.PrevLogTerm}: "
             + $"[{string.Join(' ', append.Entries.Select(entry => $"{entry.Index}/{entry.Term}"))}], "
-            + $"LeaderCommit = {append.LeaderCommit}{(append.IsNotice ? ", notice" : "")} }}",
+            + $"LeaderCommit = {append.LeaderCommit}{(append.IsNotice ? ", notice" : "")}"
+            + $"{(append.Delegated.Value > 0 ? $", Delegated = {append.Delegated}" : "")} }}",
         SnapshotMessage snapshot => snapshot.ForCore.ToString(),
         _ => message.ToString(),
     };

@@ -22,6 +22,8 @@ internal sealed record Scenario(string Name, string Meaning, Bounds Bounds)
         Starts = ["elected"],
     };
 
+    private static readonly Bounds Delegating = Quiet with { Delegates = [3], Entries = 1, Terms = 0, InFlight = 8 };
+
     /// <summary>All scenarios.</summary>
     public static IReadOnlyList<Scenario> All { get; } =
     [
@@ -77,6 +79,22 @@ internal sealed record Scenario(string Name, string Meaning, Bounds Bounds)
             "transfer",
             "leadership is handed over, with pre-vote and check-quorum",
             Quiet with { Transfers = 1, Entries = 1, PreVote = true, CheckQuorum = true }),
+        new(
+            "delegation",
+            "a follower or a learner is asked to commit, while leaders change",
+            Delegating with { Starts = ["elected", "learner", "diverged"], Terms = 1 }),
+        new(
+            "delegation-reads",
+            "a read on any member while a follower may be ahead of the leader, with a fault",
+            Delegating with { Reads = 1, Faults = 1 }),
+        new(
+            "delegation-disk",
+            "the same with slow disks and heartbeats instead of the fault",
+            Delegating with { Reads = 1, Heartbeats = 2, SlowDisks = true }),
+        new(
+            "delegation-membership",
+            "a follower commits while voters are removed",
+            Delegating with { Reads = 1, ConfigurationChanges = 1, Terms = 1 }),
         new("everything", "all of it at once, from every start", new Bounds()),
     ];
 

@@ -26,4 +26,10 @@ public sealed record AppendEntries(
     /// rejected.
     /// </summary>
     public bool IsNotice { get; init; }
+
+    /// <summary>
+    /// The leader has flushed its log up to here, and is a quorum together with the receiver. So the receiver may
+    /// commit those entries of this term that it has flushed too. Zero if nothing is delegated.
+    /// </summary>
+    public LogIndex Delegated { get; init; }
 }

@@ -14,4 +14,7 @@ public sealed record Heartbeat(MemberId From, MemberId To, Term Term, LogIndex L
 {
     /// <summary>The term of the entry at <see cref="LeaderCommit"/>; zero if the leader does not know or say.</summary>
     public Term CommitTerm { get; init; }
+
+    /// <inheritdoc cref="AppendEntries.Delegated"/>
+    public LogIndex Delegated { get; init; }
 }

@@ -9,4 +9,10 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="Rejected">Whether the sender does not lead and so cannot respond.</param>
 public sealed record ReadIndexResponse(
     MemberId From, MemberId To, Term Term, ulong RequestId, LogIndex Index, bool Rejected)
-    : RaftMessage(From, To, Term);
+    : RaftMessage(From, To, Term)
+{
+    /// <summary>
+    /// Whether <see cref="Index"/> is not known to be committed, but is <see cref="AppendEntries.Delegated"/>.
+    /// </summary>
+    public bool IsDelegated { get; init; }
+}

@@ -20,6 +20,9 @@ internal sealed class ReadIndexQueue(int maximumRequests)
     /// <summary>Whether a round with reads is in flight.</summary>
     public bool HasRound => _rounds.Count > 0;
 
+    /// <summary>The oldest round with reads, and its index. There must be one.</summary>
+    public (ulong Round, LogIndex Index) Oldest => (_rounds.Peek().Round, _rounds.Peek().Index);
+
     /// <summary>Adds a read, unless too many wait already.</summary>
     public bool TryAdd(ReadRequest request)
     {

@@ -12,6 +12,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     private TimeSpan _forwardDeadline;
     private ulong _forwardedRound;
     private bool _campaignsWhenApplied;
+    private LogIndex _delegated;
 
     /// <inheritdoc/>
     public override Role Role => Role.Follower;
@@ -102,6 +103,20 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         }
     }
 
+    /// <inheritdoc/>
+    public override void Persisted() => CommitDelegated(_delegated);
+
+    // An entry of this term came from this leader, so both disks have the same log up to it (R68, R69).
+    private void CommitDelegated(LogIndex delegated)
+    {
+        _delegated = LogIndex.Max(_delegated, delegated);
+        var flushedByBoth = LogIndex.Min(_delegated, Log.DurableIndex);
+        if (flushedByBoth > Log.Commit && Log.Matches(flushedByBoth, Node.Term))
+        {
+            Node.CommitTo(flushedByBoth);
+        }
+    }
+
     private void OnTimeoutNow()
     {
         if (!Node.Ballot.CanCampaign)
@@ -187,6 +202,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         }
         // Only up to the entries of this message are the logs known to agree (Raft paper, figure 2).
         Node.CommitTo(LogIndex.Min(message.LeaderCommit, lastIndex));
+        CommitDelegated(message.Delegated);
         if (!message.IsNotice)
         {
             Accept(message.From, lastIndex);
@@ -257,7 +273,12 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         {
             Node.CommitTo(message.LeaderCommit);
         }
-        Node.Outbox.Send(new HeartbeatResponse(Node.Id, message.From, Node.Term, message.Round));
+        // A restart forgets what was committed here, but not the flushed entries. So they are committed again (R72).
+        CommitDelegated(message.Delegated);
+        Node.Outbox.Send(new HeartbeatResponse(Node.Id, message.From, Node.Term, message.Round)
+        {
+            Commit = LogIndex.Min(Log.Commit, message.Delegated),
+        });
     }
 
     private void ForwardReads()
@@ -280,6 +301,10 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             Node.Drop(DropReason.ConflictsWithCommitted);
             _reads.FailAll(Node.Outbox);
             return;
+        }
+        if (message.IsDelegated)
+        {
+            CommitDelegated(message.Index);
         }
         while (_reads.TryComplete(message.RequestId, out _, out var requests))
         {

@@ -11,6 +11,7 @@ internal sealed class Leader : RoleBehavior
     private readonly Replication _replication;
     private readonly LeaderLease _lease;
     private readonly LeadershipTransfer _transfer;
+    private readonly CommitDelegation _delegation;
     private readonly ReadIndexQueue _reads;
     private readonly OutstandingEntries _uncommitted = new();
     private TimeSpan _heartbeatDeadline;
@@ -26,6 +27,7 @@ internal sealed class Leader : RoleBehavior
         _replication = new Replication(node);
         _lease = new LeaderLease(node, _replication.Peers);
         _transfer = new LeadershipTransfer(node, _replication.Peers, _lease);
+        _delegation = new CommitDelegation(node, _replication);
         _reads = new ReadIndexQueue(node.Options.MaximumPendingReads);
     }
 
@@ -60,6 +62,9 @@ internal sealed class Leader : RoleBehavior
     /// <summary>Whether a member may become a voter.</summary>
     public bool HasCaughtUp(MemberId member) => _replication.HasCaughtUp(member);
 
+    /// <inheritdoc cref="RaftNode.DelegateCommit"/>
+    public void DelegateCommit(MemberId follower) => _delegation.Request(follower);
+
     // A leader with a stalled disk steps down for a faster voter. If all disks are slow, an election only delays.
     private TimeSpan StepDownAt
     {
@@ -76,6 +81,8 @@ internal sealed class Leader : RoleBehavior
     }
 
     private bool HasCommittedInOwnTerm => Log.TryTermAt(Log.Commit, out var term) && term == Node.Term;
+
+    private bool KnowsAllCommits => HasCommittedInOwnTerm && !_delegation.IsOpen;
 
     /// <inheritdoc/>
     public override void Enter()
@@ -115,6 +122,7 @@ internal sealed class Leader : RoleBehavior
         _transfer.Tick();
         if (Node.Now >= _heartbeatDeadline)
         {
+            _delegation.HeartbeatDue();
             StartRound(isForAll: true);
         }
     }
@@ -143,6 +151,7 @@ internal sealed class Leader : RoleBehavior
                 _transfer.RequestCampaign(peer);
                 break;
             case HeartbeatResponse response when _replication.Find(response.From) is { } peer:
+                CommitTo(LogIndex.Min(response.Commit, peer.Delegated));
                 _replication.Confirmed(peer, Math.Min(response.Round, _lease.Round));
                 _lease.Confirmed();
                 CompleteReads();
@@ -187,12 +196,12 @@ internal sealed class Leader : RoleBehavior
     }
 
     /// <inheritdoc/>
-    public override TimeSpan? LeaseUntil => HasCommittedInOwnTerm ? _lease.LeaseUntil : null;
+    public override TimeSpan? LeaseUntil => KnowsAllCommits ? _lease.LeaseUntil : null;
 
     /// <inheritdoc/>
     public override ReadIndexStatus ReadIndex(ulong requestId, bool mayUseLease)
     {
-        if (mayUseLease && HasCommittedInOwnTerm && _lease.HasLease)
+        if (mayUseLease && KnowsAllCommits && _lease.HasLease)
         {
             // This member committed every write acknowledged so far, since the lease rules out another leader.
             Node.Outbox.Answer(new ReadState(requestId, Log.Commit));
@@ -216,7 +225,11 @@ internal sealed class Leader : RoleBehavior
     }
 
     /// <inheritdoc/>
-    public override void Persisted() => AdvanceCommit();
+    public override void Persisted()
+    {
+        AdvanceCommit();
+        _delegation.Persisted();
+    }
 
     /// <inheritdoc/>
     public override void EntriesRead(LogRead request, IReadOnlyList<Entry> entries) =>
@@ -319,10 +332,11 @@ internal sealed class Leader : RoleBehavior
 
     // ---- Commitment
 
-    private void AdvanceCommit()
+    private void AdvanceCommit() => CommitTo(new LogIndex(
+        Quorum.Reached(Node.Configuration, this, static (leader, member) => leader.DurableAt(member).Value)));
+
+    private void CommitTo(LogIndex reached)
     {
-        var reached = new LogIndex(
-            Quorum.Reached(Node.Configuration, this, static (leader, member) => leader.DurableAt(member).Value));
         // Counting replicas commits entries of the own term only; those before are committed with them (R28). An entry
         // of an earlier term may be on a majority and still be replaced by a leader that never saw it.
         if (reached <= Log.Commit || !Log.Matches(reached, Node.Term))
@@ -333,7 +347,7 @@ internal sealed class Leader : RoleBehavior
         _uncommitted.CompleteTo(reached);
         _replication.IsDue = true;
         FollowConfiguration();
-        StartReadRound();
+        ReleaseReads();
     }
 
     // Leaves a joint configuration as soon as it is committed, whichever leader proposed it. Not earlier: until then a
@@ -361,16 +375,18 @@ internal sealed class Leader : RoleBehavior
 
     private void OnReadIndexRequest(ReadIndexRequest message)
     {
-        if (_replication.Find(message.From) is null)
+        if (_replication.Find(message.From) is not { } peer)
         {
             RefuseRead(message);
             return;
         }
         // The follower was in this term after its reads began, and so is this member. If the two are a quorum, no later
         // leader was elected before those reads, and a round of heartbeats would prove no more (R62 to R65).
-        if (HasCommittedInOwnTerm && Quorum.IsPair(Node.Configuration, Node.Id, message.From))
+        // An entry that may be committed elsewhere is delegated to this follower too, so it need not wait (R71).
+        if (HasCommittedInOwnTerm && Quorum.IsPair(Node.Configuration, Node.Id, message.From)
+            && (!_delegation.IsOpen || _delegation.TryDelegate(peer, _delegation.HighestCommit)))
         {
-            AnswerRead(new ReadRequest(message.RequestId, message.From), Log.Commit);
+            AnswerRead(new ReadRequest(message.RequestId, message.From), _delegation.HighestCommit);
             return;
         }
         // When too many wait already the request is dropped: the follower asks again.
@@ -396,7 +412,7 @@ internal sealed class Leader : RoleBehavior
         _lease.StartRound();
         if (HasCommittedInOwnTerm)
         {
-            _reads.StartRound(_lease.Round, Log.Commit);
+            _reads.StartRound(_lease.Round, _delegation.HighestCommit);
         }
         _replication.SendHeartbeats(_lease.Round, isForAll);
         _lease.Confirmed();
@@ -411,11 +427,19 @@ internal sealed class Leader : RoleBehavior
             _fastestRound = confirmed;
             _replication.MarkFastest(confirmed);
         }
-        while (_reads.TryComplete(confirmed, out var index, out var requests))
+        ReleaseReads();
+    }
+
+    // An index that was delegated is committed by now, or its followers have said how far they had committed.
+    private void ReleaseReads()
+    {
+        while (_reads.HasRound
+            && (_reads.Oldest.Index <= Log.Commit || _delegation.IsReportedIn(_reads.Oldest.Round))
+            && _reads.TryComplete(_lease.ConfirmedRound, out var index, out var requests))
         {
             foreach (var request in requests)
             {
-                AnswerRead(request, index);
+                AnswerRead(request, LogIndex.Min(index, Log.Commit));
             }
         }
         StartReadRound();
@@ -428,7 +452,10 @@ internal sealed class Leader : RoleBehavior
             Node.Outbox.Answer(new ReadState(request.RequestId, index));
             return;
         }
-        Node.Outbox.Send(new ReadIndexResponse(Node.Id, request.From, Node.Term, request.RequestId, index, false));
+        Node.Outbox.Send(new ReadIndexResponse(Node.Id, request.From, Node.Term, request.RequestId, index, false)
+        {
+            IsDelegated = index > Log.Commit,
+        });
     }
 
     // ---- Stepping down

@@ -185,11 +185,14 @@ internal sealed class Replication(RaftNode node)
             }
             if (peer.CanLearn(Log.Commit))
             {
-                SendAppend(peer, [], isNotice: true);
+                SendNotice(peer);
             }
         }
         DropRemoved();
     }
+
+    /// <summary>Tells a peer what is committed, and what it may commit itself.</summary>
+    public void SendNotice(Progress peer) => SendAppend(peer, [], isNotice: true);
 
     /// <summary>Marks the peers with whose responses a round has just reached a quorum.</summary>
     public void MarkFastest(ulong round)
@@ -200,21 +203,27 @@ internal sealed class Replication(RaftNode node)
         }
     }
 
-    /// <summary>Sends a heartbeat to each peer, or only to those of the fastest quorum.</summary>
+    /// <summary>Sends a heartbeat to each peer, or only to the fastest quorum and those that may be ahead.</summary>
     public void SendHeartbeats(ulong round, bool isForAll)
     {
         foreach (var peer in _peers)
         {
-            if (isForAll || peer.IsInFastestQuorum)
+            if (isForAll || peer.IsInFastestQuorum || peer.Delegated > Log.Commit)
             {
                 var commit = LogIndex.Min(Log.Commit, peer.Match);
                 Log.TryTermAt(commit, out var term);
-                node.Outbox.Send(new Heartbeat(node.Id, peer.Member, node.Term, commit, round) { CommitTerm = term });
+                node.Outbox.Send(new Heartbeat(node.Id, peer.Member, node.Term, commit, round)
+                {
+                    CommitTerm = term,
+                    Delegated = OpenDelegation(peer),
+                });
                 peer.CommitSent(commit);
             }
         }
         DropRemoved();
     }
+
+    private LogIndex OpenDelegation(Progress peer) => peer.Delegated > Log.Commit ? peer.Delegated : LogIndex.Zero;
 
     private bool TrySendEntries(Progress peer)
     {
@@ -263,7 +272,7 @@ internal sealed class Replication(RaftNode node)
             node.Outbox.Send(new AppendEntries(
                 node.Id, peer.Member, node.Term, peer.Next.Previous, previousTerm, entries,
                 Log.Commit)
-            { IsNotice = isNotice });
+            { IsNotice = isNotice, Delegated = OpenDelegation(peer) });
             peer.Sent(entries, Log.Commit);
         }
     }

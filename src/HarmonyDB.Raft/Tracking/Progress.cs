@@ -25,6 +25,9 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// </summary>
     public LogIndex CountedMatch => _hasLostEntries ? LogIndex.Zero : Match;
 
+    /// <summary>The last index that the peer was allowed to commit by itself.</summary>
+    public LogIndex Delegated { get; set; }
+
     /// <summary>The next index to send. Always beyond <see cref="Match"/> (R43).</summary>
     public LogIndex Next { get; private set; } = next;
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using HarmonyDB.Configuration;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
+using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Telemetry;
@@ -31,16 +32,21 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private readonly Func<int> _clusterVersion;
     private readonly Func<ReadOnlyMemory<byte>, Task<bool>> _fits;
     private readonly Func<bool> _holdsWrites;
+    private readonly Func<MemberId> _committer;
     private readonly PendingWrites _writes;
     private readonly PendingReads _reads;
     private readonly SlowOperations _slow;
     private readonly NodeLog _log = NodeLog.Of(Context);
     private readonly Queue<ProposeBatch> _admitting = new();
+
+    // Added to a batch's number for its ticket. A receipt may be for a batch from before a restart.
+    private readonly ulong _firstTicket = (ulong)Random.Shared.NextInt64();
     private HeldReads? _heldReads;
     private LeaderKnown? _leader;
 
     // The leader's ClientActor, which is cheaper to reach than a name. It serves one batch, so a retry goes by name.
     private IActorRef? _lastResponder;
+    private ulong? _firstBatchToLeader;
     private IActorRef _raft = ActorRefs.Nobody;
     private TimeSpan _sendFrom;
     private ulong _cluster;
@@ -58,6 +64,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     /// <param name="clusterVersion">The cluster version at the end of this node's log.</param>
     /// <param name="fits">Whether this node, as the leader, has space for the deletes of a batch.</param>
     /// <param name="holdsWrites">Whether users' writes wait for a majority, after an automatic restore.</param>
+    /// <param name="committer">This member, if it takes part in delegated commits; otherwise none.</param>
     public ClientActor(
         HarmonySettings settings,
         Func<ulong> clusterId,
@@ -66,8 +73,10 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Func<bool> wasFoundCorrupt,
         Func<int> clusterVersion,
         Func<ReadOnlyMemory<byte>, Task<bool>> fits,
-        Func<bool> holdsWrites)
+        Func<bool> holdsWrites,
+        Func<MemberId> committer)
     {
+        _committer = committer;
         _holdsWrites = holdsWrites;
         _fits = fits;
         _clusterVersion = clusterVersion;
@@ -120,8 +129,15 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Receive<ProposeInTerm>(TakeOwn);
         Receive<ForwardedBatchResponse>(response =>
         {
-            _lastResponder = _writes.Find(response.BatchId)?.SentTo == _leader ? Sender : null;
+            _lastResponder = response.BatchId >= _firstBatchToLeader ? Sender : null;
             Complete(response.BatchId, response.Outcome, response.Results, null);
+        });
+        Receive<CompleteForwardedEffect>(own =>
+        {
+            if (!_wasFoundCorrupt())
+            {
+                Complete(own.Ticket - _firstTicket, BatchOutcome.Applied, own.Results, null);
+            }
         });
         Receive<AdmissionChecked>(admission => Admit(admission.Fits));
         Receive<ClockTick>(_ => Tick());
@@ -139,15 +155,17 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Func<bool>? wasFoundCorrupt = null,
         Func<int>? clusterVersion = null,
         Func<ReadOnlyMemory<byte>, Task<bool>>? fits = null,
-        Func<bool>? holdsWrites = null)
+        Func<bool>? holdsWrites = null,
+        Func<MemberId>? committer = null)
     {
+        committer ??= () => MemberId.None;
         holdsWrites ??= () => false;
         fits ??= _ => Task.FromResult(true);
         wasFoundCorrupt ??= () => false;
         clusterVersion ??= () => ClusterVersion.Newest;
         return Akka.Actor.Props
             .Create(() => new ClientActor(
-                settings, clusterId, clock, peerLocator, wasFoundCorrupt, clusterVersion, fits, holdsWrites))
+                settings, clusterId, clock, peerLocator, wasFoundCorrupt, clusterVersion, fits, holdsWrites, committer))
             .WithDispatcher(NodeDispatchers.Client);
     }
 
@@ -200,14 +218,25 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
                 }
                 else
                 {
-                    (_lastResponder ?? _peerLocator(leader.Address!))
-                        .Tell(new ForwardedBatch(_cluster, batchId, payload) { After = after }, Self);
-                    _lastResponder = null;
+                    Forward(new ForwardedBatch(_cluster, batchId, payload) { After = after }, leader.Address!);
                 }
             }
 
             RequestReadIndex(_clock());
         }
+    }
+
+    private void Forward(ForwardedBatch batch, string leader)
+    {
+        if (_committer() is { IsNone: false } self
+            && _writes.Find(batch.BatchId)!.Commands.All(static c => OperationTable.IsPlainWrite(c.Command)))
+        {
+            batch = batch with { Ticket = new BatchTicket(self, _firstTicket + batch.BatchId) };
+        }
+
+        (_lastResponder ?? _peerLocator(leader)).Tell(batch, Self);
+        _lastResponder = null;
+        _firstBatchToLeader ??= batch.BatchId;
     }
 
     // Only a node without data outlives its cluster. Each batch names the cluster that its session belongs to.
@@ -225,7 +254,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private void ChangeLeader(LeaderKnown leader)
     {
         _raft = Sender;
-        (_leader, _lastResponder) = (leader, null);
+        (_leader, _lastResponder, _firstBatchToLeader) = (leader, null, null);
         _sendFrom = TimeSpan.Zero;
         if (leader.IsSelf || leader.Address is not null)
         {
@@ -331,7 +360,10 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
 
         KeepTime();
-        var place = new BatchPlace(Sender, forwarded.BatchId, forwarded.After);
+        var place = new BatchPlace(Sender, forwarded.BatchId, forwarded.After)
+        {
+            Ticket = _committer().IsNone ? null : forwarded.Ticket,
+        };
         Propose(new ProposeBatch(batchId, forwarded.Payload) { Place = place });
     }
 

@@ -283,7 +283,7 @@ internal sealed class RaftActor : ReceiveActor
             case WriteSnapshotEffect or ResumeSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
                 _parts.Snapshots.Tell(effect);
                 break;
-            case CompleteBatchEffect or CompleteReadEffect:
+            case CompleteBatchEffect or CompleteForwardedEffect or CompleteReadEffect:
                 _parts.Client.Tell(effect);
                 break;
             case CompleteChangeEffect:

@@ -14,6 +14,9 @@ public sealed record RaftSettings
     /// </summary>
     public required TimeSpan? CommitNoticeDelay { get; init; }
 
+    /// <summary>Whether a follower commits its own forwarded writes.</summary>
+    internal bool DelegatesCommits { get; init; }
+
     /// <summary>Shortest time without a leader after which a follower asks for votes.</summary>
     public required TimeSpan ElectionTimeoutMinimum { get; init; }
 
@@ -84,6 +87,7 @@ public sealed record RaftSettings
             PreVote = reader.Switch("harmony.raft.pre-vote"),
             CheckQuorum = reader.Switch("harmony.raft.check-quorum"),
             LeaseReads = ReadLeaseReads(reader),
+            DelegatesCommits = reader.Switch("harmony.raft.delegate-commits"),
             ClockDriftPercent = reader.Number("harmony.raft.max-clock-drift-percent", 1, 90),
             MaxReadStaleness = reader.Duration(
                 "harmony.raft.max-read-staleness", TimeSpan.FromMilliseconds(20), TimeSpan.FromHours(1)),

@@ -20,6 +20,13 @@ internal static class OperationTable
     public static bool IsUserWrite(Command command) =>
         RuleOf(command).Effect != DataEffect.None || command.Auth is { Action: not AuthAction.Login };
 
+    /// <summary>
+    /// Whether a command changes only keys or streams, so that it may be acknowledged before the leader applies it.
+    /// The leader acts on the others itself: it times leases, for one.
+    /// </summary>
+    public static bool IsPlainWrite(Command command) =>
+        command.OperationCase is Operation.Put or Operation.DeleteRange or Operation.Txn or Operation.Stream;
+
     // CS8524 is about numbers that the enum does not name. A named value without a row is CS8509.
 #pragma warning disable CS8524
 

@@ -34,6 +34,9 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
 
     /// <summary>On a heartbeat: whether authentication is enabled; null if the leader does not report it.</summary>
     public bool? IsAuthEnabled { get; init; }
+
+    /// <summary>On AppendEntries: where a batch that the receiver forwarded is in the leader's log.</summary>
+    public BatchReceipt? Receipt { get; init; }
 }
 
 /// <summary>The report that a member with a full disk sends to its leader.</summary>
@@ -102,7 +105,20 @@ internal sealed record ForwardedBatch(ulong ClusterId, ulong BatchId, ReadOnlyMe
 {
     /// <summary>The batch that the leader must have accepted first; 0 for none.</summary>
     public ulong After { get; init; }
+
+    /// <summary>Set if the sender is a member that wants to commit the batch itself.</summary>
+    public BatchTicket? Ticket { get; init; }
 }
+
+/// <summary>A follower's request to commit its forwarded batch itself.</summary>
+/// <param name="Follower">The follower.</param>
+/// <param name="Number">Identifies the batch there, also across restarts.</param>
+internal sealed record BatchTicket(MemberId Follower, ulong Number);
+
+/// <summary>The leader's response to a <see cref="BatchTicket"/>.</summary>
+/// <param name="Ticket">Its number.</param>
+/// <param name="Index">The batch's entry, which has the term of the frame.</param>
+internal sealed record BatchReceipt(ulong Ticket, LogIndex Index);
 
 /// <summary>The outcome of a <see cref="ForwardedBatch"/>.</summary>
 internal sealed record ForwardedBatchResponse(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results)

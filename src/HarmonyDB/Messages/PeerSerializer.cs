@@ -94,6 +94,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
             BatchId = batch.BatchId,
             Payload = UnsafeByteOperations.UnsafeWrap(batch.Payload),
             After = batch.After,
+            Follower = batch.Ticket?.Follower.Value ?? 0,
+            Ticket = batch.Ticket?.Number ?? 0,
         },
         ForwardedBatchResponse answer => new ForwardedBatchAnswerMessage
         {
@@ -220,7 +222,11 @@ public sealed class PeerSerializer : SerializerWithStringManifest
             TimeSpan.FromMilliseconds(wire.TimeoutMaximumMilliseconds), wire.CheckQuorum, wire.LeaseReads);
 
     private static ForwardedBatch FromWire(ForwardedBatchMessage wire) =>
-        new(wire.ClusterId, wire.BatchId, wire.Payload.Memory) { After = wire.After };
+        new(wire.ClusterId, wire.BatchId, wire.Payload.Memory)
+        {
+            After = wire.After,
+            Ticket = wire.Follower == 0 ? null : new BatchTicket(new(wire.Follower), wire.Ticket),
+        };
 
     private static ForwardedBatchResponse FromWire(ForwardedBatchAnswerMessage wire) => new(
         wire.BatchId,

@@ -33,6 +33,8 @@ internal static class RaftMessageCodec
         {
             case AppendEntries append:
                 wire.AppendEntries = ToWire(append);
+                wire.AppendEntries.ReceiptTicket = frame.Receipt?.Ticket ?? 0;
+                wire.AppendEntries.ReceiptIndex = frame.Receipt?.Index.Value ?? 0;
                 break;
             case AppendEntriesResponse response:
                 wire.AppendEntriesResponse = new AppendEntriesResponseMessage
@@ -47,6 +49,7 @@ internal static class RaftMessageCodec
                 wire.Heartbeat =
                     new HeartbeatMessage { LeaderCommit = heartbeat.LeaderCommit.Value, Round = heartbeat.Round };
                 wire.Heartbeat.CommitTerm = heartbeat.CommitTerm.Value;
+                wire.Heartbeat.Delegated = heartbeat.Delegated.Value;
                 wire.Heartbeat.Report = frame.Progress is { } progress ? ToWire(progress) : null;
                 wire.Heartbeat.MayEvictThrough = frame.MayEvictThrough.Value;
                 if (frame.IsAuthEnabled is { } isAuthEnabled)
@@ -56,7 +59,8 @@ internal static class RaftMessageCodec
 
                 break;
             case HeartbeatResponse response:
-                wire.HeartbeatResponse = new HeartbeatResponseMessage { Round = response.Round };
+                wire.HeartbeatResponse =
+                    new HeartbeatResponseMessage { Round = response.Round, Commit = response.Commit.Value };
                 break;
             case RequestVote vote:
                 wire.RequestVote = new RequestVoteMessage
@@ -97,6 +101,7 @@ internal static class RaftMessageCodec
                     RequestId = response.RequestId,
                     Index = response.Index.Value,
                     Rejected = response.Rejected,
+                    IsDelegated = response.IsDelegated,
                 };
                 break;
             case MemberRemoved removed:
@@ -123,6 +128,7 @@ internal static class RaftMessageCodec
                 FromWire(wire.AppendEntries), new LogIndex(wire.AppendEntries.LeaderCommit))
             {
                 IsNotice = wire.AppendEntries.IsNotice,
+                Delegated = new LogIndex(wire.AppendEntries.Delegated),
             },
             PeerFrameMessage.BodyOneofCase.AppendEntriesResponse => new AppendEntriesResponse(
                 from, to, term, wire.AppendEntriesResponse.Success, new LogIndex(wire.AppendEntriesResponse.MatchIndex),
@@ -132,9 +138,13 @@ internal static class RaftMessageCodec
                 new Heartbeat(from, to, term, new LogIndex(wire.Heartbeat.LeaderCommit), wire.Heartbeat.Round)
                 {
                     CommitTerm = new Term(wire.Heartbeat.CommitTerm),
+                    Delegated = new LogIndex(wire.Heartbeat.Delegated),
                 },
             PeerFrameMessage.BodyOneofCase.HeartbeatResponse =>
-                new HeartbeatResponse(from, to, term, wire.HeartbeatResponse.Round),
+                new HeartbeatResponse(from, to, term, wire.HeartbeatResponse.Round)
+                {
+                    Commit = new LogIndex(wire.HeartbeatResponse.Commit),
+                },
             PeerFrameMessage.BodyOneofCase.RequestVote => new RequestVote(
                 from, to, term, new LogIndex(wire.RequestVote.LastLogIndex), new Term(wire.RequestVote.LastLogTerm))
             {
@@ -157,7 +167,10 @@ internal static class RaftMessageCodec
                 new ReadIndexRequest(from, to, term, wire.ReadIndexRequest.RequestId),
             PeerFrameMessage.BodyOneofCase.ReadIndexResponse => new ReadIndexResponse(
                 from, to, term, wire.ReadIndexResponse.RequestId, new LogIndex(wire.ReadIndexResponse.Index),
-                wire.ReadIndexResponse.Rejected),
+                wire.ReadIndexResponse.Rejected)
+            {
+                IsDelegated = wire.ReadIndexResponse.IsDelegated,
+            },
             PeerFrameMessage.BodyOneofCase.MemberRemoved =>
                 new MemberRemoved(from, to, term, new LogIndex(wire.MemberRemoved.ConfigurationIndex)),
             _ =>
@@ -175,6 +188,9 @@ internal static class RaftMessageCodec
                 : null,
             MayEvictThrough = new LogIndex(wire.Heartbeat?.MayEvictThrough ?? 0),
             IsAuthEnabled = wire.Heartbeat is { HasIsAuthEnabled: true } ? wire.Heartbeat.IsAuthEnabled : null,
+            Receipt = wire.AppendEntries is { ReceiptIndex: > 0 } entries
+                ? new BatchReceipt(entries.ReceiptTicket, new LogIndex(entries.ReceiptIndex))
+                : null,
         };
     }
 
@@ -206,6 +222,7 @@ internal static class RaftMessageCodec
             PrevLogTerm = append.PrevLogTerm.Value,
             LeaderCommit = append.LeaderCommit.Value,
             IsNotice = append.IsNotice,
+            Delegated = append.Delegated.Value,
         };
         foreach (Entry entry in append.Entries)
         {

@@ -57,7 +57,8 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         WasFoundCorrupt,
         () => node.View.Configuration?.Version ?? ClusterVersion.V1,
         batch => DeleteAdmission.FitsAsync(node, batch),
-        () => node.View.MissingMajority is not null);
+        () => node.View.MissingMajority is not null,
+        Committer);
 
     private Props LeaseProps(IActorRef client)
     {
@@ -119,6 +120,11 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
     }
 
     private ulong ClusterId() => node.View.Identity.ClusterId;
+
+    // A delegated commit suspends the leader's lease, and a store that is behind would not apply the batch in time.
+    private MemberId Committer() => Settings.Raft.DelegatesCommits && !node.UsesLeaseReads && !node.Diversion.IsOn
+        ? new MemberId(node.View.Identity.MemberId)
+        : MemberId.None;
 
     private bool WasFoundCorrupt() => incarnation.FoundCorrupt.IsCancellationRequested;
 

@@ -40,6 +40,7 @@ internal sealed class LocalNode
     {
         Paths = new ActorPaths(system, settings.DatabaseName);
         Settings = settings;
+        UsesLeaseReads = settings.Raft.LeaseReads == LeaseReadMode.On;
         Loggers = loggers;
         Log = log;
         Versions = new LocalVersionGate(this);
@@ -131,6 +132,9 @@ internal sealed class LocalNode
     /// </summary>
     public bool AwaitsRestore => Settings.Archive is { RestoreIfEmpty: true }
         && (Incarnation is { OpenFiles: null } or { LacksData: true } || View.MissingMajority is not null);
+
+    /// <summary>Whether all reads are lease reads, or a caller has asked this node for one.</summary>
+    public bool UsesLeaseReads { get; set; }
 
     /// <summary>What its health check reports.</summary>
     public Readiness Readiness

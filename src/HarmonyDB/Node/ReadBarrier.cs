@@ -67,6 +67,11 @@ internal static class ReadBarrier
     // acknowledged anything earlier. This leader publishes its commit index here before it sends it to any follower.
     private static bool HoldsLease(LocalNode node)
     {
+        if (!node.UsesLeaseReads && node.Settings.Raft.KeepsLeases)
+        {
+            node.UsesLeaseReads = true;
+        }
+
         ReplicaView view = node.View;
         return view.LeaseUntil is { } until && node.Clock() < until && node.Incarnation.OpenFiles is { } files
             && files.Keyspace.AppliedIndex >= view.Commit.Value;

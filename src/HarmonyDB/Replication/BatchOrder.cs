@@ -1,3 +1,4 @@
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Replication;
 
@@ -50,4 +51,7 @@ internal sealed record BatchPlace(object Origin, ulong Number, ulong After)
     /// batch.
     /// </summary>
     public bool IsOwn { get; init; }
+
+    /// <summary>Set if the sending node commits the batch itself.</summary>
+    public BatchTicket? Ticket { get; init; }
 }

@@ -20,10 +20,14 @@ internal sealed class ClientRequests
     public ClientRequests(Action<ReplicaEffect> emit)
     {
         _emit = emit;
+        Forwarded = new ForwardedEntries(emit);
     }
 
+    /// <summary>The batches that followers complete themselves.</summary>
+    public ForwardedEntries Forwarded { get; }
+
     /// <summary>Whether any batch is in flight.</summary>
-    public bool AnyBatch => _batches.Count > 0;
+    public bool AnyBatch => _batches.Count > 0 || Forwarded.AnyAwaited;
 
     /// <summary>Proposes a batch of commands.</summary>
     /// <param name="batchId">Identifies the response.</param>
@@ -45,6 +49,11 @@ internal sealed class ClientRequests
             case ProposeStatus.Accepted:
                 _batches.Add(result.Value.Index, (result.Value.Term, batchId, now));
                 _order.Pass(place);
+                if (place?.Ticket is { } ticket)
+                {
+                    Forwarded.Appended(ticket, node!);
+                }
+
                 break;
             case ProposeStatus.TooManyUncommitted or ProposeStatus.TooManyUnapplied:
                 // A remote node may miss the rejection and resend the batch, so nothing may overtake it. The local node
@@ -110,6 +119,7 @@ internal sealed class ClientRequests
     /// <summary>Completes the batches of the applied entries.</summary>
     public void Applied(IReadOnlyList<AppliedEntry> entries)
     {
+        Forwarded.Applied(entries);
         foreach (AppliedEntry entry in entries)
         {
             if (_batches.Remove(entry.Index, out (Term Term, ulong BatchId, TimeSpan ProposedAt) batch))

@@ -474,6 +474,7 @@ internal sealed partial class Replica
             return;
         }
 
+        _clients.Forwarded.Heard(frame, node);
         node.Step(message);
         _lag.Heard(frame);
         _sending.Heard(frame, node, _now);
@@ -595,6 +596,7 @@ internal sealed partial class Replica
         IncomingSnapshot = SnapshotReports.IsCarriedBy(message) ? _receiving.Progress(_now) : null,
         SupportedVersion = _identity.SupportedVersion,
         Progress = _monitor.Attachment(message),
+        Receipt = _clients.Forwarded.Attachment(message),
         FullDisk = ReportFullDisk(),
         MayEvictThrough = PermitEviction(message),
         IsAuthEnabled = message is Heartbeat ? _isAuthEnabledOnLeader : null,

@@ -118,6 +118,11 @@ internal sealed record CompleteBatchEffect(ulong BatchId, BatchOutcome Outcome, 
     public BatchTimes Times { get; init; }
 }
 
+/// <summary>This follower has applied a batch that it forwarded.</summary>
+/// <param name="Ticket">The number of the batch's <see cref="BatchTicket"/>.</param>
+/// <param name="Results">The results of its commands.</param>
+internal sealed record CompleteForwardedEffect(ulong Ticket, IReadOnlyList<CommandResult> Results) : ReplicaEffect;
+
 /// <summary>When a batch of this leader passed each stage, on the monotonic clock.</summary>
 /// <param name="Proposed">When it was proposed to Raft.</param>
 /// <param name="Durable">When it became durable in this node's log.</param>

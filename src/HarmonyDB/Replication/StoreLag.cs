@@ -23,7 +23,7 @@ internal sealed class StoreLag(TimeSpan limit)
     public void Heard(IPeerMessage message) => _committed = LogIndex.Max(_committed, message switch
     {
         PeerFrame { Message: AppendEntries append } => append.LeaderCommit,
-        PeerFrame { Message: ReadIndexResponse response } => response.Index,
+        PeerFrame { Message: ReadIndexResponse { IsDelegated: false } response } => response.Index,
         SnapshotChunk chunk => chunk.Snapshot.Index,
         _ => LogIndex.Zero,
     });

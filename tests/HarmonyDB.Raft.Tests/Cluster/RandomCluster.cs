@@ -261,7 +261,7 @@ internal sealed class RandomCluster
     private void Propose(TestNode node)
     {
         var payload = TestCluster.Bytes($"{++_proposals}{new string('x', Next(120))}");
-        var result = node.Propose(payload);
+        var result = node.Propose(payload, forwardedBy: new MemberId((ulong)_proposals % 6));
         Assert.Equal(node.Node.Role == Role.Leader, result.Status != ProposeStatus.NotLeader);
     }
 

@@ -102,9 +102,13 @@ internal sealed class TestNode
 
     public void AdvanceToDeadline() => Advance(Node.NextDeadline > Now ? Node.NextDeadline - Now : TimeSpan.Zero);
 
-    public ProposeResult Propose(byte[] payload)
+    public ProposeResult Propose(byte[] payload, MemberId forwardedBy = default)
     {
         var result = Node.Propose(payload);
+        if (result.Status == ProposeStatus.Accepted && !forwardedBy.IsNone)
+        {
+            Node.DelegateCommit(forwardedBy);
+        }
         Pump();
         return result;
     }

@@ -176,6 +176,8 @@ internal sealed class RequestRouter
         {
             Load.Unknown(batch);
         }
+
+        _proposed.Clear();
     }
 
     // As an operator or the database itself would, now and then: the history would else be most of what every snapshot
@@ -284,7 +286,8 @@ internal sealed class RequestRouter
             _streamCommands.Add(id, (new LogIndex(before.Value + 1), stream));
         }
 
-        replica.Propose(id, Payload(batch, isRead: leads, Compacts(id), stream));
+        BatchPlace? place = leads ? AsForwarded(replica.Node!, id, batch) : null;
+        replica.Propose(id, Payload(batch, isRead: leads, Compacts(id), stream), place: place);
         LogIndex index = replica.Node?.LastIndex ?? default;
         bool isTaken = index > before;
         for (int i = 0; i < batch.Length && isTaken; i++)
@@ -295,6 +298,27 @@ internal sealed class RequestRouter
             batch[i].Term = replica.Node!.Term;
             batch[i].Position = i;
         }
+    }
+
+    // With an odd seed the members take turns as the one that forwarded a batch. Its clients get the first response,
+    // and the second must be equal.
+    private BatchPlace? AsForwarded(RaftNode leader, ulong id, ClientOperation[] batch)
+    {
+        if (_simulation.Settings.Seed % 2 == 0)
+        {
+            return null;
+        }
+
+        MemberId[] members = [.. leader.Configuration.Members];
+        var ticket = new BatchTicket(members[id % (ulong)members.Length], (ulong)_simulation.ForwardedBatches.Count);
+        _simulation.ForwardedBatches.Add(results =>
+        {
+            for (int i = 0; i < batch.Length && _proposed.ContainsKey(id); i++)
+            {
+                Complete(batch[i], results[i]);
+            }
+        });
+        return new BatchPlace(this, id, After: 0) { Ticket = ticket };
     }
 
     private void Complete(ClientOperation operation, CommandResult result)

@@ -66,6 +66,9 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>All histories so far, on all sites.</summary>
     public List<Timeline> Timelines { get; } = [];
 
+    /// <summary>For each ticket: completes the clients of a batch with the results that a follower has.</summary>
+    public List<Action<IReadOnlyList<Messages.CommandResult>>> ForwardedBatches { get; } = [];
+
     /// <summary>The settings of this seed.</summary>
     public SeedSettings Settings { get; }
 

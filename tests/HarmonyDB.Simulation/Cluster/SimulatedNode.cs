@@ -364,6 +364,9 @@ internal sealed partial class SimulatedNode : IDisposable
                 case CompleteBatchEffect answer:
                     _door!.Answer(answer);
                     break;
+                case CompleteForwardedEffect forwarded:
+                    _simulation.ForwardedBatches[(int)forwarded.Ticket](forwarded.Results);
+                    break;
                 case CompleteReadEffect answer:
                     _door!.Answer(answer);
                     break;

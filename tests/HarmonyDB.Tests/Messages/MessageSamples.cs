@@ -48,6 +48,13 @@ internal static class MessageSamples
             From, To, Term, false, default, new LogIndex(ulong.MaxValue), new Term(ulong.MaxValue))),
         new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2)),
         new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1)),
+        new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2) { Delegated = new LogIndex(3) }),
+        new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1) { Commit = new LogIndex(3) }),
+        new PeerFrame(0xC1, new ReadIndexResponse(From, To, Term, 1, new LogIndex(3), false) { IsDelegated = true }),
+        new PeerFrame(0xC1, new AppendEntries(From, To, Term, default, default, [], default) { Delegated = new(3) })
+        {
+            Receipt = new BatchReceipt(ulong.MaxValue, new LogIndex(4)),
+        },
         new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2))
         {
             FullDisk = new FullDiskReport(new LogIndex(3), 4, 5),
@@ -114,6 +121,7 @@ internal static class MessageSamples
         new ForwardedChange(0xC1, 5, new UpdateMember(From, "127.0.0.1:4093")),
         new ForwardedChangeResponse(1, ChangeOutcome.Done, From, ClusterConfiguration.Initial(0xC1, [Member, Blank])),
         new ForwardedChangeResponse(2, ChangeOutcome.NotCaughtUp, From, null),
+        new ForwardedBatch(0xC1, 1, new byte[1]) { Ticket = new BatchTicket(From, ulong.MaxValue) },
         new ForwardedBatch(0xC1, 1, Bytes(100)),
         new ForwardedBatch(0, ulong.MaxValue, default) { After = ulong.MaxValue - 1 },
         new ForwardedBatchResponse(

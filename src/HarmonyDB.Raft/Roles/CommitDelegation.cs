@@ -1,0 +1,69 @@
+namespace HarmonyDB.Raft.Roles;
+
+/// <summary>
+/// Lets a follower commit what it and the leader have both flushed, and knows what may therefore be committed without
+/// the leader's knowledge. DESIGN.md explains delegated commits.
+/// </summary>
+internal sealed class CommitDelegation(RaftNode node, Replication replication)
+{
+    // In the order of their indexes, and bounded as the undurable entries are.
+    private readonly Queue<(MemberId Follower, LogIndex Index)> _unflushed = new();
+    private LogIndex _delegated;
+    private LogIndex _atLastHeartbeat;
+    private LogIndex _overdue;
+
+    /// <summary>The last entry that any member may have committed.</summary>
+    public LogIndex HighestCommit => LogIndex.Max(node.Commit, _delegated);
+
+    /// <summary>Whether a follower may be ahead of the leader.</summary>
+    public bool IsOpen => _delegated > node.Commit;
+
+    /// <summary>Delegates the last entry of the log once the leader has flushed it.</summary>
+    public void Request(MemberId follower) => _unflushed.Enqueue((follower, node.LastIndex));
+
+    /// <summary>Notifies the followers whose entries the leader has flushed since the last call (R66).</summary>
+    public void Persisted()
+    {
+        while (_unflushed.TryPeek(out var next) && next.Index <= node.Log.DurableIndex)
+        {
+            _unflushed.Dequeue();
+            if (replication.Find(next.Follower) is { IsReplicating: true } peer && TryDelegate(peer, next.Index))
+            {
+                replication.SendNotice(peer);
+            }
+        }
+    }
+
+    /// <summary>Records that a follower is told to commit up to an entry that the leader has flushed.</summary>
+    public bool TryDelegate(Progress peer, LogIndex index)
+    {
+        var isSettled = node.ConfigurationIndex <= node.Commit && node.Log.Matches(node.Commit, node.Term);
+        var isQuorum = Quorum.IsPair(node.Configuration, node.Id, peer.Member);
+        if (index <= node.Commit || _overdue > node.Commit || !isSettled || !isQuorum)
+        {
+            return false;
+        }
+        peer.Delegated = index;
+        _delegated = index;
+        return true;
+    }
+
+    /// <summary>
+    /// A periodic heartbeat is due. An entry that stays open from one to the next is overdue: the followers' disks may
+    /// be stalled, so no further read may wait for it.
+    /// </summary>
+    public void HeartbeatDue() => (_overdue, _atLastHeartbeat) = (_atLastHeartbeat, _delegated);
+
+    /// <summary>Whether every follower that may be ahead has reported its commit index in this round (R70).</summary>
+    public bool IsReportedIn(ulong round)
+    {
+        foreach (var peer in replication.Peers)
+        {
+            if (peer.Delegated > node.Commit && peer.ConfirmedRound < round)
+            {
+                return false;
+            }
+        }
+        return true;
+    }
+}
