@@ -74,15 +74,36 @@ public sealed class HarmonyCollections : ICollectionScope
     /// </exception>
     /// <exception cref="TransactionConflictException">It conflicted until its timeout.</exception>
     /// <exception cref="OutcomeUnknownException">It may or may not have committed; it is not run again.</exception>
-    public Task<T> TransactAsync<T>(Func<ICollectionScope, Task<T>> body, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(body);
-        return new UserTransaction(_scope.Catalog, _runner).RunAsync(body, cancellationToken);
-    }
+    public Task<T> TransactAsync<T>(
+        Func<ICollectionScope, Task<T>> body, CancellationToken cancellationToken = default) =>
+        TransactAsync(body, ReadConsistency.Linearizable, cancellationToken);
 
     /// <summary>Runs a strictly serializable transaction over any collections.</summary>
-    /// <inheritdoc cref="TransactAsync{T}" path="/*[not(self::summary)]"/>
-    public Task TransactAsync(Func<ICollectionScope, Task> body, CancellationToken cancellationToken = default)
+    /// <inheritdoc cref="TransactAsync{T}(Func{ICollectionScope, Task{T}}, CancellationToken)"/>
+    public Task TransactAsync(Func<ICollectionScope, Task> body, CancellationToken cancellationToken = default) =>
+        TransactAsync(body, ReadConsistency.Linearizable, cancellationToken);
+
+    /// <summary>Runs a strictly serializable transaction whose body may read locally, and returns its result.</summary>
+    /// <remarks>In all else it is as the overload without <paramref name="reads"/>.</remarks>
+    /// <param name="body">The transaction.</param>
+    /// <param name="reads">
+    /// <see cref="ReadConsistency.Local"/> saves a round trip on a member. The body may then see stale data. Such an
+    /// attempt is discarded, and the body runs again, even if it only read or if it threw.
+    /// </param>
+    /// <param name="cancellationToken">Ends the retries, and the wait for a commit, which may still happen.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The consistency is neither linearizable nor local.</exception>
+    public Task<T> TransactAsync<T>(
+        Func<ICollectionScope, Task<T>> body, ReadConsistency reads, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        bool readsLocally = CollectionOptions.Valid(reads) == ReadConsistency.Local;
+        return new UserTransaction(_scope.Catalog, _runner).RunAsync(body, readsLocally, cancellationToken);
+    }
+
+    /// <summary>Runs a strictly serializable transaction whose body may read locally.</summary>
+    /// <inheritdoc cref="TransactAsync{T}(Func{ICollectionScope, Task{T}}, ReadConsistency, CancellationToken)"/>
+    public Task TransactAsync(
+        Func<ICollectionScope, Task> body, ReadConsistency reads, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(body);
         return TransactAsync(
@@ -91,6 +112,7 @@ public sealed class HarmonyCollections : ICollectionScope
                 await body(scope).ConfigureAwait(false);
                 return true;
             },
+            reads,
             cancellationToken);
     }
 

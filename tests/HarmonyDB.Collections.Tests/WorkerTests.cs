@@ -112,6 +112,31 @@ public sealed class WorkerTests(SharedCluster shared)
         Assert.Equal(0, (await Jobs.PeekAsync("1"))?.Attempts);
     }
 
+    [Fact]
+    public async Task Slot_DoesNotWaitForItsAcknowledgement_WithinABound_ButAStopDoes()
+    {
+        await EnqueueAsync(3);
+        var link = CountedDatabase.Of(shared.Database);
+        var acknowledge = new TaskCompletionSource();
+        link.BeforeWrite = request => request.Compares.Count == 0 ? acknowledge.Task : Task.CompletedTask;
+        Collections = With(link.Database);
+        using IHost host = await StartAsync(Limit, concurrency: 1);
+
+        (await NextAsync()).Done.SetResult();
+        Handler second = await NextAsync();
+        second.Done.SetResult();
+        await Poll.UntilAsync("it has returned", () => second.IsDisposed);
+        await Jobs.EnqueueAsync(4);
+        Assert.Equal(0, (await Jobs.PeekAsync("3"))!.Attempts);
+        Task stopped = host.StopAsync();
+        await Jobs.EnqueueAsync(5);
+        Assert.False(stopped.IsCompleted);
+        acknowledge.SetResult();
+        await stopped;
+
+        Assert.Equal(3, await Jobs.CountAsync());
+    }
+
     private HarmonyCollections With(IHarmonyDb db) => new(db, new CollectionOptions { TimeProvider = _time });
 
     private Task<Handler> NextAsync() => _begun.Reader.ReadAsync().AsTask().WaitAsync(Limit);

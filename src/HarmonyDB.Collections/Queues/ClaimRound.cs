@@ -33,6 +33,11 @@ internal sealed class ClaimRound(QueueStore store)
     private KeyValue? _descriptor;
     private int _contendedRounds;
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
+    private int _watches;
+    private int _coveredWatches;
+
+    /// <summary>Makes the next read linearizable, so that it finds all that precedes a watch. Thread-safe.</summary>
+    public void NoteNewWatch() => Interlocked.Increment(ref _watches);
 
     /// <summary>Serves the demands that it can.</summary>
     /// <returns>UTC ticks before which no item that was read or claimed is due.</returns>
@@ -91,8 +96,17 @@ internal sealed class ClaimRound(QueueStore store)
     {
         var all = KeyRange.Of(store.Keys.Due);
         int limit = Math.Min(wanted * (_contendedRounds > 0 ? ContendedSpread : 1), MaxHeadBytes / _largestItemBytes);
-        var request = new RangeRequest(all.Start, all.End) { Limit = Math.Max(1, limit), WithoutCount = true };
+        int watches = Volatile.Read(ref _watches);
+        var request = new RangeRequest(all.Start, all.End)
+        {
+            Limit = Math.Max(1, limit),
+            WithoutCount = true,
+
+            // The claim compares each item, and the watch reports those that a local read misses.
+            Consistency = watches == _coveredWatches ? store.Runner.Optimistic : ReadConsistency.Linearizable,
+        };
         RangeResult head = await store.Runner.Database.RangeAsync(request, token).ConfigureAwait(false);
+        _coveredWatches = watches;
         if (head.KeyValues.Count > 0)
         {
             _largestItemBytes = head.KeyValues.Max(item => item.Key.Length + item.Value.Length);

@@ -22,7 +22,7 @@ internal sealed class Claimer : IDisposable
     {
         _store = store;
         var round = new ClaimRound(store);
-        _ = Background.RunAsync(() => RepeatAsync(WatchAsync));
+        _ = Background.RunAsync(() => RepeatAsync(recovered => WatchAsync(round, recovered)));
         store.Held.AddClaimer(Background.RunAsync(() => RepeatAsync(_ => ClaimAsync(round))));
     }
 
@@ -82,7 +82,7 @@ internal sealed class Claimer : IDisposable
         }
     }
 
-    private async Task WatchAsync(Action recovered)
+    private async Task WatchAsync(ClaimRound round, Action recovered)
     {
         var items = KeyRange.Of(_store.Keys.Due);
         var request = new WatchRequest(items.Start, items.End) { WithoutDeletes = true };
@@ -90,6 +90,11 @@ internal sealed class Claimer : IDisposable
             .ConfigureAwait(false))
         {
             // A new watch has missed what came before it, which the next read of the head finds.
+            if (response.IsCreated)
+            {
+                round.NoteNewWatch();
+            }
+
             recovered();
             Expect(response.IsCreated ? 0 : response.Events
                 .Select(change => QueueRecord.DueOf(_store.Keys, change.KeyValue.Key.Span))

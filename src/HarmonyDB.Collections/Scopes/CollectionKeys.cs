@@ -36,6 +36,9 @@ internal sealed class CollectionKeys
     /// <summary>The prefix of the times at which a dictionary's entries expire.</summary>
     public byte[] Deadlines => field ??= [.. Prefix, .. "t/"u8];
 
+    /// <summary>The prefix of the lines in which writers wait for a <see cref="Turn"/>.</summary>
+    public byte[] Lines => field ??= [.. Prefix, .. "w/"u8];
+
     public byte[] Deadline(ReadOnlySpan<byte> key) => [.. Deadlines, .. key];
 
     public byte[] Entry(ReadOnlySpan<byte> key) => [.. Entries, .. key];

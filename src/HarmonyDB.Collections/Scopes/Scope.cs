@@ -33,6 +33,13 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
     public abstract ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken);
 
+    /// <summary>Runs an operation that reads a key and writes it. Concurrent ones may share a commit.</summary>
+    public ValueTask<T> UpdateAsync<T>(
+        byte[] key, Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
+        CommitsAlone()
+            ? Standalone!.Updates.RunAsync(key, operation, cancellationToken)
+            : RunAsync(operation, cancellationToken);
+
     /// <summary>Runs an operation that does not write.</summary>
     public virtual ValueTask<T> ReadAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>

@@ -55,7 +55,9 @@ internal sealed class StandaloneScope(
 
     public override ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
-        CommitsAlone() ? runner.RunAsync(operation, cancellationToken) : ReadAsync(operation, cancellationToken);
+        CommitsAlone()
+            ? runner.RunAsync(operation, readsLocally: true, cancellationToken)
+            : ReadAsync(operation, cancellationToken);
 
     public override ValueTask<T> ReadAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>

@@ -39,10 +39,10 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         }
     }
 
-    public Task<T> RunAsync<T>(Func<ICollectionScope, Task<T>> body, CancellationToken cancellationToken) =>
+    public Task<T> RunAsync<T>(Func<ICollectionScope, Task<T>> body, bool readsLocally, CancellationToken token) =>
         ScopeOf(runner) is { } outer
             ? outer.NestAsync(body)
-            : runner.RunAsync(tx => AttemptAsync(body, tx, cancellationToken), cancellationToken).AsTask();
+            : runner.RunAsync(tx => AttemptAsync(body, tx, token), readsLocally, token).AsTask();
 
     private async ValueTask<T> AttemptAsync<T>(
         Func<ICollectionScope, Task<T>> body, Transaction transaction, CancellationToken token)

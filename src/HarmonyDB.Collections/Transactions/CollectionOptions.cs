@@ -13,8 +13,8 @@ public sealed record CollectionOptions
 
     /// <summary>
     /// How handles read outside of transactions: <see cref="ReadConsistency.Linearizable"/>, the default, or
-    /// <see cref="ReadConsistency.Local"/>. Transactions, calls that may write, watches and queues always read
-    /// linearizably.
+    /// <see cref="ReadConsistency.Local"/>. Transactions, calls that may write, watches and queues are always
+    /// linearizable.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">It is set to another level.</exception>
     public ReadConsistency ReadConsistency { get; init => field = Valid(value); }

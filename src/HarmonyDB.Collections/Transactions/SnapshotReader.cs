@@ -9,6 +9,9 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     /// <summary>The revision; 0 before the first read.</summary>
     public long Revision { get; private set; }
 
+    /// <summary>Why the last failed read failed; null if none did.</summary>
+    public Exception? Failure { get; private set; }
+
     public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
         await ReadAsync(local => database.RangeAsync(Pinned(request, local), cancellationToken)).ConfigureAwait(false);
 
@@ -35,13 +38,21 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     private async ValueTask<T> ReadAsync<T>(Func<bool, Task<T>> read)
         where T : TxnOperationResult
     {
-        if (Revision == 0)
+        try
         {
-            T first = await read(false).ConfigureAwait(false);
-            Revision = first.Header.Revision;
-            return first;
+            T result = await (Revision == 0 ? read(false) : ReadPinnedAsync(read)).ConfigureAwait(false);
+            Revision = Revision == 0 ? result.Header.Revision : Revision;
+            return result;
         }
+        catch (HarmonyException e)
+        {
+            Failure = e;
+            throw;
+        }
+    }
 
+    private static async Task<T> ReadPinnedAsync<T>(Func<bool, Task<T>> read)
+    {
         try
         {
             return await read(true).ConfigureAwait(false);

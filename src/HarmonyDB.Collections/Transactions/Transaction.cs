@@ -43,6 +43,12 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether an earlier attempt conflicted, so that cached versions may be stale.</summary>
     public bool IsRetry { get; init; }
 
+    /// <summary>Whether the snapshot may lack completed writes, so that all that matters needs a guard.</summary>
+    public bool MayBeStale { get; init; }
+
+    /// <summary>The waiting lines of the first keys that it has read and then written.</summary>
+    public IReadOnlyList<KeyRange> Lines { get; private set; } = [];
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>One time of day for the whole attempt, so that no entry expires in the middle of it.</summary>
@@ -150,6 +156,18 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         ThrowIfReadOnly();
         Writes.Set(key, write);
         WriteCalls++;
+    }
+
+    /// <summary>Takes turns with the other writers of a key, if the transaction has read it.</summary>
+    /// <param name="key">A key that it writes.</param>
+    /// <param name="lines">The prefix of the collection's waiting lines.</param>
+    public void ContendFor(byte[] key, byte[] lines)
+    {
+        if (Lines.Count < Turn.MaxLines && Reads.TryGet(key, out _)
+            && Turn.LineOf(key, lines) is var line && !Lines.Any(other => other.Contains(line.Start)))
+        {
+            Lines = [.. Lines, line];
+        }
     }
 
     public void ThrowIfReadOnly()

@@ -3,10 +3,17 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
+/// <summary>How the attempts of a transaction run.</summary>
+/// <param name="Started">The timestamp from which its timeout counts.</param>
+/// <param name="ReadsLocally">Whether an attempt may read a member's store without a barrier.</param>
+/// <param name="LossesBeforeTurn">After how many conflicts it waits for a <see cref="Turn"/>.</param>
+internal readonly record struct AttemptPlan(long Started, bool ReadsLocally, int LossesBeforeTurn = 2);
+
 /// <summary>Runs transactions: commits each with its guards, and runs it again after a conflict.</summary>
 internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions options)
 {
     private const int MaxBackoffMilliseconds = 256;
+    private const int MaxSmallCommitBytes = 512 << 10;
 
     private readonly ExpiryLeases _leases = new(database);
 
@@ -17,44 +24,93 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     /// <summary>How long a transaction is retried, within what a timer can wait.</summary>
     public TimeSpan Timeout => TimeSpan.FromTicks(Math.Min(options.TransactionTimeout.Ticks, TimeSpan.TicksPerDay));
 
+    /// <summary>The consistency of a read that a commit will check. Only a member saves a round trip by it.</summary>
+    public ReadConsistency Optimistic { get; } =
+        database is IInPlaceDatabase ? ReadConsistency.Local : ReadConsistency.Linearizable;
+
+    public UpdateCombiner Updates => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+
+    // A shorter timeout could not outlast an abandoned ticket.
+    private bool TakesTurns => options.TransactionTimeout > 2 * Turn.Patience;
+
+    /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
+    public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
+        Math.Clamp((options.TransactionTimeout - Stopwatch.GetElapsedTime(started)).Ticks, 0, TimeSpan.TicksPerDay));
+
     public Transaction BeginRead(ReadConsistency consistency = ReadConsistency.Linearizable) =>
         new(new SnapshotReader(database, consistency), TransactionMode.ReadOnly) { Time = Time };
 
-    public async ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, CancellationToken cancellationToken)
+    public ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, CancellationToken cancellationToken) =>
+        RunAsync(body, readsLocally: false, cancellationToken);
+
+    public ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, bool readsLocally, CancellationToken token) =>
+        RunAsync(body, new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally), token);
+
+    public async ValueTask<T> RunAsync<T>(
+        Func<Transaction, ValueTask<T>> body, AttemptPlan plan, CancellationToken token)
     {
-        long started = Stopwatch.GetTimestamp();
+        Turn? turn = null;
         for (int attempt = 1; ; attempt++)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            var snapshot = new SnapshotReader(database);
-            var transaction = new Transaction(snapshot, TransactionMode.Guarded) { IsRetry = attempt > 1, Time = Time };
+            // A turn begins with a write or a watch event, after which the local store is recent enough.
+            bool isLocal = plan.ReadsLocally && (attempt == 1 || turn is not null);
+            ReadConsistency consistency = isLocal ? Optimistic : ReadConsistency.Linearizable;
+            var snapshot = new SnapshotReader(database, consistency);
+            var tx = new Transaction(snapshot, TransactionMode.Guarded)
+            {
+                IsRetry = attempt > 1,
+                MayBeStale = consistency == ReadConsistency.Local,
+                Time = Time,
+            };
+            bool isInBody = true;
             try
             {
-                T result = await body(transaction).ConfigureAwait(false);
-                if (transaction.Writes.Count == 0)
+                token.ThrowIfCancellationRequested();
+                T result = await body(tx).ConfigureAwait(false);
+                isInBody = false;
+                if (tx.Writes.Count == 0)
                 {
-                    return result;
+                    if (await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
+                    {
+                        return result;
+                    }
                 }
-
-                if (await TryCommitAsync(transaction, snapshot.Revision, cancellationToken).ConfigureAwait(false))
+                else if (await TryCommitAsync(tx, snapshot.Revision, turn, token).ConfigureAwait(false))
                 {
-                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(started));
-                    transaction.Committed?.Invoke();
+                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(plan.Started));
+                    tx.Committed?.Invoke();
                     return result;
                 }
             }
-            catch (CompactedRevisionException) when (Stopwatch.GetElapsedTime(started) < options.TransactionTimeout)
+            catch (CompactedRevisionException) when (TimeLeft(plan.Started) > TimeSpan.Zero)
             {
                 // The snapshot was compacted while the body ran. The next attempt takes a new one.
             }
+            catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
+            {
+                if (await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
+                {
+                    throw;
+                }
+            }
+            finally
+            {
+                _ = turn?.EndAsync();
+            }
 
-            if (Stopwatch.GetElapsedTime(started) >= options.TransactionTimeout)
+            // A stale read is no conflict, so it never ends the transaction.
+            TimeSpan left = TimeLeft(plan.Started);
+            if (left == TimeSpan.Zero && !tx.MayBeStale)
             {
                 throw new TransactionConflictException(attempt, options.TransactionTimeout);
             }
 
+            // One that lost in its turn has a rival that takes none. It backs off without holding up the line.
+            bool waitsInLine = TakesTurns && turn is null && attempt >= plan.LossesBeforeTurn && tx.Lines.Count > 0;
+            turn = waitsInLine ? new Turn(database, tx.Lines) : null;
             int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
-            await Task.Delay(Random.Shared.Next(ceiling), cancellationToken).ConfigureAwait(false);
+            await (turn?.WaitAsync(left, token) ?? Task.Delay(Random.Shared.Next(ceiling), token))
+                .ConfigureAwait(false);
         }
     }
 
@@ -81,8 +137,22 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         return leases;
     }
 
+    // Whether an attempt without a commit has read current data. A request with only guards is a linearizable read.
+    private ValueTask<bool> ConfirmAsync(Transaction transaction, long revision, CancellationToken token)
+    {
+        if (!transaction.MayBeStale || revision == 0)
+        {
+            return new(true);
+        }
+
+        List<TxnCompare> guards = transaction.Reads.ToGuards(revision);
+        return transaction.Reads.IsOverLimit || guards.Count > CommitRequest.MaxPlainGuards
+            ? new(false)
+            : CommitRequest.SendAsync(database, guards, [], token);
+    }
+
     private async ValueTask<bool> TryCommitAsync(
-        Transaction transaction, long revision, CancellationToken cancellationToken)
+        Transaction transaction, long revision, Turn? turn, CancellationToken cancellationToken)
     {
         string outcome = "failed";
         try
@@ -90,9 +160,23 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             transaction.ThrowIfTooLarge();
             TxnOperation[] writes = transaction.Writes.ToOperations(
                 await LeasesForAsync(transaction.Writes, cancellationToken).ConfigureAwait(false));
-            bool isCommitted = await CommitRequest
-                .SendAsync(database, transaction.Reads.ToGuards(revision), writes, cancellationToken)
-                .ConfigureAwait(false);
+            List<TxnCompare> guards = transaction.Reads.ToGuards(revision);
+
+            // Turns must not push a commit over a limit.
+            bool hasRoom = guards.Count + Turn.MaxLines <= CommitRequest.MaxPlainGuards
+                && writes.Length < Transaction.MaxWrites && transaction.Writes.Bytes <= MaxSmallCommitBytes;
+            if (hasRoom && turn is not null)
+            {
+                writes = [.. writes, .. turn.Deletes];
+            }
+            else if (hasRoom && TakesTurns)
+            {
+                guards.AddRange(transaction.Lines.Select(Turn.IsEmpty));
+            }
+
+            bool isCommitted =
+                await CommitRequest.SendAsync(database, guards, writes, cancellationToken).ConfigureAwait(false);
+            turn?.HasEnded = isCommitted && hasRoom;
             outcome = isCommitted ? "committed" : "conflict";
             return isCommitted;
         }

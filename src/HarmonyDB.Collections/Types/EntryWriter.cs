@@ -47,6 +47,7 @@ internal static class EntryWriter
             stored.Keys.SetDeadline(tx, key, timeToLive);
         }
 
+        tx.ContendFor(entryKey, stored.Keys.Lines);
         foreach ((byte[] Key, BufferedWrite Write) next in writes)
         {
             tx.Write(next.Key, next.Write);
@@ -78,9 +79,11 @@ internal static class EntryWriter
         if (codec is { HasMembers: true })
         {
             // Without unknown members there is no guard, so writers that do not read do not conflict.
+            // A stale value needs one all the same, since a completed write may have added members.
             byte[] entryKey = stored.Keys.Entry(key);
             await tx.PrefetchAsync(stored.Keys.Definition, entryKey, token).ConfigureAwait(false);
-            if (await tx.PeekAsync(entryKey, token).ConfigureAwait(false) is { } old
+            ValueTask<KeyValue?> read = tx.MayBeStale ? tx.GetAsync(entryKey, token) : tx.PeekAsync(entryKey, token);
+            if (await read.ConfigureAwait(false) is { } old
                 && codec.KeepUnknownMembers(old.Value.Span, put.Value!) is var merged && merged != put.Value
                 && await stored.GetAsync(tx, key, token).ConfigureAwait(false) is not null)
             {

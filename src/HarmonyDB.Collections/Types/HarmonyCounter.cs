@@ -79,7 +79,8 @@ public sealed class HarmonyCounter
     private async Task<Func<int, bool>> SendAsync(IReadOnlyList<long> amounts)
     {
         long sum = amounts.Aggregate((total, amount) => total + amount);
-        await _scope.Standalone!.RunAsync(tx => WriteAsync(tx, sum, default), default).ConfigureAwait(false);
+        await _scope.Standalone!.RunAsync(tx => WriteAsync(tx, sum, default), readsLocally: true, default)
+            .ConfigureAwait(false);
         return _ => true;
     }
 

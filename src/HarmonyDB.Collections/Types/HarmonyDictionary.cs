@@ -182,6 +182,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
     /// <summary>Reports the existing entries, and then every change in commit order, without a gap.</summary>
     /// <remarks>
     /// It begins when the enumeration does, and runs until it is cancelled. It waits through outages, at its start too.
+    /// Concurrent updates of an entry that share a commit are one change.
     /// </remarks>
     /// <param name="bounds">The keys to watch. Its limit is ignored.</param>
     /// <param name="changesOnly">Leaves the existing entries out.</param>
@@ -300,32 +301,34 @@ public sealed class HarmonyDictionary<TKey, TValue>
         TKey key, Func<TKey, TValue>? add, Func<TValue, TValue>? update, TimeSpan? timeToLive, CancellationToken token)
     {
         byte[] encoded = _stored.EncodeKey(key);
-        return _scope.RunAsync<(bool, TValue)>(
-            async tx =>
+        return update is null
+            ? _scope.RunAsync(ChangeInAsync, token)
+            : _scope.UpdateAsync(_stored.Keys.Entry(encoded), ChangeInAsync, token);
+
+        async ValueTask<(bool, TValue)> ChangeInAsync(Transaction tx)
+        {
+            tx.ThrowIfReadOnly();
+            KeyValue? old = await _stored.GetAsync(tx, encoded, token).ConfigureAwait(false);
+            if (old is null && add is null)
             {
-                tx.ThrowIfReadOnly();
-                KeyValue? old = await _stored.GetAsync(tx, encoded, token).ConfigureAwait(false);
-                if (old is null && add is null)
-                {
-                    return default;
-                }
+                return default;
+            }
 
-                TValue value = old is null ? add!(key) : _stored.Decode(_codec, encoded, old.Value.Span);
-                if (old is null)
-                {
-                    await _stored.WriteAsync(tx, encoded, Put(value, timeToLive), token).ConfigureAwait(false);
-                }
-                else if (update is not null)
-                {
-                    value = update(value);
-                    BufferedWrite kept = tx.Writes.Find(old.Key.ToArray()) ?? new(null, Lease: old.Lease);
-                    BufferedWrite put = kept with { Value = Put(value, null).Value };
-                    await _stored.MergeAsync(tx, encoded, put, _codec as IMergingCodec, token).ConfigureAwait(false);
-                }
+            TValue value = old is null ? add!(key) : _stored.Decode(_codec, encoded, old.Value.Span);
+            if (old is null)
+            {
+                await _stored.WriteAsync(tx, encoded, Put(value, timeToLive), token).ConfigureAwait(false);
+            }
+            else if (update is not null)
+            {
+                value = update(value);
+                BufferedWrite kept = tx.Writes.Find(old.Key.ToArray()) ?? new(null, Lease: old.Lease);
+                BufferedWrite put = kept with { Value = Put(value, null).Value };
+                await _stored.MergeAsync(tx, encoded, put, _codec as IMergingCodec, token).ConfigureAwait(false);
+            }
 
-                return (true, value);
-            },
-            token);
+            return (true, value);
+        }
     }
 
     private IAsyncEnumerable<KeyValuePair<TKey, TValue>> Scan<T>(

@@ -116,7 +116,7 @@ public sealed class HarmonyList<T>
 
             if (removed > 0)
             {
-                tx.Put(_stored.Keys.State, StateCodec.Encode(new Ends(start, end)));
+                SetEnds(tx, new Ends(start, end));
             }
 
             return (kept, removed);
@@ -139,13 +139,14 @@ public sealed class HarmonyList<T>
     private ValueTask<long> AddAsync(T item, bool atEnd, CancellationToken token)
     {
         byte[] value = _stored.Encode(_codec, item ?? throw new ArgumentNullException(nameof(item)));
-        return _scope.RunAsync(
+        return _scope.UpdateAsync(
+            _stored.Keys.State,
             async tx =>
             {
                 (long start, long end) = await EndsAsync(tx, token).ConfigureAwait(false);
                 await _stored.OpenOrCreateAsync(tx, null, token).ConfigureAwait(false);
                 tx.Put(KeyOf(atEnd ? end++ : --start), value);
-                tx.Put(_stored.Keys.State, StateCodec.Encode(new Ends(start, end)));
+                SetEnds(tx, new Ends(start, end));
                 return end - start;
             },
             token);
@@ -153,7 +154,9 @@ public sealed class HarmonyList<T>
 
     private ValueTask<(bool Found, T Item)> TakeAsync(bool atEnd, bool removes, CancellationToken token)
     {
-        return removes ? _scope.RunAsync(TakeInAsync, token) : _scope.ReadAsync(TakeInAsync, token);
+        return removes
+            ? _scope.UpdateAsync(_stored.Keys.State, TakeInAsync, token)
+            : _scope.ReadAsync(TakeInAsync, token);
 
         async ValueTask<(bool, T)> TakeInAsync(Transaction tx)
         {
@@ -172,7 +175,7 @@ public sealed class HarmonyList<T>
             if (removes)
             {
                 tx.Delete(key);
-                tx.Put(_stored.Keys.State, StateCodec.Encode(new Ends(start, end)));
+                SetEnds(tx, new Ends(start, end));
             }
 
             return (true, item);
@@ -181,6 +184,12 @@ public sealed class HarmonyList<T>
 
     private async ValueTask<Ends> EndsAsync(Transaction tx, CancellationToken token) =>
         _stored.EndsOf(await _stored.GetStateAsync(tx, token).ConfigureAwait(false));
+
+    private void SetEnds(Transaction tx, Ends ends)
+    {
+        tx.Put(_stored.Keys.State, StateCodec.Encode(ends));
+        tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines);
+    }
 
     private byte[] KeyOf(long number) => _stored.Keys.Entry(KeyEncoding.Encode(number));
 

@@ -86,6 +86,7 @@ public sealed class HarmonySequence
         }
 
         tx.Put(_stored.Keys.State, StateCodec.Encode(offset + 1));
+        tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines);
         return version + offset + 1;
     }
 }

@@ -130,6 +130,8 @@ internal static class IndexEntries
             && stored.IndexKeys(index, owner.Span, other.Value.Span).FirstOrDefault(k => indexKeys.Has(k)) is { } taken
             && !await stored.Keys.HasExpiredAsync(tx, other, [], token).ConfigureAwait(false))
         {
+            // The refusal depends on the owner, whose delete the guard of a range would miss.
+            await tx.GetAsync(other.Key.ToArray(), token).ConfigureAwait(false);
             throw new UniqueIndexException(
                 stored.Name,
                 KeyEncoding.Describe(key),

@@ -10,6 +10,8 @@ internal sealed class HandlerConsumer<TItem, THandler>(
 {
     protected override int Limit => options.MaxConcurrency;
 
+    protected override int MaxUnacknowledged => options.MaxConcurrency;
+
     protected override Task HandleAsync(Delivery<TItem> delivery, CancellationToken token) =>
         InScopeAsync(handler => handler.HandleAsync(delivery, token), token);
 }

@@ -16,6 +16,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     private readonly Lock _counting = new();
     private TaskCompletionSource? _finished;
     private int _running;
+    private int _acknowledging;
 
     protected HarmonyQueue<T> Queue => queue;
 
@@ -25,6 +26,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     /// <summary>How many items may run now; at least 1.</summary>
     protected abstract int Limit { get; }
+
+    /// <summary>How many handled items may await their acknowledgement beyond <see cref="Limit"/>.</summary>
+    protected virtual int MaxUnacknowledged => 0;
 
     /// <summary>How soon <see cref="Limit"/> may rise although no item finishes.</summary>
     protected virtual TimeSpan LimitInterval => Timeout.InfiniteTimeSpan;
@@ -103,9 +107,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     {
         while (true)
         {
-            await WaitUntilAsync(() => Running < Limit, stop).ConfigureAwait(false);
-            List<Claim> claims =
-                await claimer.TakeAsync(new Demand(claimFor, () => Limit - Running), stop).ConfigureAwait(false);
+            await WaitUntilAsync(() => FreeSlots() > 0, stop).ConfigureAwait(false);
+            List<Claim> claims = await claimer.TakeAsync(new Demand(claimFor, FreeSlots), stop).ConfigureAwait(false);
             if (stop.IsCancellationRequested)
             {
                 await queue.Store.ReleaseAsync(claims).ConfigureAwait(false);
@@ -114,6 +117,14 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
             Interlocked.Add(ref _running, claims.Count);
             claims.ForEach(claim => _ = ProcessAsync(queue.DeliveryOf(claim), abort));
+        }
+    }
+
+    private int FreeSlots()
+    {
+        lock (_counting)
+        {
+            return Limit - Running + Math.Min(_acknowledging, MaxUnacknowledged);
         }
     }
 
@@ -140,6 +151,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     private async Task ProcessAsync(Delivery<T> delivery, CancellationToken abort)
     {
+        bool isHandled = false;
         try
         {
             try
@@ -160,6 +172,13 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 return;
             }
 
+            lock (_counting)
+            {
+                isHandled = true;
+                _acknowledging++;
+                _finished?.TrySetResult();
+            }
+
             await RecordAsync(delivery, () => AcknowledgeAsync(delivery)).ConfigureAwait(false);
         }
         catch (DeliveryLostException)
@@ -175,6 +194,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             lock (_counting)
             {
                 Interlocked.Decrement(ref _running);
+                _acknowledging -= isHandled ? 1 : 0;
                 _finished?.TrySetResult();
             }
         }

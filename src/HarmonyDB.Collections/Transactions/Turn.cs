@@ -1,0 +1,118 @@
+using System.Numerics;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// A transaction's place in the waiting lines of its keys, good for one attempt. A line is a range of tickets, ordered
+/// by revision. Turns only make contention fair: no result depends on them, so their failures are ignored.
+/// </summary>
+internal sealed class Turn
+{
+    /// <summary>The most lines that one transaction respects and joins.</summary>
+    public const int MaxLines = 4;
+
+    /// <summary>How long a line may stand still before its tickets count as abandoned.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+
+    private const int MaxEvictedTickets = 1024;
+
+    private readonly IHarmonyDb _database;
+    private readonly RangeRequest[] _lines;
+    private readonly Task<TxnResult> _joined;
+
+    /// <summary>Joins all lines at one revision, so that no two transactions wait for each other.</summary>
+    public Turn(IHarmonyDb database, IReadOnlyList<KeyRange> lines)
+    {
+        byte[] id = KeyEncoding.Encode(Guid.NewGuid());
+        byte[][] tickets = [.. lines.Select(line => (byte[])[.. line.Start, .. id])];
+        _database = database;
+        _lines = [.. lines.Select(line => new RangeRequest(line.Start, line.End) { KeysOnly = true })];
+        Deletes = [.. tickets.Select(ticket => new DeleteRangeRequest(ticket))];
+        _joined = SendAsync([.. _lines, .. tickets.Select(ticket => new PutRequest(ticket, default))]);
+    }
+
+    /// <summary>The writes that end the turn.</summary>
+    public TxnOperation[] Deletes { get; }
+
+    /// <summary>Whether a commit has made those writes.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>The line of a key, under a prefix. Keys with the same hash share one.</summary>
+    public static KeyRange LineOf(byte[] key, byte[] prefix) =>
+        KeyRange.Of([.. prefix, .. KeyEncoding.Encode(key.Aggregate(0u, BitOperations.Crc32C))]);
+
+    /// <summary>The comparison that holds if nobody waits in a line.</summary>
+    public static TxnCompare IsEmpty(KeyRange line) =>
+        TxnCompare.ModRevision(line.Start, TxnCompareResult.Less, 1) with { RangeEnd = line.End };
+
+    /// <summary>Waits for the transactions ahead. It returns early after the timeout or a cancellation.</summary>
+    public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout);
+        try
+        {
+            TxnResult joined = await _joined.WaitAsync(limit.Token).ConfigureAwait(false);
+            for (int i = 0; i < _lines.Length; i++)
+            {
+                IReadOnlyList<KeyValue> ahead = ((RangeResult)joined.Results[i]).KeyValues;
+                await WaitInLineAsync(_lines[i], ahead, joined.Header.Revision, limit.Token).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is HarmonyException or OperationCanceledException)
+        {
+            // The attempt goes ahead, and reports a failure that lasts.
+        }
+    }
+
+    /// <summary>Deletes the tickets unless a commit has. It never throws.</summary>
+    public async Task EndAsync()
+    {
+        if (!HasEnded)
+        {
+            await ((Task)_joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)SendAsync(Deletes)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task WaitInLineAsync(
+        RangeRequest line, IReadOnlyList<KeyValue> ahead, long joined, CancellationToken token)
+    {
+        while (ahead.MaxBy(ticket => ticket.ModRevision) is { } previous
+            && !await IsDeletedSoonAsync(previous, joined, token).ConfigureAwait(false))
+        {
+            RangeResult now = await _database.RangeAsync(line, token).ConfigureAwait(false);
+            KeyValue[] left = [.. now.KeyValues.Where(ticket => ticket.ModRevision < joined)];
+            if (left.Length == ahead.Count)
+            {
+                TxnOperation[] deletes = [.. left.Take(MaxEvictedTickets).Select(t => new DeleteRangeRequest(t.Key))];
+                await CommitRequest.SendAsync(_database, [], deletes, token).ConfigureAwait(false);
+                return;
+            }
+
+            ahead = left;
+        }
+    }
+
+    private async Task<bool> IsDeletedSoonAsync(KeyValue ticket, long after, CancellationToken token)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(token);
+        patience.CancelAfter(Patience);
+        try
+        {
+            return await _database
+                .WatchAsync(new WatchRequest(ticket.Key) { StartRevision = after + 1 }, patience.Token)
+                .AnyAsync(response => response.Events.Count > 0, patience.Token)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!token.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+
+    // Not cancelled, so that the delete of a ticket follows its put.
+    private async Task<TxnResult> SendAsync(TxnOperation[] operations) =>
+        await _database.TxnAsync(new TxnRequest { Success = operations }).ConfigureAwait(false);
+}

@@ -1,0 +1,191 @@
+using System.Diagnostics;
+using System.Runtime.ExceptionServices;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// Queues the updates of each key, and runs those that wait in one transaction, in their order. Thread-safe.
+/// </summary>
+internal sealed class UpdateCombiner(TransactionRunner runner)
+{
+    private const int MaxBatchCalls = 256;
+    private const int MaxBatchBytes = 256 << 10;
+
+    // Longer than a batch waits behind an abandoned ticket.
+    private static readonly TimeSpan Patience = 3 * Turn.Patience;
+
+    private readonly Dictionary<byte[], Lane> _lanes = new(ByteOrder.Instance);
+
+    /// <summary>Runs an operation that reads a key and then writes it.</summary>
+    public async ValueTask<T> RunAsync<T>(
+        byte[] key, Func<Transaction, ValueTask<T>> operation, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        T result = default!;
+        var call = new Call(async tx => result = await operation(tx).ConfigureAwait(false), token);
+        Lane? lane;
+        bool isFirst;
+        lock (_lanes)
+        {
+            isFirst = !_lanes.TryGetValue(key, out lane);
+            lane ??= _lanes[key] = new Lane(key);
+            lane.Waiting.Add(call);
+        }
+
+        if (isFirst)
+        {
+            _ = CommitAsync(lane, call.Started);
+        }
+        else
+        {
+            await WaitInLaneAsync(lane, call).ConfigureAwait(false);
+        }
+
+        if (!await call.IsServed.Task.WaitAsync(token).ConfigureAwait(false))
+        {
+            return await runner.RunAsync(operation, PlanFrom(call.Started), token).ConfigureAwait(false);
+        }
+
+        call.Error?.Throw();
+        return result;
+    }
+
+    // The callers of this process do not conflict, so one loss already shows that another process wants the key.
+    private static AttemptPlan PlanFrom(long started) => new(started, ReadsLocally: true, LossesBeforeTurn: 1);
+
+    // A call leaves a lane that stands still: the delegate ahead of it may be blocked, even on this call.
+    private async Task WaitInLaneAsync(Lane lane, Call call)
+    {
+        Task served = call.IsServed.Task;
+        while (!served.IsCompleted)
+        {
+            long attempts = lane.Attempts;
+            TimeSpan left = runner.TimeLeft(call.Started);
+            await served.WaitAsync(left < Patience ? left : Patience, call.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lock (_lanes)
+            {
+                if (lane.Attempts == attempts || left < Patience || call.Token.IsCancellationRequested)
+                {
+                    if (!served.IsCompleted && lane.Waiting.Remove(call))
+                    {
+                        call.IsServed.SetResult(false);
+                    }
+
+                    return;
+                }
+            }
+        }
+    }
+
+    private async Task CommitAsync(Lane lane, long started)
+    {
+        List<Call> batch = [];
+        ExceptionDispatchInfo? failure = null;
+        try
+        {
+            await runner.RunAsync(tx => AttemptAsync(tx, lane, batch), PlanFrom(started), default)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            failure = ExceptionDispatchInfo.Capture(e);
+        }
+
+        lock (_lanes)
+        {
+            if (lane.Waiting is [var next, ..])
+            {
+                _ = Background.RunAsync(() => CommitAsync(lane, next.Started));
+            }
+            else
+            {
+                _lanes.Remove(lane.Key);
+            }
+        }
+
+        foreach (Call call in batch)
+        {
+            // No call fails for another's size or timeout.
+            call.Error = failure ?? call.Error;
+            call.IsServed.SetResult(failure?.SourceException switch
+            {
+                TransactionTooLargeException => batch.Count == 1,
+                TransactionConflictException => runner.TimeLeft(call.Started) == TimeSpan.Zero,
+                _ => true,
+            });
+        }
+    }
+
+    // Calls join only before the first read, which must not precede them.
+    private async ValueTask<bool> AttemptAsync(Transaction tx, Lane lane, List<Call> batch)
+    {
+        lock (_lanes)
+        {
+            int joining = Math.Min(lane.Waiting.Count, MaxBatchCalls - batch.Count);
+            batch.AddRange(lane.Waiting.Take(joining));
+            lane.Waiting.RemoveRange(0, joining);
+            lane.Attempts++;
+        }
+
+        int done = 0;
+        while (done < batch.Count && tx.Writes.Bytes < MaxBatchBytes)
+        {
+            await batch[done++].RunAsync(tx).ConfigureAwait(false);
+        }
+
+        lock (_lanes)
+        {
+            lane.Waiting.InsertRange(0, batch[done..]);
+            batch.RemoveRange(done, batch.Count - done);
+        }
+
+        return true;
+    }
+
+    private sealed class Lane(byte[] key)
+    {
+        public byte[] Key => key;
+
+        public List<Call> Waiting { get; } = [];
+
+        public long Attempts { get; set; }
+    }
+
+    private sealed class Call(Func<Transaction, Task> operation, CancellationToken token)
+    {
+        private readonly ExecutionContext? _context = ExecutionContext.Capture();
+
+        public long Started { get; } = Stopwatch.GetTimestamp();
+
+        public CancellationToken Token => token;
+
+        /// <summary>True once it has its result or error; false if it must run in a transaction of its own.</summary>
+        public TaskCompletionSource<bool> IsServed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ExceptionDispatchInfo? Error { get; set; }
+
+        /// <summary>Runs the operation in its caller's context. Only a failed read fails the whole batch.</summary>
+        public async ValueTask RunAsync(Transaction tx)
+        {
+            if (_context is not null)
+            {
+                ExecutionContext.Restore(_context);
+            }
+
+            Error = null;
+            tx.Writes.Save();
+            try
+            {
+                token.ThrowIfCancellationRequested();
+                await operation(tx).ConfigureAwait(false);
+                token.ThrowIfCancellationRequested();
+            }
+            catch (Exception e) when (e != ((SnapshotReader)tx.Reader).Failure)
+            {
+                tx.Writes.Rollback();
+                Error = ExceptionDispatchInfo.Capture(e);
+            }
+        }
+    }
+}

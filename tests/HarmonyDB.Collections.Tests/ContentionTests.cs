@@ -1,0 +1,137 @@
+using HarmonyDB.Testing;
+using static HarmonyDB.Collections.Tests.SharedCluster;
+
+namespace HarmonyDB.Collections.Tests;
+
+/// <summary>Many writers of one key, in one process and in several.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class ContentionTests(SharedCluster shared)
+{
+    private readonly CountedDatabase _link = CountedDatabase.Of(shared.Database);
+    private readonly DictionaryDefinition<int, int> _numbers = new(NewName());
+
+    private HarmonyCollections Collections => field ??= new(_link.Database);
+
+    private HarmonyDictionary<int, int> Numbers => Collections.Open(_numbers);
+
+    [Fact]
+    public async Task WaitingUpdates_ShareACommit_EachWithItsOwnOutcomeAndContext()
+    {
+        TaskCompletionSource gate = await HoldAsync(() => IncrementAsync(Collections));
+        using var cancel = new CancellationTokenSource();
+        var amount = new AsyncLocal<int> { Value = 10 };
+        var second = Numbers.TryUpdateAsync(1, old => old + amount.Value).AsTask();
+        Task failing = Numbers.TryUpdateAsync(1, _ => throw new IOException()).AsTask();
+        Task cancelled = Numbers.TryUpdateAsync(1, _ => -1, cancel.Token).AsTask();
+        amount.Value = 100;
+        var last = Numbers.TryUpdateAsync(1, old => old + amount.Value).AsTask();
+        await cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
+
+        Assert.Equal("write", await _link.TripsAsync(() =>
+        {
+            gate.SetResult();
+            return last;
+        }));
+        Assert.Equal((11, 111), ((await second).Value, (await last).Value));
+        await Assert.ThrowsAsync<IOException>(() => failing);
+    }
+
+    [Fact]
+    public async Task OversizedItem_FailsOnlyItsOwnCall()
+    {
+        HarmonyList<byte[]> list = Collections.Open(new ListDefinition<byte[]>(NewName(), ValueCodec.Bytes));
+        TaskCompletionSource gate = await HoldAsync(() => list.AddLastAsync([1]).AsTask());
+        Task<long> before = list.AddLastAsync([2]).AsTask();
+        Task oversized = list.AddLastAsync(new byte[3 << 20]).AsTask();
+        Task<long> after = list.AddLastAsync([3]).AsTask();
+        gate.SetResult();
+
+        await Assert.ThrowsAsync<TransactionTooLargeException>(() => oversized);
+        Assert.Equal([2, 3], (await Task.WhenAll(before, after)).Order());
+    }
+
+    [Fact]
+    public async Task Update_BehindOneThatHangs_RunsAloneAtItsTimeout()
+    {
+        var hasty = new HarmonyCollections(
+            _link.Database, new CollectionOptions { TransactionTimeout = TimeSpan.FromMilliseconds(50) });
+        Task<int> first = null!;
+        TaskCompletionSource gate = await HoldAsync(() => first = IncrementAsync(hasty));
+
+        Assert.Equal(1, await IncrementAsync(hasty));
+        gate.SetResult();
+        Assert.Equal(2, await first);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Loser_GetsItsTurn_AgainstARivalThatIsAlwaysFaster(bool inTransaction)
+    {
+        var rival = new HarmonyCollections(shared.Cluster.Members[1].Database);
+        Task last = Task.CompletedTask;
+        int rivals = 0;
+        _link.BeforeWrite = async request =>
+        {
+            if (request.Compares.Count > 0)
+            {
+                await last;
+                Assert.InRange(++rivals, 1, 8);
+                last = IncrementAsync(rival);
+                await Poll.UntilAsync(
+                    "the rival has won or waits", async () => last.IsCompleted || await TicketsAsync() == 2);
+            }
+        };
+
+        int own = await (inTransaction
+            ? Collections.TransactAsync(_ => IncrementAsync(Collections))
+            : IncrementAsync(Collections));
+
+        await last;
+        Assert.Equal((rivals, 0), (own, await TicketsAsync()));
+    }
+
+    [Fact]
+    public async Task AbandonedTicket_IsRemovedByTheNextWriter()
+    {
+        var keys = new CollectionKeys(CollectionKeys.Root, _numbers.Name);
+        await new Turn(shared.Database, [Turn.LineOf(keys.Entry(KeyEncoding.Encode(1)), keys.Lines)])
+            .WaitAsync(TimeSpan.FromMinutes(1), default);
+        Assert.Equal(1, await TicketsAsync());
+
+        Assert.Equal((1, 0), (await IncrementAsync(Collections), await TicketsAsync()));
+    }
+
+    [Fact]
+    public async Task Updates_OnAllNodes_EachTakeEffectOnce()
+    {
+        HarmonyCollections[] nodes = shared.OnEachNode();
+        int[] results = new int[120];
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(async caller =>
+        {
+            for (int i = caller; i < results.Length; i += 8)
+            {
+                results[i] = await IncrementAsync(nodes[caller % nodes.Length]);
+            }
+        }));
+
+        Assert.Equal(Enumerable.Range(1, results.Length), results.Order());
+        await Poll.UntilAsync("no ticket is left", async () => await TicketsAsync() == 0);
+    }
+
+    private Task<int> IncrementAsync(HarmonyCollections collections) =>
+        collections.Open(_numbers).AddOrUpdateAsync(1, 1, (_, old) => old + 1).AsTask();
+
+    private async Task<int> TicketsAsync() => (await shared.KeysAsync(_numbers.Name, "w/")).Count;
+
+    // Starts a call, and holds its first write until the result is completed.
+    private async Task<TaskCompletionSource> HoldAsync(Func<Task> call)
+    {
+        var gate = new TaskCompletionSource();
+        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _link.BeforeWrite = _ => reached.TrySetResult() ? gate.Task : Task.CompletedTask;
+        await await Task.WhenAny(call(), reached.Task);
+        return gate;
+    }
+}
