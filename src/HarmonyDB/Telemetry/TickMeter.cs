@@ -6,18 +6,14 @@ namespace HarmonyDB.Telemetry;
 /// Measures how late RaftActor's timer fires, and logs a delay near the election timeout with its known causes. A late
 /// leader sends no heartbeats, and a late follower hears none.
 /// </summary>
-/// <remarks>Use it only on the thread that it measures, since CPU wait time is counted by thread.</remarks>
+/// <remarks>Not thread-safe. CPU wait time is that of the creating thread, whichever thread runs a tick.</remarks>
 internal sealed class TickMeter
 {
-    // The second number is the time, in nanoseconds, that the thread was runnable but waited for a CPU. Linux only, and
-    // not on every kernel.
-    private const string SchedulerStatistics = "/proc/thread-self/schedstat";
-    private static readonly bool HasSchedulerStatistics = OperatingSystem.IsLinux() && File.Exists(SchedulerStatistics);
-
     private readonly NodeLog _log;
     private readonly TimeSpan _threshold;
+    private readonly string? _schedulerStatistics = FindSchedulerStatistics();
     private TimeSpan _collectorPauses = GC.GetTotalPauseDuration();
-    private TimeSpan _runDelay = ReadRunDelay(TimeSpan.Zero);
+    private TimeSpan _runDelay;
 
     /// <summary>Creates the meter.</summary>
     /// <param name="log">Where the line goes.</param>
@@ -26,6 +22,7 @@ internal sealed class TickMeter
     {
         _log = log;
         _threshold = threshold;
+        _runDelay = ReadRunDelay(TimeSpan.Zero);
     }
 
     /// <summary>The timer fired.</summary>
@@ -49,16 +46,23 @@ internal sealed class TickMeter
         _runDelay = runDelay;
     }
 
-    private static TimeSpan ReadRunDelay(TimeSpan last)
+    // The second number is the time, in nanoseconds, that the thread was runnable but waited for a CPU. Linux only, and
+    // not on every kernel.
+    private static string? FindSchedulerStatistics() =>
+        OperatingSystem.IsLinux() && File.Exists("/proc/thread-self/schedstat")
+            ? $"/proc/{new DirectoryInfo("/proc/thread-self").LinkTarget}/schedstat"
+            : null;
+
+    private TimeSpan ReadRunDelay(TimeSpan last)
     {
-        if (!HasSchedulerStatistics)
+        if (_schedulerStatistics is null)
         {
             return TimeSpan.Zero;
         }
 
         try
         {
-            string[] numbers = File.ReadAllText(SchedulerStatistics).Split(' ');
+            string[] numbers = File.ReadAllText(_schedulerStatistics).Split(' ');
             return TimeSpan.FromMicroseconds(long.Parse(numbers[1], CultureInfo.InvariantCulture) / 1000);
         }
         catch (IOException)
