@@ -63,9 +63,9 @@ internal static class ShopHost
         {
             db.DataDirectory = settings.DataDirectory;
             db.Hocon = $"""
-                peer.tls.cert-file = "{settings.CertificateFile}"
-                peer.tls.key-file = "{settings.KeyFile}"
-                peer.tls.trusted-ca-file = "{settings.AuthorityFile}"
+                peer.tls.cert-file = {HoconPath.Quote(settings.CertificateFile)}
+                peer.tls.key-file = {HoconPath.Quote(settings.KeyFile)}
+                peer.tls.trusted-ca-file = {HoconPath.Quote(settings.AuthorityFile)}
                 {settings.Hocon}
                 """;
         })
