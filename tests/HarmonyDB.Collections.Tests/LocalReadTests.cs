@@ -141,15 +141,13 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
     {
         IHarmonyDb database = shared.Cluster["c1"].Database;
         Assert.Equal((true, 1), await Numbers(database).TryGetAsync(1));
-        TestNode serving;
-        while ((serving = shared.Cluster[$"n{(await database.StatusAsync()).Header.MemberId}"]) == _leader)
-        {
-            await shared.Cluster.MoveLeaderAsync();
-            _leader = await shared.Cluster.LeaderAsync();
-            await database.PutAsync(_key, _key);
-        }
 
-        await StallStoreAsync(serving);
+        // The leader still takes writes, but a follower has to serve the calls.
+        await SuspendAsync(_leader, "/system/harmony");
+        TestNode serving = shared.Cluster[(await database.StatusAsync()).Name];
+        Assert.NotSame(_leader, serving);
+
+        await StallStoreAsync(serving, silent: shared.Cluster.Members.Except([_leader]));
         await database.PutAsync(_key, _key);
 
         await AssertWaitAsync(EveryRead(database.WithTimeout(10 * Short)));

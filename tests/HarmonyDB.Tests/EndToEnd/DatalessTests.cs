@@ -116,7 +116,7 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
     }
 
     [Fact]
-    public async Task MoveLeader_GoesToTheLeader()
+    public async Task MoveLeader_GoesToTheLeader_AndLaterCallsToTheNewOne()
     {
         EmbeddedNode before = await nodes.Cluster.LeaderAsync();
 
@@ -125,6 +125,7 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
             await _db.MoveLeaderAsync(0).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return await nodes.Cluster.LeaderAsync() != before;
         });
+        await Poll.UntilAsync("the new leader serves", async () => (await _db.StatusAsync()).Role == "Leader");
     }
 
     [Fact]

@@ -44,6 +44,7 @@ internal sealed class DatalessNode : IVersionGate
             })
         {
             PinnedClusterId = settings.ClusterId,
+            PrefersLeader = true,
             PublishRestore = isAwaited => _awaitsRestore = isAwaited,
         };
         _actor = system.ActorOf(RemoteClientActor.Props(client), paths.RootName);

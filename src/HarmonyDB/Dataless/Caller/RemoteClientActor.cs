@@ -9,7 +9,7 @@ using HarmonyDB.Requests;
 namespace HarmonyDB.Dataless;
 
 /// <summary>
-/// The root actor of a node without data. It keeps a channel to every member, sends calls to one healthy member, and
+/// The root actor of a node without data. It keeps a channel to every member, sends calls to the leader if it can, and
 /// notifies its child <see cref="ClientActor"/>, which forwards the node's writes, of the leader. A member that is
 /// behind has one without that child.
 /// </summary>
@@ -142,6 +142,9 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     private bool KnowsLeader(MemberChannel channel) =>
         channel.State is { Leader: not 0 } state && state.ClusterId == _cluster.ClusterId;
 
+    private bool IsCurrent(MemberChannel? channel) =>
+        channel is { IsHealthy: true } && KnowsLeader(channel) && channel.State!.Term >= _cluster.Term;
+
     private void ReportLeader(string? address)
     {
         var leader = new LeaderKnown(IsSelf: false, address, new Term(_cluster.Term));
@@ -172,6 +175,9 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
 
         Rebalance();
+
+        // Not at each report: in a change of leader all members lack the new one for a moment.
+        MoveCallsFrom(channel => !IsCurrent(channel));
         TimeSpan now = _settings.Clock();
         foreach (RemoteCall late in _unassigned.Values.Where(call => call.Deadline <= now).ToArray())
         {
@@ -204,7 +210,6 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
                 + mismatch;
     }
 
-    // Calls stay with one member until it fails, or lacks a leader that another member has.
     private void Rebalance()
     {
         ReportRestore();
@@ -215,23 +220,44 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
             ReportLeader(null);
         }
 
-        if (_preferred is not { IsHealthy: true } || !KnowsLeader(_preferred))
-        {
-            MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true })];
-            Random.Shared.Shuffle(serving);
-            MemberChannel? healthy = serving.FirstOrDefault(c => KnowsLeader(c) && c.State!.Term >= _cluster.Term);
-            if (healthy is not null && _preferred is not null)
-            {
-                _preferred.AbandonIdempotentCalls();
-                QueueFlush();
-            }
-
-            _preferred = healthy ?? (serving.Contains(_preferred) ? _preferred : serving.FirstOrDefault());
-        }
-
+        _preferred = Choose();
+        MoveCallsFrom(channel => channel.State is not { IsServing: true });
         foreach (RemoteCall call in _unassigned.Values.ToArray().Where(TryAssign))
         {
             _unassigned.Remove(call.Opening.Call);
+        }
+    }
+
+    // The member for new calls.
+    private MemberChannel? Choose()
+    {
+        MemberChannel? leader = _channels.GetValueOrDefault(_cluster.LeaderAddress);
+        if (_settings.PrefersLeader && IsCurrent(leader))
+        {
+            return leader;
+        }
+
+        if (IsCurrent(_preferred))
+        {
+            return _preferred;
+        }
+
+        MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true })];
+        Random.Shared.Shuffle(serving);
+        return serving.FirstOrDefault(IsCurrent)
+            ?? (serving.Contains(_preferred) ? _preferred : serving.FirstOrDefault());
+    }
+
+    // Running calls leave their member only for one that can serve them.
+    private void MoveCallsFrom(Func<MemberChannel, bool> isUnfit)
+    {
+        if (IsCurrent(_preferred))
+        {
+            foreach (MemberChannel channel in _channels.Values.Where(isUnfit))
+            {
+                channel.AbandonIdempotentCalls();
+                QueueFlush();
+            }
         }
     }
 
@@ -288,6 +314,9 @@ internal sealed record RemoteClientSettings(
 
     /// <summary>The only cluster that the node may use; 0 for any.</summary>
     public ulong PinnedClusterId { get; init; }
+
+    /// <summary>Whether new calls go to the leader. A member that is behind needs that link to catch up.</summary>
+    public bool PrefersLeader { get; init; }
 
     /// <summary>Receives whether the members wait for an automatic restore.</summary>
     public Action<bool>? PublishRestore { get; init; }
