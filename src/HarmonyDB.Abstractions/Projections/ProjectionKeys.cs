@@ -33,6 +33,7 @@ internal sealed class ProjectionKeys
         Checkpoint = Key("state", "checkpoint");
         Owner = Key("state", "owner");
         Handover = Key("state", "handover");
+        Remote = Key("state", "remote");
         Paused = Key("state", "paused");
         Dropping = Key("state", "dropping");
         Failure = Key("state", "failure");
@@ -50,7 +51,7 @@ internal sealed class ProjectionKeys
     /// <summary>The prefix of the state of this and the other versions.</summary>
     public byte[] StatesOfAllVersions => Encoding.UTF8.GetBytes($"{Root}state/{Name}/");
 
-    /// <summary>The prefix of the next six keys.</summary>
+    /// <summary>The prefix of the next seven keys.</summary>
     public byte[] State { get; }
 
     /// <summary>Every commit compares and rewrites it, so any other write of it fences the owner.</summary>
@@ -60,6 +61,9 @@ internal sealed class ProjectionKeys
 
     /// <summary>The owner key that another node asks for. It sorts between the failure and the owner.</summary>
     public byte[] Handover { get; }
+
+    /// <summary>Says that the node of its lease holds no data. It may outlast that node's term.</summary>
+    public byte[] Remote { get; }
 
     public byte[] Paused { get; }
 

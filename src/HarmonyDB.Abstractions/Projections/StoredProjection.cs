@@ -23,6 +23,9 @@ internal sealed class StoredProjection(ProjectionKeys keys, RangeResult range)
 
     public KeyValue? Failure => Find(keys.Failure);
 
+    /// <summary>Whether the owner has said that it holds no data. Releases before 0.5.0 never do.</summary>
+    public bool HasRemoteOwner => Owner is { } owner && Find(keys.Remote)?.Lease == owner.Lease;
+
     /// <summary>Reads the state keys.</summary>
     public static RangeRequest Request(ProjectionKeys keys) => new(keys.State, RangeEnd.OfPrefix(keys.State));
 

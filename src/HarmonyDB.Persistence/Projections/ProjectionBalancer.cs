@@ -6,6 +6,7 @@ namespace HarmonyDB.Persistence;
 
 /// <summary>
 /// Spreads a database's projections: this node asks for one of any node that runs at least two more than it does.
+/// A member also asks for those of nodes without data, which in turn ask only each other.
 /// The owner finishes its batch, and hands it over. A balanced cluster writes nothing. Thread-safe.
 /// </summary>
 internal sealed class ProjectionBalancer(IHarmonyDb database, OwnerLease lease)
@@ -37,6 +38,15 @@ internal sealed class ProjectionBalancer(IHarmonyDb database, OwnerLease lease)
         }
     }
 
+    // A projection that has left this member because it failed here would probably fail here again.
+    private static bool ShouldAsk(ProjectionContext context, StoredProjection stored, bool isOwnerBusier) =>
+        (context.HoldsData, stored.HasRemoteOwner) switch
+        {
+            (HoldsData: true, HasRemoteOwner: true) => !context.HasFailedRecently,
+            (HoldsData: false, HasRemoteOwner: false) => false,
+            _ => isOwnerBusier,
+        };
+
     private async Task<bool> TryAskAsync(CancellationToken stopping)
     {
         RangeResult all = await database.RangeAsync(AllStates, stopping).ConfigureAwait(false);
@@ -44,11 +54,11 @@ internal sealed class ProjectionBalancer(IHarmonyDb database, OwnerLease lease)
             .Where(stored => stored is { Owner: not null, Paused: null })
             .ToLookup(stored => (stored.Handover ?? stored.Owner!).Lease);
         int own = byNode[lease.Id ?? 0].Count();
-        foreach (StoredProjection stored in byNode.Where(node => node.Count() >= own + 2)
-            .OrderByDescending(node => node.Count()).SelectMany(node => node))
+        foreach (StoredProjection stored in byNode.OrderByDescending(node => node.Count()).SelectMany(node => node))
         {
             if (stored is { Handover: null, Failure: null, Keys: var keys }
-                && Standby.TryGetValue((keys.Name, keys.Version), out ProjectionContext? context))
+                && Standby.TryGetValue((keys.Name, keys.Version), out ProjectionContext? context)
+                && ShouldAsk(context, stored, isOwnerBusier: byNode[stored.Owner!.Lease].Count() >= own + 2))
             {
                 long id = await lease.GetAsync().ConfigureAwait(false);
                 var request = new TxnRequest

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence.Query;
@@ -10,7 +11,10 @@ namespace HarmonyDB.Persistence;
 /// <summary>A projection on one node, with its database, journal, log and metrics. Thread-safe.</summary>
 internal sealed class ProjectionContext
 {
+    private static readonly TimeSpan FailureMemory = TimeSpan.FromMinutes(10);
+
     private readonly Lazy<HarmonyReadJournal> _readJournal;
+    private long _failedAt;
 
     /// <param name="system">The node.</param>
     /// <param name="instances">The projection.</param>
@@ -74,6 +78,13 @@ internal sealed class ProjectionContext
     public ProjectionLog Log { get; }
 
     public ProjectionMetrics Metrics { get; }
+
+    /// <summary>Whether a term on this node has ended with a failure in the last minutes.</summary>
+    public bool HasFailedRecently =>
+        Volatile.Read(ref _failedAt) is not 0 and var at && Stopwatch.GetElapsedTime(at) < FailureMemory;
+
+    /// <summary>Notes how a term on this node has ended.</summary>
+    public void TermEnded(bool hasFailed) => Volatile.Write(ref _failedAt, hasFailed ? Stopwatch.GetTimestamp() : 0);
 
     /// <summary>Deserializes an event, and applies the journal's event adapters. Empty if it is left out.</summary>
     public List<EventEnvelope> Decode(StoredEvent stored) =>

@@ -11,7 +11,7 @@ internal sealed class ProjectionRunner(ProjectionContext context, ProjectionBala
     private const int AttemptsPerOwner = 3;
     private const int DelayPerOwnedMilliseconds = 20;
     private const int MaxOwnedDelayMilliseconds = 160;
-    private const int WithoutDataDelayMilliseconds = 100;
+    private const int WithoutDataDelayMilliseconds = 200;
     private static readonly TimeSpan ErrorDelay = TimeSpan.FromSeconds(5);
 
     // The failure with which this node's last term ended.
@@ -171,6 +171,7 @@ internal sealed class ProjectionRunner(ProjectionContext context, ProjectionBala
         {
             Lease.CountOwned(-1);
             _ownFailure = term.Failure;
+            context.TermEnded(hasFailed: term.Failure is not null);
             bool resigns = term.Stalled.IsCompleted || finishing.IsCancellationRequested;
             await ended.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.WhenAll(watching, worker.Call, resigns ? ResignAsync(owned, stopping) : Task.CompletedTask)

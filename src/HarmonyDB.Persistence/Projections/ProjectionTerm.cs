@@ -81,14 +81,16 @@ internal sealed class ProjectionTerm
             ? await FirstCheckpoint.PutAsync(context, owned.Header.ClusterId, DateTime.UtcNow, cancellationToken)
                 .ConfigureAwait(false)
             : new PutRequest(keys.Checkpoint, default) { IgnoreValue = true };
+        TxnOperation[] remote =
+            context.HoldsData ? [] : [new PutRequest(keys.Remote, default) { Lease = owned.Owner!.Lease }];
         var request = new TxnRequest
         {
             Compares = [owned.IsUnchanged(keys.Owner), owned.IsUnchanged(keys.Checkpoint)],
-            Success = [rewrite, StoredProjection.Request(keys)],
+            Success = [rewrite, .. remote, StoredProjection.Request(keys)],
         };
         TxnResult result = await context.Database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
         return result.Succeeded
-            ? new ProjectionTerm(context, new StoredProjection(keys, (RangeResult)result.Results[1]))
+            ? new ProjectionTerm(context, new StoredProjection(keys, (RangeResult)result.Results[^1]))
             : throw new TermEndedException();
     }
 

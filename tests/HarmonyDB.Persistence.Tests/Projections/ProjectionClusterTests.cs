@@ -160,6 +160,32 @@ public sealed class ProjectionClusterTests
         }
     }
 
+    [Fact]
+    public async Task Member_ThatStartsLater_TakesAllThatItCanRunFromANodeWithoutData()
+    {
+        await using TestCluster cluster = await StartAsync(_ => { });
+        TestNode member = cluster.Members[0];
+        TestNode client = cluster["c1"];
+        var plugins = new Plugins(client.System);
+        string[] shared = ["a", "b", "c", "d"];
+        string[] kept = ["alone", "broken"];
+        Of(member).Start(new Chain("broken") { Then = (_, _, _) => throw new IOException("Not on this node.") });
+        await plugins.WriteAsync("a", 1, "e1");
+        await Of(member).UntilAsync("broken", status => status.Failure is not null);
+        Array.ForEach([.. shared, .. kept], name => Of(client).Start(new Chain(name)));
+        await Task.WhenAll(shared.Concat(kept).Select(Of(client).WaitForAsync));
+
+        Array.ForEach(shared, name => Of(member).Start(new Chain(name)));
+
+        await Task.WhenAll(shared.Select(name => Of(client).UntilAsync(name, s => s.Owner == AddressOf(member))));
+        await plugins.WriteAsync("a", 2, "e2");
+        foreach (string name in shared.Concat(kept))
+        {
+            Assert.Equal(2, await new Chain(name).CheckEveryRevisionAsync(plugins));
+            Assert.Equal(AddressOf(kept.Contains(name) ? client : member), (await Of(client).StatusAsync(name)).Owner);
+        }
+    }
+
     private static HarmonyProjections Of(TestNode node) => new(node.System);
 
     private static string AddressOf(TestNode node) => $"{node.Address.Host}:{node.Address.Port}";
