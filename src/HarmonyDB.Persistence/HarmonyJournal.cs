@@ -12,8 +12,8 @@ public sealed class HarmonyJournal : AsyncWriteJournal
 {
     private readonly PluginStore _store;
 
-    // The base class starts a replay after an await, so its actor travels with the execution context.
-    private readonly AsyncLocal<IActorRef?> _recovering = new();
+    // The base class starts a replay after an await, so its recovery travels with the execution context.
+    private readonly AsyncLocal<Recovering?> _recovering = new();
 
     // The actor whose message is being handled. The base class calls this class before it returns from that message.
     private RecoveredWriter? _writer;
@@ -31,12 +31,13 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
         RecoveredWriter? writer = _writer;
+        SharedBarrier barrier = _recovering.Value?.Barrier ?? new();
         return _store.CallAsync("read_highest", persistenceId, ReadAsync, cancellationToken);
 
         async Task<long> ReadAsync(IFencedStreams streams)
         {
-            (StreamVersion version, ulong clusterId) =
-                await streams.GetVersionAndClusterAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            (StreamVersion version, ulong clusterId) = await streams.Behind(barrier)
+                .GetVersionAndClusterAsync(persistenceId, cancellationToken).ConfigureAwait(false);
             writer?.Recovers(version, clusterId);
             return version.HighestSequenceNumber;
         }
@@ -58,13 +59,15 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             Through = toSequenceNr,
             Limit = max,
         };
-        var pacer = new ReplayPacer(_recovering.Value);
+        var pacer = new ReplayPacer(_recovering.Value?.Actor);
+        SharedBarrier barrier = _recovering.Value?.Barrier ?? new();
 
         // A member reads its own store without ever yielding, which would hold up this actor and so every write.
         return Task.Run(() => _store.CallAsync("replay", persistenceId, ReplayAsync, CancellationToken.None));
 
         async Task ReplayAsync(IEventStreams streams)
         {
+            streams = barrier.Share(streams);
             await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(rest).ConfigureAwait(false))
             {
                 await pacer.BeforePageAsync().ConfigureAwait(false);
@@ -138,7 +141,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             DeleteMessagesTo delete => RecoveredWriter.Of(delete.PersistentActor),
             _ => null,
         };
-        _recovering.Value = (message as ReplayMessages)?.PersistentActor;
+        _recovering.Value = message is ReplayMessages { PersistentActor: var actor } ? new(actor, new()) : null;
         try
         {
             return base.AroundReceive(receive, message);
@@ -151,4 +154,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
 
     /// <inheritdoc/>
     protected override bool ReceivePluginInternal(object message) => PluginShutdown.Receive(Context, _store, message);
+
+    /// <summary>A recovery, whose replay shares the barrier of the read of its highest sequence number.</summary>
+    private sealed record Recovering(IActorRef Actor, SharedBarrier Barrier);
 }

@@ -155,9 +155,12 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     {
         var keys = new ProjectionKeys(name, version);
         long? target = null;
+        SharedBarrier barrier = await PassBarrierAsync(cancellationToken).ConfigureAwait(false);
         while (true)
         {
-            StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+            RangeResult state = await barrier.RangeAsync(database, StoredProjection.Request(keys), cancellationToken)
+                .ConfigureAwait(false);
+            var stored = new StoredProjection(keys, state);
             if (stored is { Checkpoint: { } value, Dropping: null })
             {
                 ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(value);
@@ -166,7 +169,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
                 // Positions alone cannot tell: the journal's last event may have another tag, or be deleted.
                 target = checkpoint.Position >= target
                     ? null
-                    : await new ProjectionEvents(database, checkpoint.Definition)
+                    : await new ProjectionEvents(database, checkpoint.Definition, barrier)
                         .LastAsync(checkpoint.Position, target ?? long.MaxValue, cancellationToken)
                         .ConfigureAwait(false);
 
@@ -179,9 +182,12 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
 
             // A long wait would otherwise begin traces for every batch.
             BackgroundWork.Begin();
-            await stored
+            bool hasChanged = await stored
                 .WaitForChangeAsync(database, keys.Checkpoint, keys.Checkpoint, RecheckInterval, cancellationToken)
                 .ConfigureAwait(false);
+
+            // Silence may also mean that the member is cut off.
+            barrier = hasChanged ? barrier : await PassBarrierAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -221,6 +227,18 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             TxnCompare.CreateRevision(keys.Dropping, TxnCompareResult.Equal, marker.CreateRevision),
             [new DeleteRangeRequest(from, end)],
             cancellationToken);
+    }
+
+    // Any query of any journal will do. A network client cannot share a barrier.
+    private async Task<SharedBarrier> PassBarrierAsync(CancellationToken cancellationToken)
+    {
+        var barrier = new SharedBarrier();
+        if (database.Streams() is IFencedStreams streams)
+        {
+            await streams.Behind(barrier).StatisticsAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return barrier;
     }
 
     private async Task<ProjectionStatus> AddProgressAsync(

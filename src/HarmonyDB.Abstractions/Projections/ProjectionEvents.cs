@@ -3,9 +3,12 @@ using System.Runtime.CompilerServices;
 namespace HarmonyDB.Client;
 
 /// <summary>The events that a definition selects. One with several of its tags counts once. Thread-safe.</summary>
-internal sealed class ProjectionEvents(IHarmonyDb database, ProjectionDefinition definition)
+internal sealed class ProjectionEvents(
+    IHarmonyDb database, ProjectionDefinition definition, SharedBarrier? barrier = null)
 {
-    private readonly IEventStreams _streams = database.Streams(definition.Journal);
+    private readonly IEventStreams _streams =
+        barrier?.Share(database.Streams(definition.Journal)) ?? database.Streams(definition.Journal);
+
     private readonly IReadOnlyList<string?> _tags = definition.Tags ?? (IReadOnlyList<string?>)[definition.Tag];
 
     /// <summary>The first event after a position; null if there is none.</summary>
@@ -28,7 +31,7 @@ internal sealed class ProjectionEvents(IHarmonyDb database, ProjectionDefinition
         var query = new EventQuery { After = after, OnMissed = missed };
         return _tags is [var only]
             ? _streams.ReadAsync(query with { Tag = only, Follow = true }, cancellationToken)
-            : MergeAsync(query, cancellationToken);
+            : new ProjectionEvents(database, definition, new SharedBarrier()).MergeAsync(query, cancellationToken);
     }
 
     // Live queries cannot be merged, since a quiet tag never says how far it is. Each round reads up to a fixed end.

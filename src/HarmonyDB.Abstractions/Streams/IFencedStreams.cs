@@ -21,6 +21,9 @@ internal interface IFencedStreams : IEventStreams
     /// applied.
     /// </summary>
     IEventStreams BuiltOn(StreamVersion version);
+
+    /// <summary>The same streams, whose reads share a barrier instead of each being linearizable.</summary>
+    IFencedStreams Behind(SharedBarrier barrier);
 }
 
 /// <summary>A stream lacks history that its writer has seen. Nothing was written.</summary>

@@ -7,6 +7,9 @@ internal sealed partial class StreamQuery
     {
         var next = new StreamQuery(this) { After = page.After, Through = page.Through, Limit = page.Limit };
         next.ClearLast();
+
+        // The page may be newer than this index, so a member that takes the query over needs a barrier.
+        next.SeenIndex = 0;
         return next;
     }
 }

@@ -12,8 +12,8 @@ namespace HarmonyDB.Node;
 internal static class NodeStreams
 {
     /// <summary>
-    /// Runs a query. Its first page is linearizable. Once it has begun it outlasts overload and a rebuild of the store:
-    /// a live query forever, and any other for its timeout.
+    /// Runs a query. Its first page is linearizable, or no older than the index that its caller has seen. Once it has
+    /// begun it outlasts overload and a rebuild of the store: a live query forever, and any other for its timeout.
     /// </summary>
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
         LocalNode node, StreamQuery query, RequestOptions options,
@@ -66,22 +66,49 @@ internal static class NodeStreams
 
             if (incarnation is null)
             {
-                elsewhere ??= await ConfirmOrDivertAsync(node, query, options, cancellationToken).ConfigureAwait(false);
+                NodeIncarnation? recent = RecentEnough(node, query, options);
+                if (recent is null && elsewhere is null)
+                {
+                    elsewhere =
+                        await ConfirmOrDivertAsync(node, query, options, cancellationToken).ConfigureAwait(false);
+                }
+
                 if (elsewhere is not null && await elsewhere.MoveNextAsync().ConfigureAwait(false))
                 {
                     return elsewhere.Current;
                 }
 
-                (elsewhere, incarnation) = (null, node.ServingIncarnation);
+                (elsewhere, incarnation) = (null, recent ?? node.ServingIncarnation);
                 subscription?.Dispose();
                 subscription = query.Follows ? incarnation.Files.StreamSignals.Subscribe(topic) : null;
             }
 
             DeferredIndex deferred = incarnation.Files.Keyspace.DeferredIndex;
-            StreamPage page = node.Read(incarnation, snapshot => StreamPageReader.Read(snapshot, query, deferred));
-            page.ClusterId = node.View.Identity.ClusterId;
-            return page;
+            return node.Read(incarnation, snapshot =>
+            {
+                StreamPage page = StreamPageReader.Read(snapshot, query, deferred);
+                page.ClusterId = node.View.Identity.ClusterId;
+                page.AppliedIndex = snapshot.Mark;
+                page.Revision = KeyspaceReader.Revision(snapshot);
+                return page;
+            });
         }
+    }
+
+    // The incarnation whose store has all that the query's caller has seen; null if the query needs a barrier.
+    private static NodeIncarnation? RecentEnough(LocalNode node, StreamQuery query, RequestOptions options)
+    {
+        node.ThrowIfStopped();
+        if (query.SeenIndex == 0 || (options.IsApplication && (node.Diversion.IsOn || node.Diversion.OverridesStore)))
+        {
+            return null;
+        }
+
+        NodeIncarnation incarnation = node.Incarnation;
+        bool isRecent = incarnation.IsServing && !incarnation.EndOfScans.IsCancellationRequested
+            && node.View.Identity.ClusterId == query.SeenClusterId
+            && node.Read(incarnation, static snapshot => snapshot.Mark) >= query.SeenIndex;
+        return isRecent ? incarnation : null;
     }
 
     // Null if the local store is recent enough; otherwise the pages of the other members, until it is.
@@ -91,6 +118,10 @@ internal static class NodeStreams
         DivertedRead? diverted = await node
             .ConfirmOrDivertAsync(ReadConsistency.Linearizable, options.Timeout, options.IsApplication, token)
             .ConfigureAwait(false);
-        return diverted?.StreamAsync((caller, end) => caller.ReadAsync(query, end), token).GetAsyncEnumerator(token);
+
+        // A diverted read is linearizable: the application may have seen more than the other member has.
+        return diverted
+            ?.StreamAsync((caller, end) => caller.ReadAsync(new StreamQuery(query) { SeenIndex = 0 }, end), token)
+            .GetAsyncEnumerator(token);
     }
 }

@@ -85,6 +85,10 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     public IEventStreams BuiltOn(StreamVersion version) => new EventStreams(transport, journal, version);
 
     /// <inheritdoc/>
+    public IFencedStreams Behind(SharedBarrier barrier) =>
+        new EventStreams(transport.Behind(barrier), journal, builtOn);
+
+    /// <inheritdoc/>
     public async Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default)
     {
         StreamQuery query = Query(Kind.Statistics);
@@ -170,7 +174,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         // A snapshot may be replaced or deleted while its chunks are read. Then another one matches, or none.
         while (await ReadOneAsync(query, cancellationToken).ConfigureAwait(false) is { Snapshots: [var found] } page)
         {
-            if (await ReadContentAsync(found, cancellationToken).ConfigureAwait(false) is { } content)
+            if (await ReadContentAsync(page, cancellationToken).ConfigureAwait(false) is { } content)
             {
                 return (new StreamSnapshot(found.Id.Sequence, found.Id.Timestamp, content), page.ClusterId);
             }
@@ -240,9 +244,9 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     }
 
     // Null if chunks are missing.
-    private async Task<ReadOnlyMemory<byte>?> ReadContentAsync(
-        StoredSnapshot snapshot, CancellationToken cancellationToken)
+    private async Task<ReadOnlyMemory<byte>?> ReadContentAsync(StreamPage found, CancellationToken cancellationToken)
     {
+        StoredSnapshot snapshot = found.Snapshots[0];
         if (snapshot.Upload == 0)
         {
             return snapshot.Tail.Memory;
@@ -250,6 +254,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
 
         StreamQuery query = Query(Kind.Chunks);
         (query.Upload, query.After) = (snapshot.Upload, -1);
+        (query.SeenClusterId, query.SeenIndex) = (found.ClusterId, found.AppliedIndex);
         byte[] content = GC.AllocateUninitializedArray<byte>((int)snapshot.Bytes);
         int length = 0;
         await foreach (StreamPage page in transport.Read(query, cancellationToken).ConfigureAwait(false))

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
@@ -50,6 +51,10 @@ internal sealed record StreamTransport(
             "The upload stalled for longer than harmony.streams.upload-timeout, several times. Nothing was written.");
     }
 
+    /// <summary>The same transport, whose queries share a barrier.</summary>
+    public StreamTransport Behind(SharedBarrier barrier) =>
+        this with { Read = (query, cancellationToken) => ReadAsync(barrier, query, cancellationToken) };
+
     private static StreamResult Checked(StreamResult result) => result.Outcome switch
     {
         Outcome.Malformed =>
@@ -60,6 +65,21 @@ internal sealed record StreamTransport(
             $"{StreamLayout.MaxOpenUploads} large writes to event streams are in progress already."),
         _ => result,
     };
+
+    private async IAsyncEnumerable<StreamPage> ReadAsync(
+        SharedBarrier barrier, StreamQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        if (barrier.Seen is { } seen)
+        {
+            query = new StreamQuery(query) { SeenClusterId = seen.ClusterId, SeenIndex = seen.AppliedIndex };
+        }
+
+        await foreach (StreamPage page in Read(query, cancellationToken).ConfigureAwait(false))
+        {
+            barrier.Advance(new StorePoint(page.ClusterId, page.AppliedIndex, page.Revision));
+            yield return page;
+        }
+    }
 
     private async Task UploadAsync(
         StreamCommand command, ReadOnlyMemory<byte> content, int chunks, CancellationToken cancellationToken)

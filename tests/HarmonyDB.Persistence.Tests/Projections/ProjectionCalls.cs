@@ -72,7 +72,7 @@ internal sealed class Gate
     public void Open() => _opened.SetResult();
 }
 
-/// <summary>A database whose serializable range reads are replaced.</summary>
+/// <summary>A database whose serializable range reads are replaced, except those of a wait.</summary>
 public class LocalReads : DispatchProxy
 {
     private IHarmonyDb _inner = null!;
@@ -88,6 +88,7 @@ public class LocalReads : DispatchProxy
 
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
         args is [RangeRequest { Serializable: true } request, ..]
+        && (request.CountOnly || !request.Key.Span.StartsWith(ProjectionKeys.AllStates))
             ? _read(request)
             : targetMethod!.Invoke(_inner, BindingFlags.DoNotWrapExceptions, null, args, null);
 }
