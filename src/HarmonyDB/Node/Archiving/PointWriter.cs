@@ -77,9 +77,9 @@ internal sealed class PointWriter(ArchiveSource source, ArchiveClock clock)
 
     private async Task LeadAsync(bool isDue, bool isStopping, CancellationToken token)
     {
-        if (_isTermNew)
+        if (_isTermNew || isStopping)
         {
-            // A new leader may not have applied all that its predecessor acknowledged.
+            // The leader may not have applied all that its predecessor or a follower acknowledged.
             await source.CatchUpAsync(token).ConfigureAwait(false);
         }
 
