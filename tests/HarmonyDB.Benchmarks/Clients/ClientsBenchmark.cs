@@ -17,9 +17,16 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
     public const string Verb = "clients";
 
     private const string Idle = "idle";
+    private const int IdleSamples = 3;
 
     // .NET compiles hot code again while it runs. The loads share this time, so that one alone is warm too.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(24);
+
+    // The server compiles a method again after 400 calls, twice. For the code of a heartbeat that takes 40 s.
+    private static readonly TimeSpan IdleWarmUp = TimeSpan.FromSeconds(60);
+
+    // The kernel reports CPU time in steps of 10 ms, about what an idle server takes in a second.
+    private static readonly TimeSpan IdleSample = TimeSpan.FromSeconds(10);
 
     private static readonly Load[] Loads =
     [
@@ -77,6 +84,11 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
                     await MeasureAsync(generator, index, cluster, round, cancellationToken);
                 }
             }
+
+            if (Array.Find(_loads, load => load.Kind == Idle) is { } idle)
+            {
+                await MeasureIdleAsync(clusters, idle, cancellationToken);
+            }
         }
         finally
         {
@@ -94,24 +106,33 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
         GoLoadGenerator generator, int index, IServerCluster cluster, int round, CancellationToken cancellationToken)
     {
         await cluster.ResumeAsync(cancellationToken);
-        foreach (Load load in _loads)
+        foreach (Load load in _loads.Where(load => load.Kind != Idle))
         {
             _results.TryAdd((index, load), []);
-            _results[(index, load)].Add(load.Kind == Idle
-                ? await MeasureIdleAsync(cluster, cancellationToken)
-                : await generator.RunAsync(cluster, load.Kind, load.Callers, duration, round, cancellationToken));
+            _results[(index, load)].Add(
+                await generator.RunAsync(cluster, load.Kind, load.Callers, duration, round, cancellationToken));
         }
 
         cluster.Pause();
     }
 
-    private async Task<ClientsResult> MeasureIdleAsync(IServerCluster cluster, CancellationToken cancellationToken)
+    // All clusters idle at once, because resuming a paused one causes work.
+    private async Task MeasureIdleAsync(List<IServerCluster> clusters, Load idle, CancellationToken cancellationToken)
     {
-        await Task.Delay(duration, cancellationToken);
-        TimeSpan before = cluster.ProcessorTime;
-        await Task.Delay(2 * duration, cancellationToken);
-        return new ClientsResult(
-            0, 0, (cluster.ProcessorTime - before).TotalMicroseconds / (2 * duration.TotalSeconds));
+        Console.WriteLine("idling");
+        await Task.WhenAll(clusters.Select(cluster => cluster.ResumeAsync(cancellationToken)));
+        await Task.Delay(IdleWarmUp, cancellationToken);
+        for (int sample = 0; sample < IdleSamples; sample++)
+        {
+            TimeSpan[] before = [.. clusters.Select(cluster => cluster.ProcessorTime)];
+            await Task.Delay(IdleSample, cancellationToken);
+            foreach ((int index, IServerCluster cluster) in clusters.Index())
+            {
+                TimeSpan used = cluster.ProcessorTime - before[index];
+                _results.TryAdd((index, idle), []);
+                _results[(index, idle)].Add(new ClientsResult(0, 0, used.TotalMicroseconds / IdleSample.TotalSeconds));
+            }
+        }
     }
 
     private Figures Report(IReadOnlyList<string> builds)
