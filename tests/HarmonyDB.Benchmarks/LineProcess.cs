@@ -15,9 +15,16 @@ internal sealed class LineProcess : IDisposable
     private readonly Task _ended;
 
     public LineProcess(CancellationToken cancellationToken, params IEnumerable<string> arguments)
+        : this([], cancellationToken, arguments)
+    {
+    }
+
+    /// <summary>Starts the program under a command prefix.</summary>
+    public LineProcess(
+        IReadOnlyList<string> wrapper, CancellationToken cancellationToken, params IEnumerable<string> arguments)
     {
         _cancellationToken = cancellationToken;
-        _process = new ChildProcess(["dotnet", .. arguments], new() { OnLine = Receive });
+        _process = new ChildProcess([.. wrapper, "dotnet", .. arguments], new() { OnLine = Receive });
         _ended = _process.EndedAsync(CancellationToken.None);
     }
 

@@ -1,11 +1,13 @@
 using HarmonyDB.Benchmarks;
 using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Archive;
+using HarmonyDB.Benchmarks.Chart;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Collections;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
+using HarmonyDB.Benchmarks.Links;
 using HarmonyDB.Benchmarks.Log;
 using HarmonyDB.Benchmarks.Projections;
 using HarmonyDB.Benchmarks.Raft;
@@ -52,6 +54,13 @@ const string Usage = """
       reads     a dictionary's reads on three members against PostgreSQL and Redis (as for collections)
                 --seconds N (1) per measurement  --rounds N (9)  --warm-up N (75) seconds at most
                 --only local-1,follower-1,leader-1,follower-100,leader-changes  --dir DIR (temporary)  --check
+      links     serial round trips, and writes on delayed links and disks against etcd and PostgreSQL
+                (needs root, iproute2, gcc, etcd-server and postgresql)
+                --round-trip-ms N (2)  --flush-ms N (2)  --transport sockets|dotnetty (both)
+                --seconds N (1) per measurement  --rounds N (5)  --warm-up N (12) seconds for each figure
+                --only trips,reads,persist,update,hot-key,put  --check
+      chart     draws the summary of performance.md into images/performance.svg
+                --dir DIR (docs)
       adapters  harmony sql against an export and sqlite3, and the cache against Microsoft's (redis-server, sqlite3)
                 --events N (1000000)  --rounds N (3, and 9 for the cache)  --seconds N (1)  --warm-up N (75)
                 --only sql-rate,sql-memory,cache  --dir DIR (temporary)  --check
@@ -99,7 +108,7 @@ try
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib",
-        "--entries", "--peer", "--log-percent",
+        "--entries", "--peer", "--log-percent", "--round-trip-ms", "--flush-ms",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
         "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon");
     using var network = new Network(arguments);
@@ -179,6 +188,19 @@ try
         case ReadsBenchmark.Verb:
             StopGracefully();
             return await new ReadsBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));
+        case LinksBenchmark.Verb:
+            StopGracefully();
+            using (var zones = new Zones())
+            {
+                return await new LinksBenchmark(arguments, only, zones, stopping.Token).RunAsync(args.Contains(Check));
+            }
+
+        case MemberNode.Verb:
+            return await MemberNode.RunAsync(arguments);
+        case PostgresNode.Verb:
+            return await PostgresNode.RunAsync(arguments.Text("--of", ""));
+        case SummaryChart.Verb:
+            return SummaryChart.Run(arguments.Text("--dir", "docs"));
         case AdaptersBenchmark.Verb:
             StopGracefully();
             return await new AdaptersBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));

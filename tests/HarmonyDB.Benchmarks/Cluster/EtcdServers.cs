@@ -9,6 +9,7 @@ namespace HarmonyDB.Benchmarks.Cluster;
 internal sealed class EtcdServers : IServerCluster
 {
     private const string Program = "etcd";
+    private const string Loopback = "127.0.0.1";
     private const int Members = 3;
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -17,9 +18,16 @@ internal sealed class EtcdServers : IServerCluster
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(2 * Members);
     private readonly EtcdClient _observer;
     private readonly string[] _peerTls;
+    private readonly NetworkNamespaces? _hosts;
+    private readonly IReadOnlyList<string> _wrapper;
 
-    public EtcdServers(Network? network = null)
+    /// <param name="network">Whether the members use TLS.</param>
+    /// <param name="hosts">A namespace for each member; null for loopback.</param>
+    /// <param name="wrapper">A command prefix for each member.</param>
+    public EtcdServers(Network? network = null, NetworkNamespaces? hosts = null, IReadOnlyList<string>? wrapper = null)
     {
+        _hosts = hosts;
+        _wrapper = wrapper ?? [];
         _peerTls = network?.Tls is { } tls
             ?
             [
@@ -29,7 +37,7 @@ internal sealed class EtcdServers : IServerCluster
             : [];
         _observer = new EtcdClient(new EtcdClientOptions
         {
-            Endpoints = [.. Enumerable.Range(0, Members).Select(i => ClientUrl(i).ToString())],
+            Endpoints = [.. Endpoints.Select(Text)],
             RequestTimeout = TimeSpan.FromSeconds(1),
         });
     }
@@ -39,6 +47,9 @@ internal sealed class EtcdServers : IServerCluster
 
     /// <inheritdoc/>
     public Uri Endpoint { get; private set; } = new("http://127.0.0.1");
+
+    /// <summary>The client addresses of all members.</summary>
+    public IEnumerable<Uri> Endpoints => Enumerable.Range(0, Members).Select(ClientUrl);
 
     /// <inheritdoc/>
     public TimeSpan ProcessorTime => _processes.ProcessorTime;
@@ -61,7 +72,7 @@ internal sealed class EtcdServers : IServerCluster
                 "--listen-peer-urls", PeerUrl(i), "--initial-advertise-peer-urls", PeerUrl(i),
                 "--initial-cluster", cluster, "--initial-cluster-state", "new", .. _peerTls,
             ];
-            _processes.Start(command);
+            _processes.Start([.. _hosts?.Wrapper(i) ?? [], .. _wrapper, .. command]);
         }
 
         await FindLeaderAsync(cancellationToken);
@@ -87,10 +98,11 @@ internal sealed class EtcdServers : IServerCluster
 
     private static string Text(Uri url) => url.ToString().TrimEnd('/');
 
-    private Uri ClientUrl(int member) => new($"http://127.0.0.1:{_ports[2 * member]}");
+    private Uri ClientUrl(int member) =>
+        new($"http://{_hosts?.ClientAddress(member) ?? Loopback}:{_ports[2 * member]}");
 
     private string PeerUrl(int member) =>
-        $"{(_peerTls is [] ? "http" : "https")}://127.0.0.1:{_ports[(2 * member) + 1]}";
+        $"{(_peerTls is [] ? "http" : "https")}://{_hosts?.PeerAddress(member) ?? Loopback}:{_ports[(2 * member) + 1]}";
 
     private async Task FindLeaderAsync(CancellationToken cancellationToken)
     {

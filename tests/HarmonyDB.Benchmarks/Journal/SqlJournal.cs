@@ -32,16 +32,16 @@ internal sealed class SqlJournal : IAsyncDisposable
         _server.Dispose();
     }
 
-    // Each mode has its own schema, since their tables differ.
-    private LoadHost Start(string tagMode)
+    /// <summary>Starts a system with the plugin. Each tag mode has its own schema, since their tables differ.</summary>
+    public static ActorSystem StartSystem(string connectionString, string tagMode)
     {
         string connection = $$"""
-            connection-string = {{HoconPath.Quote($"{_server.ConnectionString};Maximum Pool Size=40")}}
+            connection-string = {{HoconPath.Quote($"{connectionString};Maximum Pool Size=40")}}
             provider-name = PostgreSQL
             auto-initialize = true
             default.schema-name = {{tagMode.ToLowerInvariant()}}
             """;
-        using (var database = Npgsql.NpgsqlDataSource.Create(_server.ConnectionString))
+        using (var database = Npgsql.NpgsqlDataSource.Create(connectionString))
         {
             database.CreateCommand($"create schema {tagMode}").ExecuteNonQuery();
         }
@@ -60,7 +60,12 @@ internal sealed class SqlJournal : IAsyncDisposable
               }
             }
             """);
-        _systems.Add(ActorSystem.Create("sql", config.WithFallback(SqlPersistence.DefaultConfiguration)));
+        return ActorSystem.Create("sql", config.WithFallback(SqlPersistence.DefaultConfiguration));
+    }
+
+    private LoadHost Start(string tagMode)
+    {
+        _systems.Add(StartSystem(_server.ConnectionString, tagMode));
         return new ActorLoads(_systems[^1]).RunAsync;
     }
 }
