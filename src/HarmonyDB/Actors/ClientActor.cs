@@ -42,6 +42,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     // Added to a batch's number for its ticket. A receipt may be for a batch from before a restart.
     private readonly ulong _firstTicket = (ulong)Random.Shared.NextInt64();
     private HeldReads? _heldReads;
+    private Func<bool>? _isDiverting;
     private LeaderKnown? _leader;
 
     // The leader's ClientActor, which is cheaper to reach than a name. It serves one batch, so a retry goes by name.
@@ -116,6 +117,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         {
             (Sender as WaitingCall)?.Uncount();
             _heldReads ??= (Sender as WaitingCall)?.Gateway.HeldReads;
+            _isDiverting ??= (Sender as WaitingCall)?.Gateway.IsDiverting;
             _reads.Add(Sender, _clock(), submit.Timeout);
             ScheduleSend();
         });
@@ -438,7 +440,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         _ticking = false;
         _writes.Expire(now);
         TakeHeldReads(now);
-        if (_reads.Expire(now) is { } arrivedAt)
+
+        // A store that is behind is logged once, and is not the leader's fault.
+        if (_reads.Expire(now) is { } arrivedAt && (_isDiverting?.Invoke() != true || _leader?.Address is null))
         {
             _slow.Unconfirmed(arrivedAt, now);
         }

@@ -8,10 +8,14 @@ namespace HarmonyDB.Node;
 /// <remarks>Thread-safe. Writes need no diversion, since the leader responds to them.</remarks>
 internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
 {
+    private static readonly TimeSpan LoggedAfter = TimeSpan.FromSeconds(3);
+
     private readonly Lock _gate = new();
     private volatile ReadPeriod _period = new(null);
     private long _responses;
     private long _coveredResponses;
+    private TimeSpan _beganAt;
+    private bool _isLogged;
 
     /// <summary>Where reads go now.</summary>
     public ReadPeriod Period => _period;
@@ -29,6 +33,8 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
     public bool OverridesStore =>
         (Responses != Volatile.Read(ref _coveredResponses) || (IsOn && !node.Incarnation.IsServing))
         && !node.View.Leader.IsNone;
+
+    private TimeSpan Duration => node.Clock() - _beganAt;
 
     /// <summary>Counts a response of another member, before the application sees it.</summary>
     public void Responded()
@@ -56,6 +62,7 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
             if (view is { IsBehind: true, IsHeld: false })
             {
                 Begin(new OtherMembers(system, node.Settings, clusterId, Contacts));
+                (_beganAt, _isLogged) = (node.Clock(), false);
 
                 // Live queries wait for the store.
                 incarnation.OpenFiles?.StreamSignals.RaiseAll();
@@ -64,11 +71,23 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
         else if (others.ClusterId != clusterId || view.IsHeld || (!view.IsBehind && incarnation.IsServing))
         {
             End();
+            if (_isLogged)
+            {
+                Log($"The application reads this member's store again, after {Duration.TotalSeconds:F0} s.");
+            }
+        }
+        else if (!_isLogged && Duration >= LoggedAfter)
+        {
+            _isLogged = true;
+            Log("This member's store is behind. Until it has caught up, the application reads on other members, and "
+                + "network clients' reads wait.");
         }
     }
 
     /// <summary>Returns all reads to this member.</summary>
     public void End() => Begin(null);
+
+    private void Log(string text) => node.Log.Notice(new NoticeEffect(NoticeKind.Membership, false, text));
 
     private void Begin(OtherMembers? others)
     {
