@@ -10,7 +10,8 @@ public sealed class ContentionTests(SharedCluster shared)
     private readonly CountedDatabase _link = CountedDatabase.Of(shared.Database);
     private readonly DictionaryDefinition<int, int> _numbers = new(NewName());
 
-    private HarmonyCollections Collections => field ??= new(_link.Database);
+    private HarmonyCollections Collections =>
+        field ??= new(_link.Database, new CollectionOptions { CombineUpdates = true });
 
     private HarmonyDictionary<int, int> Numbers => Collections.Open(_numbers);
 
@@ -35,6 +36,39 @@ public sealed class ContentionTests(SharedCluster shared)
         }));
         Assert.Equal((11, 111), ((await second).Value, (await last).Value));
         await Assert.ThrowsAsync<IOException>(() => failing);
+    }
+
+    [Fact]
+    public async Task WaitingUpdates_ByDefault_ReachAWatchOneByOne_WithoutAConflict()
+    {
+        var plain = new HarmonyCollections(_link.Database);
+        await IncrementAsync(plain);
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(50));
+        await using var changes = shared.OnEachNode()[0].Open(_numbers).WatchAsync().GetAsyncEnumerator(limit.Token);
+        await changes.MoveNextAsync();
+
+        string trips = await _link.TripsAsync(
+            () => Task.WhenAll(Enumerable.Range(0, 5).Select(_ => IncrementAsync(plain))));
+
+        Assert.Equal("write write write write write", trips);
+        for (int value = 2; value <= 6; value++)
+        {
+            await changes.MoveNextAsync();
+            Assert.Equal(value, changes.Current.Value);
+        }
+    }
+
+    [Fact]
+    public async Task Role_WithoutTheLines_StillWrites_AndOneWithoutTheEntriesIsDenied()
+    {
+        byte[] lines = new CollectionKeys(CollectionKeys.Root, _numbers.Name).Lines;
+        var denied = Task.FromException(new AuthException(AuthRefusal.PermissionDenied, "Denied."));
+        _link.BeforeWrite = request =>
+            request.Compares.Any(compare => compare.Key.Span.StartsWith(lines)) ? denied : Task.CompletedTask;
+        Assert.Equal(1, await Collections.TransactAsync(_ => IncrementAsync(Collections), default));
+
+        _link.BeforeWrite = _ => denied;
+        await Assert.ThrowsAsync<AuthException>(() => IncrementAsync(new HarmonyCollections(_link.Database)));
     }
 
     [Fact]

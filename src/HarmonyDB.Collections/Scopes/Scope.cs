@@ -34,10 +34,14 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken);
 
     /// <summary>Runs an operation that reads a key and writes it. Concurrent ones may share a commit.</summary>
+    /// <remarks>Those of a key that can be watched do so only if the options allow it.</remarks>
     public ValueTask<T> UpdateAsync<T>(
-        byte[] key, Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
+        byte[] key,
+        Func<Transaction, ValueTask<T>> operation,
+        CancellationToken cancellationToken,
+        bool canBeWatched = false) =>
         CommitsAlone()
-            ? Standalone!.Updates.RunAsync(key, operation, cancellationToken)
+            ? Standalone!.Updates.RunAsync(key, canBeWatched, operation, cancellationToken)
             : RunAsync(operation, cancellationToken);
 
     /// <summary>Runs an operation that does not write.</summary>

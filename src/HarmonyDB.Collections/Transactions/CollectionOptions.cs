@@ -19,6 +19,12 @@ public sealed record CollectionOptions
     /// <exception cref="ArgumentOutOfRangeException">It is set to another level.</exception>
     public ReadConsistency ReadConsistency { get; init => field = Valid(value); }
 
+    /// <summary>
+    /// Whether concurrent updates of one dictionary entry may share a commit, which is much faster for a contended
+    /// entry. A watch then reports only the last value of each commit. Default: false, so that it reports each update.
+    /// </summary>
+    public bool CombineUpdates { get; init; }
+
     /// <summary>Whether to refuse what is otherwise accepted with a warning. Recommended for tests.</summary>
     /// <remarks>
     /// That is a value or a reminder's message that would read back with any difference, a local time as a key, an

@@ -16,6 +16,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private const int MaxSmallCommitBytes = 512 << 10;
 
     private readonly ExpiryLeases _leases = new(database);
+    private volatile bool _areLinesDenied;
 
     public IHarmonyDb Database => database;
 
@@ -28,10 +29,11 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     public ReadConsistency Optimistic { get; } =
         database is IInPlaceDatabase ? ReadConsistency.Local : ReadConsistency.Linearizable;
 
-    public UpdateCombiner Updates => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+    public UpdateCombiner Updates =>
+        field ?? Interlocked.CompareExchange(ref field, new(this, options.CombineUpdates), null) ?? field;
 
     // A shorter timeout could not outlast an abandoned ticket.
-    private bool TakesTurns => options.TransactionTimeout > 2 * Turn.Patience;
+    private bool TakesTurns => options.TransactionTimeout > 2 * Turn.Patience && !_areLinesDenied;
 
     /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
     public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
@@ -63,6 +65,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                 Time = Time,
             };
             bool isInBody = true;
+            bool usesLines = TakesTurns || turn is not null;
             try
             {
                 token.ThrowIfCancellationRequested();
@@ -85,6 +88,12 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             catch (CompactedRevisionException) when (TimeLeft(plan.Started) > TimeSpan.Zero)
             {
                 // The snapshot was compacted while the body ran. The next attempt takes a new one.
+            }
+            catch (AuthException e) when (
+                e.Reason == AuthRefusal.PermissionDenied && !isInBody && usesLines && tx.Lines.Count > 0)
+            {
+                // A role may cover the entries, but not the lines. A denial of anything else recurs without them.
+                _areLinesDenied = true;
             }
             catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
             {

@@ -6,7 +6,7 @@ namespace HarmonyDB.Collections;
 /// <summary>
 /// Queues the updates of each key, and runs those that wait in one transaction, in their order. Thread-safe.
 /// </summary>
-internal sealed class UpdateCombiner(TransactionRunner runner)
+internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatched)
 {
     private const int MaxBatchCalls = 256;
     private const int MaxBatchBytes = 256 << 10;
@@ -18,7 +18,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner)
 
     /// <summary>Runs an operation that reads a key and then writes it.</summary>
     public async ValueTask<T> RunAsync<T>(
-        byte[] key, Func<Transaction, ValueTask<T>> operation, CancellationToken token)
+        byte[] key, bool canBeWatched, Func<Transaction, ValueTask<T>> operation, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
         T result = default!;
@@ -28,7 +28,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner)
         lock (_lanes)
         {
             isFirst = !_lanes.TryGetValue(key, out lane);
-            lane ??= _lanes[key] = new Lane(key);
+            lane ??= _lanes[key] = new Lane(key, canBeWatched && !combinesWatched ? 1 : MaxBatchCalls);
             lane.Waiting.Add(call);
         }
 
@@ -122,7 +122,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner)
     {
         lock (_lanes)
         {
-            int joining = Math.Min(lane.Waiting.Count, MaxBatchCalls - batch.Count);
+            int joining = Math.Min(lane.Waiting.Count, lane.MaxCalls - batch.Count);
             batch.AddRange(lane.Waiting.Take(joining));
             lane.Waiting.RemoveRange(0, joining);
             lane.Attempts++;
@@ -143,9 +143,11 @@ internal sealed class UpdateCombiner(TransactionRunner runner)
         return true;
     }
 
-    private sealed class Lane(byte[] key)
+    private sealed class Lane(byte[] key, int maxCalls)
     {
         public byte[] Key => key;
+
+        public int MaxCalls => maxCalls;
 
         public List<Call> Waiting { get; } = [];
 

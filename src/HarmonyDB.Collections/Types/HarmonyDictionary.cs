@@ -182,7 +182,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
     /// <summary>Reports the existing entries, and then every change in commit order, without a gap.</summary>
     /// <remarks>
     /// It begins when the enumeration does, and runs until it is cancelled. It waits through outages, at its start too.
-    /// Concurrent updates of an entry that share a commit are one change.
+    /// With <see cref="CollectionOptions.CombineUpdates"/>, updates that share a commit are one change.
     /// </remarks>
     /// <param name="bounds">The keys to watch. Its limit is ignored.</param>
     /// <param name="changesOnly">Leaves the existing entries out.</param>
@@ -303,7 +303,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         byte[] encoded = _stored.EncodeKey(key);
         return update is null
             ? _scope.RunAsync(ChangeInAsync, token)
-            : _scope.UpdateAsync(_stored.Keys.Entry(encoded), ChangeInAsync, token);
+            : _scope.UpdateAsync(_stored.Keys.Entry(encoded), ChangeInAsync, token, canBeWatched: true);
 
         async ValueTask<(bool, TValue)> ChangeInAsync(Transaction tx)
         {
