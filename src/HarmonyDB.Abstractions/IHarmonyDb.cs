@@ -23,8 +23,8 @@ public interface IHarmonyDb
 {
     /// <summary>Stores a value under a key.</summary>
     /// <returns>
-    /// After the write is committed by a quorum, flushed there, and applied on the leader: it survives the loss of a
-    /// minority.
+    /// After the write is committed by a quorum, flushed there, and applied on the leader or on the member that took
+    /// it. It survives the loss of a minority, and every later linearizable read sees it.
     /// </returns>
     /// <exception cref="InvalidRequestException">The key is empty, or key or value is over its limit.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
@@ -43,7 +43,7 @@ public interface IHarmonyDb
     /// Compares keys, and does one thing or another, in one step. Linearizable, also when it writes nothing, unless all
     /// it can do are reads with another <see cref="RangeRequest.Consistency"/>.
     /// </summary>
-    /// <returns>After all it wrote is committed by a quorum, flushed there, and applied on the leader.</returns>
+    /// <inheritdoc cref="PutAsync" path="/returns"/>
     /// <exception cref="InvalidRequestException">
     /// A key is empty or too long, a key would be written twice, or there are too many operations. Nothing happened.
     /// </exception>
