@@ -7,7 +7,7 @@ public sealed record WatchRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
 {
     /// <summary>
     /// The first revision whose changes are wanted; 0 for what comes after the watch is created. It may be still to
-    /// come; it must not be compacted.
+    /// come; it must not be compacted. With 0 it continues the member's store, which may lag completed writes.
     /// </summary>
     public long StartRevision { get; init; }
 

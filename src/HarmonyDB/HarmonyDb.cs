@@ -60,7 +60,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
             WhenReleased = cancellationToken => node.Incarnation.ReleasedAsync(options.Timeout, cancellationToken),
         };
         _writes = new DatabaseWrites(node.Gateway, node.Settings, options, node.Header);
-        _alarms = new AlarmAdministration(node, options with { UsesSession = false });
+        _alarms = new AlarmAdministration(node, options);
         _members = new MemberAdministration(node, options.Timeout);
         _guard = options.Caller is { } caller ? new ReadGuard(node, caller) : null;
         _leases = new LeaseAdministration(node, options, _guard);
@@ -411,7 +411,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     public IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return _maintenance.SnapshotAsync(cancellationToken);
+        return _options.IsApplication
+            ? DivertedSnapshot.ReadAsync(_node, _maintenance, _options.Timeout, cancellationToken)
+            : _maintenance.SnapshotAsync(cancellationToken);
     }
 
     /// <inheritdoc/>

@@ -10,6 +10,8 @@ namespace HarmonyDB.Configuration;
 /// <summary>Reads typed settings and collects every problem, so that an operator sees all of them at once.</summary>
 internal sealed class SettingsReader
 {
+    private const string Size = "a size such as 4096, 512KiB, 1.5GiB (powers of 1024) or 64MB (of 1000)";
+
     private const int NameBytesMaximum = 64;
 
     private readonly Config _config;
@@ -111,16 +113,14 @@ internal sealed class SettingsReader
         maximum,
         number => $"{number}");
 
-    public long Bytes(string path, long minimum, long maximum) => InRange(
-        path,
-        Parse(path, SettingValues.ParseBytes, "a size such as 4096, 512KiB, 1.5GiB (powers of 1024) or 64MB (of 1000)"),
-        minimum,
-        maximum,
-        FormatBytes);
+    public long Bytes(string path, long minimum, long maximum, string expected = Size) =>
+        InRange(path, Parse(path, SettingValues.ParseBytes, expected), minimum, maximum, FormatBytes);
 
     /// <summary>A size; null for <c>auto</c>.</summary>
     public long? BytesOrAuto(string path, long minimum, long maximum) =>
-        Text(path) == "auto" ? null : Bytes(path, minimum, maximum);
+        Text(path).Equals("auto", StringComparison.OrdinalIgnoreCase)
+            ? null
+            : Bytes(path, minimum, maximum, $"auto, or {Size}");
 
     public TimeSpan Duration(string path, TimeSpan minimum, TimeSpan maximum)
     {

@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
@@ -36,10 +37,11 @@ internal sealed class AlarmAdministration
     public async Task<AlarmsResult> ListAsync(CancellationToken cancellationToken)
     {
         _node.ThrowIfStopped();
-        if (!Own(_node.Incarnation, _node.View).Any())
+        if (!Own(_node.Incarnation, _node.View).Any()
+            && await _node.ConfirmOrCallAsync(RemoteMethods.Alarms, default, _options, cancellationToken)
+                .ConfigureAwait(false) is { } elsewhere)
         {
-            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
-                .ConfigureAwait(false);
+            return elsewhere;
         }
 
         NodeIncarnation incarnation = _node.Incarnation;
@@ -58,8 +60,8 @@ internal sealed class AlarmAdministration
         {
             Alarm = new AlarmCommand { MemberId = alarm.MemberId, Kind = (int)alarm.Kind, IsOver = isOver },
         };
-        CommandResult result = await _node.Gateway.WriteAsync(command, _options, cancellationToken)
-            .ConfigureAwait(false);
+        CommandResult result = await _node.Gateway
+            .WriteAsync(command, _options with { UsesSession = false }, cancellationToken).ConfigureAwait(false);
         return new AlarmsResult(_node.Header(result.Revision), isOver && result.Deleted == 0 ? [] : [alarm]);
     }
 

@@ -45,8 +45,8 @@ internal sealed class LeaseAdministration
         if (request.Keys)
         {
             // The keys are read locally, once this node's store is as new as the leader's response.
-            if (await ConfirmOrCallAsync(RemoteMethods.TimeToLive, request, cancellationToken).ConfigureAwait(false)
-                is { } result)
+            if (await _node.ConfirmOrCallAsync(RemoteMethods.TimeToLive, request, _options, cancellationToken)
+                .ConfigureAwait(false) is { } result)
             {
                 return result;
             }
@@ -65,8 +65,8 @@ internal sealed class LeaseAdministration
     /// <summary>All leases.</summary>
     public async Task<LeasesResult> ListAsync(CancellationToken cancellationToken)
     {
-        LeasesResult? result =
-            await ConfirmOrCallAsync(RemoteMethods.Leases, default, cancellationToken).ConfigureAwait(false);
+        LeasesResult? result = await _node
+            .ConfirmOrCallAsync(RemoteMethods.Leases, default, _options, cancellationToken).ConfigureAwait(false);
         return result ?? _node.Read(read =>
         {
             long[] ids = [.. LeaseReader.All(read).Select(lease => lease.Id)];
@@ -74,15 +74,6 @@ internal sealed class LeaseAdministration
             return new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), ids);
         });
     }
-
-    // Null if the local store is recent enough.
-    private async Task<TResult?> ConfirmOrCallAsync<TRequest, TResult>(
-        RemoteMethod<TRequest, TResult> method, TRequest request, CancellationToken token)
-        where TResult : class =>
-        await _node.ConfirmOrDivertAsync(ReadConsistency.Linearizable, _options.Timeout, _options.IsApplication, token)
-            .ConfigureAwait(false) is { } diverted
-            ? await diverted.CallAsync(method, request, token).ConfigureAwait(false)
-            : null;
 
     private ResponseHeader Here() => _node.Header(_node.Files.Keyspace.Revision);
 

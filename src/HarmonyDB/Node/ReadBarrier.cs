@@ -1,6 +1,8 @@
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Dataless;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
@@ -31,6 +33,20 @@ internal static class ReadBarrier
         };
     }
 
+    /// <summary>Waits as a linearizable read does, or makes the call on another member if it is diverted.</summary>
+    /// <returns>That member's response; null if the caller may read the local store now.</returns>
+    public static async Task<TResult?> ConfirmOrCallAsync<TRequest, TResult>(
+        this LocalNode node,
+        RemoteMethod<TRequest, TResult> method,
+        TRequest request,
+        RequestOptions options,
+        CancellationToken token)
+        where TResult : class =>
+        await node.ConfirmOrDivertAsync(ReadConsistency.Linearizable, options.Timeout, options.IsApplication, token)
+            .ConfigureAwait(false) is { } diverted
+            ? await diverted.CallAsync(method, request, token).ConfigureAwait(false)
+            : null;
+
     /// <summary>Whether a read with this consistency may begin without waiting.</summary>
     public static bool MayReadNow(
         this LocalNode node, ReadConsistency consistency, bool mayDivert, CancellationToken cancellationToken) =>
@@ -43,11 +59,12 @@ internal static class ReadBarrier
             _ => node.Settings.Raft.LeaseReads == LeaseReadMode.On && HoldsLease(node),
         };
 
-    /// <summary>Repeats ReadIndex requests in the background until the incarnation no longer lacks data.</summary>
+    /// <summary>Repeats ReadIndex requests in the background until the store lacks nothing that callers need.</summary>
     /// <remarks>It runs on the thread pool, because the caller may be the actor that has to respond.</remarks>
     public static void CatchUp(this LocalNode node, NodeIncarnation incarnation) => _ = Task.Run(async () =>
     {
-        while (incarnation.LacksData && !incarnation.Ended.IsCancellationRequested)
+        while ((incarnation.LacksData || node.Diversion is { HasSeenMore: true, IsOn: false })
+            && !incarnation.Ended.IsCancellationRequested)
         {
             try
             {

@@ -61,6 +61,7 @@ public sealed class CatchingUpTests : IAsyncLifetime
 
         await db.KeepAliveAsync(lease);
         Assert.Single((await db.TimeToLiveAsync(new(lease) { Keys = true })).Keys);
+        Assert.Empty((await db.AlarmsAsync()).Alarms);
         Assert.Equal([lease], (await db.LeasesAsync()).Ids);
         WatchResponse watched = await db.WatchAsync(new(Bytes("k/1")) { StartRevision = 1 })
             .FirstAsync(response => response.Events.Count > 0);
@@ -120,6 +121,8 @@ public sealed class CatchingUpTests : IAsyncLifetime
         Assert.Equal("new", await _follower.GetAsync("k/0"));
         Assert.Equal("new", Text((await _follower.Database.GetAsync(Bytes("k/0"), ReadConsistency.Local))!.Value));
         Assert.Equal(40, (await _follower.PrefixAsync("k/", serializable: true)).Count);
+        SnapshotPart end = await _follower.Database.SnapshotAsync().LastAsync();
+        Assert.Equal(((await _leader.PrefixAsync("k/")).Header.Revision, 0), (end.Header.Revision, end.RemainingBytes));
 
         await using IAsyncEnumerator<ScanPage> pages = _follower.Database
             .ScanPagesAsync(new(Bytes("k/"), Bytes("k0")) { PageKeysMaximum = 1 }).GetAsyncEnumerator();

@@ -26,13 +26,14 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
     /// <summary>How many responses of other members the application has seen.</summary>
     public long Responses => Volatile.Read(ref _responses);
 
+    /// <summary>Whether the application may have seen more than the store has.</summary>
+    public bool HasSeenMore => Responses != Volatile.Read(ref _coveredResponses);
+
     /// <summary>
     /// Whether even a serializable read must be linearizable: the application may have seen more than the store has,
     /// or the store cannot be read yet. Without a leader it is never so, since such a read needs no quorum.
     /// </summary>
-    public bool OverridesStore =>
-        (Responses != Volatile.Read(ref _coveredResponses) || (IsOn && !node.Incarnation.IsServing))
-        && !node.View.Leader.IsNone;
+    public bool OverridesStore => (HasSeenMore || (IsOn && !node.Incarnation.IsServing)) && !node.View.Leader.IsNone;
 
     private TimeSpan Duration => node.Clock() - _beganAt;
 
@@ -71,6 +72,7 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
         else if (others.ClusterId != clusterId || view.IsHeld || (!view.IsBehind && incarnation.IsServing))
         {
             End();
+            node.CatchUp(incarnation);
             if (_isLogged)
             {
                 Log($"The application reads this member's store again, after {Duration.TotalSeconds:F0} s.");
