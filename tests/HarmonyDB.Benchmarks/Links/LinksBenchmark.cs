@@ -122,8 +122,9 @@ internal sealed class LinksBenchmark(
     private async Task CompareReadsAsync(string transport)
     {
         using Members on = StartMembers(transport, "raft.delegate-commits = on");
+        await on.ReadyAsync();
         using Members off = StartMembers(transport, "raft.delegate-commits = off");
-        await Task.WhenAll(on.ReadyAsync(), off.ReadyAsync());
+        await off.ReadyAsync();
         foreach ((string place, int reader) in new[] { ("leader", 0), ("follower", 2) })
         {
             string figure = $"links-reads-{place}-{transport}";
