@@ -38,6 +38,9 @@ internal sealed class MemberNode(IServiceProvider services, string name)
 
     private IActorRef Writer => field ??= Ledger.Start(_system, name);
 
+    private HarmonyCollections Combining { get; } =
+        new(services.GetRequiredService<IHarmonyDb>(), new CollectionOptions { CombineUpdates = true });
+
     private HarmonyProjections Projections => field ??= new HarmonyProjections(_system);
 
     public static async Task<int> RunAsync(Arguments arguments)
@@ -88,6 +91,7 @@ internal sealed class MemberNode(IServiceProvider services, string name)
         "set" => _collections.Open(Numbers).SetAsync(name, ++_sequence).AsTask(),
         "update" => IncrementAsync(name),
         "hot-key" => IncrementAsync(HotKey),
+        "combined-hot-key" => Combining.Open(Numbers).AddOrUpdateAsync(HotKey, 1, (_, count) => count + 1).AsTask(),
         "counter-add" => _collections.Open(Counter).AddAsync(1).AsTask(),
         "list-add" => _collections.Open(List).AddLastAsync(1).AsTask(),
         "transact" => _collections.TransactAsync(ReadTenAndWriteAsync),
