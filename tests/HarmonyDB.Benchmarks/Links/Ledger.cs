@@ -19,7 +19,7 @@ internal sealed class Ledger(string id) : UntypedPersistentActor
 
     public override string PersistenceId => id;
 
-    public static IActorRef Start(ActorSystem system, string id) => system.ActorOf(Props.Create(() => new Ledger(id)));
+    public static Props PropsOf(string id) => Props.Create(() => new Ledger(id));
 
     protected override void OnRecover(object message)
     {

@@ -36,7 +36,7 @@ internal sealed class MemberNode(IServiceProvider services, string name)
     private long _sequence;
     private string _projection = "";
 
-    private IActorRef Writer => field ??= Ledger.Start(_system, name);
+    private IActorRef Writer => field ??= _system.ActorOf(Ledger.PropsOf(name));
 
     private HarmonyCollections Combining { get; } =
         new(services.GetRequiredService<IHarmonyDb>(), new CollectionOptions { CombineUpdates = true });
@@ -139,7 +139,7 @@ internal sealed class MemberNode(IServiceProvider services, string name)
 
     private async Task WriteHistoryAsync()
     {
-        IActorRef actor = Ledger.Start(_system, Recovered);
+        IActorRef actor = _system.ActorOf(Ledger.PropsOf(Recovered));
         while (await actor.Ask<long>(Ledger.Command.Report) < RecoveredEvents)
         {
             if (await actor.Ask<long>(Ledger.Command.Persist) == RecoveredEvents / 2)
@@ -153,7 +153,7 @@ internal sealed class MemberNode(IServiceProvider services, string name)
 
     private async Task RecoverAsync()
     {
-        IActorRef actor = Ledger.Start(_system, Recovered);
+        IActorRef actor = _system.ActorOf(Ledger.PropsOf(Recovered));
         Expect(RecoveredEvents, await actor.Ask<long>(Ledger.Command.Report));
         _system.Stop(actor);
     }

@@ -14,7 +14,7 @@ internal sealed class PostgresNode(NpgsqlDataSource database, IActorRef writer)
         await using var database =
             NpgsqlDataSource.Create($"{connectionString};Max Auto Prepare=16;No Reset On Close=true");
         using ActorSystem system = SqlJournal.StartSystem(connectionString, "TagTable");
-        var node = new PostgresNode(database, Ledger.Start(system, "writer"));
+        var node = new PostgresNode(database, system.ActorOf(Ledger.PropsOf("writer")));
         await node.ExecuteAsync("CREATE TABLE numbers (key text PRIMARY KEY, value bigint)");
         await CallerProcess.ServeAsync(node.CallAsync, node.QueryAsync);
         return 0;
