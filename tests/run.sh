@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds everything and runs all tests. On two CPUs the build takes about 6 minutes, and the tests about 12.
+# Builds everything and runs all tests. docs/testing.md says how long that takes.
 #
 #   tests/run.sh                      the build and the tests
 #   tests/run.sh --no-build           the tests of an earlier build
@@ -19,7 +19,7 @@ fi
 if [ "${1:-}" = --no-build ]; then
   shift
 else
-  echo "Building. From a fresh clone this takes about 6 minutes on two CPUs."
+  echo "Building."
   dotnet build HarmonyDB.sln -c "$configuration" --nologo -v minimal -p:UseSharedCompilation=true
 fi
 
@@ -67,7 +67,7 @@ report_progress() {
   done
 }
 
-echo "Running $total test projects. All their tests take about 12 minutes on two CPUs."
+echo "Running $total test projects."
 report_progress &
 progress_job=$!
 trap 'kill $progress_job 2>/dev/null || true; rm -rf "$logs"' EXIT
