@@ -198,7 +198,7 @@ public sealed partial class RaftNode
     /// <summary>
     /// Lets a follower commit the entry that was just proposed, as soon as it and the leader have flushed it. That
     /// saves a round trip if the follower's client waits for it. Call it once, after an accepted proposal. It has no
-    /// effect unless the two are a quorum of a committed configuration.
+    /// effect unless the two are a quorum of a committed configuration, and all voters keep up.
     /// </summary>
     /// <remarks>
     /// Until the leader learns of the commit it has no lease, and a follower may get the entry as its read index. A

@@ -115,6 +115,26 @@ public sealed class DelegatedCommitTests
     }
 
     [Fact]
+    public void R75_FollowerFails_AfterTheOtherHasFallenBehind_ReadsGoOn()
+    {
+        _cluster[2].HoldDisk = true;
+        for (var heartbeat = 0; heartbeat < 2; heartbeat++)
+        {
+            _leader.Propose([1]);
+            _cluster.Settle();
+            _leader.AdvanceToDeadline();
+        }
+        var index = Forward();
+        _cluster.Isolate(3);
+
+        _leader.ReadIndex(7);
+        _leader.AdvanceToDeadline();
+        _cluster.Settle();
+
+        Assert.Equal([index.Previous], _readIndexes);
+    }
+
+    [Fact]
     public void FollowerFails_ReadWaitsUntilTheOtherHasTheEntry()
     {
         _cluster[2].HoldDisk = true;

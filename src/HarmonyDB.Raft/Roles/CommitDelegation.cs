@@ -10,7 +10,7 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication)
     private readonly Queue<(MemberId Follower, LogIndex Index)> _unflushed = new();
     private LogIndex _delegated;
     private LogIndex _atLastHeartbeat;
-    private LogIndex _overdue;
+    private LogIndex _expected;
 
     /// <summary>The last entry that any member may have committed.</summary>
     public LogIndex HighestCommit => LogIndex.Max(node.Commit, _delegated);
@@ -39,7 +39,7 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication)
     {
         var isSettled = node.ConfigurationIndex <= node.Commit && node.Log.Matches(node.Commit, node.Term);
         var isQuorum = Quorum.IsPair(node.Configuration, node.Id, peer.Member);
-        if (index <= node.Commit || _overdue > node.Commit || !isSettled || !isQuorum)
+        if (index <= node.Commit || !isSettled || !isQuorum || !AllVotersKeepUp())
         {
             return false;
         }
@@ -48,11 +48,8 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication)
         return true;
     }
 
-    /// <summary>
-    /// A periodic heartbeat is due. An entry that stays open from one to the next is overdue: the followers' disks may
-    /// be stalled, so no further read may wait for it.
-    /// </summary>
-    public void HeartbeatDue() => (_overdue, _atLastHeartbeat) = (_atLastHeartbeat, _delegated);
+    /// <summary>A periodic heartbeat is due. By now every voter should have what was committed at the last.</summary>
+    public void HeartbeatDue() => (_expected, _atLastHeartbeat) = (_atLastHeartbeat, HighestCommit);
 
     /// <summary>Whether every follower that may be ahead has reported its commit index in this round (R70).</summary>
     public bool IsReportedIn(ulong round)
@@ -60,6 +57,20 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication)
         foreach (var peer in replication.Peers)
         {
             if (peer.Delegated > node.Commit && peer.ConfirmedRound < round)
+            {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    // Reads must not wait for a stalled disk (R75). That includes the third voter's: if the follower fails, reads wait
+    // until that voter has the entry.
+    private bool AllVotersKeepUp()
+    {
+        foreach (var peer in replication.Peers)
+        {
+            if (node.Configuration.IsVoter(peer.Member) && (!peer.IsReplicating || peer.CountedMatch < _expected))
             {
                 return false;
             }

@@ -311,6 +311,8 @@ internal sealed partial class Replica
         }
         else
         {
+            // A delegated commit relies on the other voter's disk if its follower fails.
+            place = _fullPeers.Any && place is not null ? place with { Ticket = null } : place;
             _clients.Propose(batchId, payload, _node, onlyIn, place, _now);
         }
 
