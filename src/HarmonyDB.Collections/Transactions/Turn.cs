@@ -12,7 +12,7 @@ internal sealed class Turn
     /// <summary>The most lines that one transaction respects and joins.</summary>
     public const int MaxLines = 4;
 
-    /// <summary>How long a line may stand still before its tickets count as abandoned.</summary>
+    /// <summary>How long a line may stall before its tickets count as abandoned.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private const int MaxEvictedTickets = 1024;
