@@ -48,8 +48,11 @@ internal sealed class ClusterLayout : IDisposable
         _root = Directory.CreateTempSubdirectory("harmony-test-").FullName;
     }
 
-    /// <summary>The nodes that the cluster starts with.</summary>
-    public IEnumerable<string> InitialNodes => _founders.Concat(_withoutData);
+    /// <summary>The members that the cluster starts with.</summary>
+    public IReadOnlyList<string> Founders => _founders;
+
+    /// <summary>The nodes without data.</summary>
+    public IReadOnlyList<string> WithoutData => _withoutData;
 
     /// <summary>Gives the next member a name and a port, and returns the name.</summary>
     public string ReserveMember() => Reserve($"n{Interlocked.Increment(ref _members)}");
@@ -111,10 +114,10 @@ internal sealed class ClusterLayout : IDisposable
         return name;
     }
 
-    // Elections are slow enough for a busy machine.
+    // The timings suit a busy machine, and a process whose code is not compiled yet.
     private string SectionOf(string name, string directory)
     {
-        bool joins = !InitialNodes.Contains(name);
+        bool joins = !_founders.Contains(name) && !_withoutData.Contains(name);
         IEnumerable<string> members = (joins ? _founders.Append(name) : _founders)
             .Select(member => $$"""{ name = {{member}}, raft-address = "{{AddressOf(member)}}" }""");
         string membership = _options.MembersFromAkkaCluster
@@ -131,6 +134,7 @@ internal sealed class ClusterLayout : IDisposable
               }
               raft { election-timeout-min = 500ms, election-timeout-max = 1s }
               log.segment-bytes = 4MiB
+              slow-operation-threshold = 5s
               limits.request-timeout = 30s
             }
             """;

@@ -25,6 +25,7 @@ internal sealed class PartitionedTransport : Transport
     {
         var (address, listener) = await _inner.Listen().ConfigureAwait(false);
         _port = address.Port ?? 0;
+        await _network.Listening.ArriveAsync(_port).ConfigureAwait(false);
         return (address, listener);
     }
 
@@ -33,7 +34,7 @@ internal sealed class PartitionedTransport : Transport
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         return IsOpen()
-            ? new Connection(await _inner.Associate(remoteAddress).ConfigureAwait(false), IsOpen)
+            ? new Connection(await _inner.Associate(remoteAddress).ConfigureAwait(false), _network, IsOpen)
             : throw new InvalidAssociationException($"The test has cut this node off from {remoteAddress}.");
 
         bool IsOpen() => _network.Connects(_port, remoteAddress.Port ?? 0);
@@ -51,12 +52,14 @@ internal sealed class PartitionedTransport : Transport
     private sealed class Connection : AssociationHandle, IHandleEventListener
     {
         private readonly AssociationHandle _inner;
+        private readonly TestNetwork _network;
         private readonly Func<bool> _isOpen;
+        private volatile bool _hasHandshake;
 
-        public Connection(AssociationHandle inner, Func<bool> isOpen)
+        public Connection(AssociationHandle inner, TestNetwork network, Func<bool> isOpen)
             : base(inner.LocalAddress, inner.RemoteAddress)
         {
-            (_inner, _isOpen) = (inner, isOpen);
+            (_inner, _network, _isOpen) = (inner, network, isOpen);
             ReadHandlerSource.Task.ContinueWith(
                 _ => inner.ReadHandlerSource.TrySetResult(this),
                 CancellationToken.None,
@@ -64,15 +67,22 @@ internal sealed class PartitionedTransport : Transport
                 TaskScheduler.Default);
         }
 
-        public override bool Write(ByteString payload) => !_isOpen() || _inner.Write(payload);
+        // Akka.Remote would retry a refused write, and delay its shutdown for that.
+        public override bool Write(ByteString payload) => !_isOpen() || _inner.Write(payload) || _network.IsClosing;
 
         [Obsolete("As in the base class.")]
         public override void Disassociate() => _inner.Disassociate();
 
         public void Notify(IHandleEvent ev)
         {
+            if (_hasHandshake && _network.IsClosing)
+            {
+                return;
+            }
+
             if (ev is not InboundPayload || _isOpen())
             {
+                _hasHandshake |= ev is InboundPayload;
                 ReadHandlerSource.Task.Result.Notify(ev);
             }
         }

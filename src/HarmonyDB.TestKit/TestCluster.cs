@@ -142,25 +142,10 @@ public sealed class TestCluster : IAsyncDisposable
 
         _network.SetCrashed(Layout.PortOf(name), false);
         Address[] seeds = [.. Nodes.Where(other => other.IsRunning).Select(other => other.Address)];
-        TestNode node = _nodes[name] = await TestNode.StartAsync(
-            name,
-            _options.SystemName,
-            Layout.AddressOf(name),
-            HarmonyConfig.Parse(hocon).WithFallback(Layout.ConfigOf(name)),
-            _network).ConfigureAwait(false);
+        TestNode node = await CreateNodeAsync(name, hocon).ConfigureAwait(false);
         try
         {
-            foreach (string database in _options.Databases)
-            {
-                _ = HarmonyDb.Connect(node.System, database);
-            }
-
-            if (_options.HasAkkaCluster)
-            {
-                Cluster.Get(node.System).JoinSeedNodes(seeds is [] ? [node.Address] : seeds);
-            }
-
-            _options.NodeStarted?.Invoke(node);
+            StartApplication(node, seeds is [] ? [node.Address] : seeds);
             return node;
         }
         catch
@@ -289,21 +274,46 @@ public sealed class TestCluster : IAsyncDisposable
         });
 
     /// <summary>Ends all nodes and deletes their data.</summary>
+    /// <remarks>
+    /// The nodes run their coordinated shutdown together; in an Akka.Cluster, only its last two phases. A node that
+    /// reaches no majority of the members is crashed instead.
+    /// </remarks>
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
+        if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
         {
-            // Leaving an Akka.Cluster that is partitioned, or lacks a node, would wait for several timeouts.
-            await Task.WhenAll(
-                Nodes.Select(node => _options.HasAkkaCluster ? CrashAsync(node.Name) : StopAsync(node.Name)))
-                .ConfigureAwait(false);
-            Layout.Dispose();
+            return;
         }
+
+        // The shutdown of a node without a quorum would wait for its last writes.
+        TestNode[] served = [.. Nodes.Where(node => node.IsRunning && ReachesMajority(node))];
+        var finished = new Rendezvous(served.Select(node => Layout.PortOf(node.Name)));
+        _network.IsClosing = true;
+        await Task.WhenAll(Nodes.Select(node => served.Contains(node)
+            ? Remove(node.Name).StopWithClusterAsync(() => finished.ArriveAsync(Layout.PortOf(node.Name)))
+            : CrashAsync(node.Name))).ConfigureAwait(false);
+        Layout.Dispose();
     }
 
     internal async Task StartAllAsync()
     {
-        foreach (string name in Layout.InitialNodes)
+        _network.Listening = new Rendezvous(Layout.Founders.Select(Layout.PortOf));
+
+        // ActorSystem.Create blocks until all founders listen, so each needs a thread.
+        TestNode[] founders = await Task.WhenAll(Layout.Founders.Select(name => Task.Factory.StartNew(
+            () => CreateNodeAsync(name, ""), CancellationToken.None, TaskCreationOptions.LongRunning,
+            TaskScheduler.Default).Unwrap())).ConfigureAwait(false);
+        foreach (TestNode node in founders)
+        {
+            StartApplication(node, [founders[0].Address]);
+
+            // A node that asks the seed node too early asks again only after a timeout.
+            await UntilAsync("the first node has formed the Akka.Cluster", () => Task.FromResult(
+                !_options.HasAkkaCluster || !Cluster.Get(founders[0].System).State.Members.IsEmpty))
+                .ConfigureAwait(false);
+        }
+
+        foreach (string name in Layout.WithoutData)
         {
             await StartNodeAsync(name).ConfigureAwait(false);
         }
@@ -317,6 +327,39 @@ public sealed class TestCluster : IAsyncDisposable
 
         await (_options.Spares > 0 ? AllServeAsync() : Task.CompletedTask).ConfigureAwait(false);
         await (_options.HasAkkaCluster ? SettleAsync() : Task.CompletedTask).ConfigureAwait(false);
+    }
+
+    private async Task<TestNode> CreateNodeAsync(string name, string hocon)
+    {
+        try
+        {
+            return _nodes[name] = await TestNode.StartAsync(
+                name,
+                _options.SystemName,
+                Layout.AddressOf(name),
+                HarmonyConfig.Parse(hocon).WithFallback(Layout.ConfigOf(name)),
+                _network).ConfigureAwait(false);
+        }
+        finally
+        {
+            // The others must not wait for a node that has failed.
+            _ = _network.Listening.ArriveAsync(Layout.PortOf(name));
+        }
+    }
+
+    private void StartApplication(TestNode node, Address[] seeds)
+    {
+        foreach (string database in _options.Databases)
+        {
+            _ = HarmonyDb.Connect(node.System, database);
+        }
+
+        if (_options.HasAkkaCluster)
+        {
+            Cluster.Get(node.System).JoinSeedNodes(seeds);
+        }
+
+        _options.NodeStarted?.Invoke(node);
     }
 
     private async Task AllServeAsync()
@@ -337,6 +380,9 @@ public sealed class TestCluster : IAsyncDisposable
         _nodes.TryRemove(name, out _);
         return node;
     }
+
+    private bool ReachesMajority(TestNode node) =>
+        2 * Members.Count(member => member.IsRunning && Connects(node, member)) > _options.Members;
 
     private bool Connects(TestNode first, TestNode second) =>
         _network.Connects(Layout.PortOf(first.Name), Layout.PortOf(second.Name));

@@ -10,6 +10,17 @@ internal sealed class TestNetwork : Setup
     private readonly ConcurrentDictionary<int, bool> _crashed = new();
     private readonly ConcurrentDictionary<(int, int), bool> _cutLinks = new();
     private volatile Dictionary<int, int> _sides = [];
+    private volatile bool _isClosing;
+
+    /// <summary>Where the first members wait until all of them listen. Set before they start.</summary>
+    public Rendezvous Listening { get; set; } = new([]);
+
+    /// <summary>Whether all nodes are stopping, so that a connection that ends is not to be replaced.</summary>
+    public bool IsClosing
+    {
+        get => _isClosing;
+        set => _isClosing = value;
+    }
 
     /// <summary>Replaces the partition. The ports that no group lists are on one more side.</summary>
     public void Partition(IEnumerable<IEnumerable<int>> groups) =>

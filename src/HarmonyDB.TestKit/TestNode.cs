@@ -1,10 +1,12 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Event;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
+using HarmonyDB.Node;
 
 namespace HarmonyDB.Testing;
 
@@ -15,12 +17,15 @@ public sealed class TestNode
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly Config Defaults = HarmonyConfig.Parse($$"""
+        {{RemotingDefaults.QuietLog}}
         akka {
           actor.provider = remote
           loglevel = WARNING
           stdout-loglevel = OFF
           log-dead-letters = off
           remote {
+            # Includes the wait until the other members listen.
+            startup-timeout = 60s
             retry-gate-closed-for = 200ms
             use-passive-connections = off
 
@@ -96,9 +101,24 @@ public sealed class TestNode
         await CompletionAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Runs the coordinated shutdown while all other nodes do.</summary>
+    /// <param name="beforeDatabases">What the databases wait for before they stop.</param>
+    internal async Task StopWithClusterAsync(Func<Task> beforeDatabases)
+    {
+        DatabaseRegistry.BeforeStop(System, beforeDatabases);
+
+        // The earlier phases would hand shards and singletons over to nodes that stop too.
+        string? firstPhase = System.Settings.HasCluster ? CoordinatedShutdown.PhaseBeforeActorSystemTerminate : null;
+        await Task.WhenAny(_shutdown.Run(new WholeClusterStops(), firstPhase), System.WhenTerminated)
+            .WaitAsync(StopTimeout).ConfigureAwait(false);
+        await StopAsync().ConfigureAwait(false);
+    }
+
     /// <summary>Stops the databases as after a failure, and then the system without its coordinated shutdown.</summary>
     internal async Task CrashAsync()
     {
+        // A killed process logs nothing.
+        System.EventStream.SetLogLevel(Logging.LogLevelFor("OFF"));
         foreach (string name in IsRunning ? DatabaseRegistry.ActorNamesOf(System) : [])
         {
             // Stopping the guardian overtakes a mailbox, so wait until the message was handled.

@@ -73,6 +73,7 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         {
             node.IsDowned = reason
                 is CoordinatedShutdown.ClusterDowningReason or CoordinatedShutdown.ClusterJoinUnsuccessfulReason;
+            node.StopsWithCluster = reason is WholeClusterStops;
             return database.StopAsync();
         });
         if (node.PeerProblem is null)

@@ -455,5 +455,5 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
     }
 
-    private sealed record AdmissionChecked(Task<bool> Fits) : INoSerializationVerificationNeeded;
+    private sealed record AdmissionChecked(Task<bool> Fits) : ILocalMessage;
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Dispatch;
 using HarmonyDB.Dispatch;
+using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 
@@ -18,7 +19,7 @@ namespace HarmonyDB.Actors;
 /// </param>
 /// <param name="delay">The longest that a notice waits; null for no delay.</param>
 internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSpan? delay)
-    : IRunnable, INoSerializationVerificationNeeded
+    : IRunnable, ILocalMessage
 {
     private LogIndex _lastIndex;
     private LogIndex _commit;

@@ -4,6 +4,7 @@ using Akka.Event;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
+using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
@@ -318,12 +319,12 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         }
     }
 
-    private sealed class LookForSpace : INoSerializationVerificationNeeded
+    private sealed class LookForSpace : ILocalMessage
     {
         public static readonly LookForSpace Instance = new();
     }
 
-    private sealed class CheckpointDone : INoSerializationVerificationNeeded
+    private sealed class CheckpointDone : ILocalMessage
     {
         public static readonly CheckpointDone Instance = new();
     }

@@ -42,6 +42,11 @@ internal sealed class GracefulLeave(LocalNode node)
     /// <summary>Gives away what is left, just before the node stops.</summary>
     public async Task RunAsync()
     {
+        if (node.StopsWithCluster)
+        {
+            return;
+        }
+
         if (!node.IsDowned)
         {
             await GiveVoteAsync().ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
+using HarmonyDB.Messages;
 using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Node;
@@ -198,7 +199,7 @@ internal sealed record NodeParts(
     Func<PartRefs, Props> Raft,
     Func<IActorRef, Props> Watch,
     Action<PartRefs, IActorRef> Started,
-    Action<NodeStopReason> Stopped) : INoSerializationVerificationNeeded
+    Action<NodeStopReason> Stopped) : ILocalMessage
 {
     /// <summary>Called before the actors are stopped for a failure, to cancel their long-running work.</summary>
     public Action Stopping { get; init; } = static () => { };

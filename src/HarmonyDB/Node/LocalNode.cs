@@ -126,6 +126,9 @@ internal sealed class LocalNode
     /// </summary>
     public bool IsDowned { get; set; }
 
+    /// <summary>Whether all other members stop too.</summary>
+    public bool StopsWithCluster { get; set; }
+
     /// <summary>
     /// Whether requests may be waiting for an automatic restore: for the archive, for this member's copy of the data,
     /// or for a majority's.

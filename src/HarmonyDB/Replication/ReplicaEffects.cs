@@ -1,4 +1,3 @@
-using Akka.Actor;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -9,7 +8,7 @@ namespace HarmonyDB.Replication;
 /// An action that the host must execute, in the given order. The host reports back through an event of
 /// <see cref="Replica"/>.
 /// </summary>
-internal abstract record ReplicaEffect : INoSerializationVerificationNeeded;
+internal abstract record ReplicaEffect : ILocalMessage;
 
 /// <summary>
 /// Append to the log: hard state and entries in one write. Report <see cref="Replica.Appended"/> with the number when

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -9,7 +8,7 @@ namespace HarmonyDB.Requests;
 /// <summary>A request to <c>ClientActor</c>.</summary>
 /// <param name="Timeout">How long it may take from its arrival.</param>
 /// <param name="Bytes">The size of its command; 0 for a read.</param>
-internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : INoSerializationVerificationNeeded;
+internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : ILocalMessage;
 
 /// <summary>Commit and apply a command. The response is a <see cref="CommandResponse"/>.</summary>
 internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
@@ -23,8 +22,7 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
 }
 
 /// <summary>The result of a command, or why there is none.</summary>
-internal sealed record CommandResponse(CommandResult? Result, HarmonyException? Failure)
-    : INoSerializationVerificationNeeded;
+internal sealed record CommandResponse(CommandResult? Result, HarmonyException? Failure) : ILocalMessage;
 
 /// <summary>Respond with a <see cref="ReadResponse"/> once all that is committed by now is applied here.</summary>
 internal sealed record SubmitRead(TimeSpan Timeout) : ClientRequest(Timeout, 0)
@@ -34,7 +32,7 @@ internal sealed record SubmitRead(TimeSpan Timeout) : ClientRequest(Timeout, 0)
 }
 
 /// <summary>The read may proceed, unless there is a failure.</summary>
-internal sealed record ReadResponse(HarmonyException? Failure) : INoSerializationVerificationNeeded;
+internal sealed record ReadResponse(HarmonyException? Failure) : ILocalMessage;
 
 /// <summary>From <c>RaftActor</c>: the leader, or the lack of one, has changed.</summary>
-internal sealed record LeaderKnown(bool IsSelf, string? Address, Term Term) : INoSerializationVerificationNeeded;
+internal sealed record LeaderKnown(bool IsSelf, string? Address, Term Term) : ILocalMessage;

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
 
@@ -7,7 +8,7 @@ namespace HarmonyDB.Requests;
 /// the next one, and do not each wake the thread of <c>ClientActor</c>.
 /// </summary>
 /// <remarks>Thread-safe. Held reads still count against their <see cref="AdmissionLimit"/>.</remarks>
-internal sealed class HeldReads(CallCompletions completions) : IContinuation, INoSerializationVerificationNeeded
+internal sealed class HeldReads(CallCompletions completions) : IContinuation, ILocalMessage
 {
     private readonly Lock _gate = new();
     private readonly Queue<WaitingCall> _calls = new();

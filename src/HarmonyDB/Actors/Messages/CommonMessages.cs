@@ -1,9 +1,9 @@
-using Akka.Actor;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Actors;
 
 /// <summary>To LogActor and StorageActor: flush or apply the work received so far.</summary>
-internal sealed class Gathered : INoSerializationVerificationNeeded
+internal sealed class Gathered : ILocalMessage
 {
     /// <summary>The one instance.</summary>
     public static readonly Gathered Instance = new();
@@ -14,7 +14,7 @@ internal sealed class Gathered : INoSerializationVerificationNeeded
 }
 
 /// <summary>To any actor of a node: a timer has fired.</summary>
-internal sealed class ClockTick : INoSerializationVerificationNeeded
+internal sealed class ClockTick : ILocalMessage
 {
     /// <summary>The one instance.</summary>
     public static readonly ClockTick Instance = new();

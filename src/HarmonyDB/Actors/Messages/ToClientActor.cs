@@ -1,4 +1,3 @@
-using Akka.Actor;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 
@@ -8,5 +7,4 @@ namespace HarmonyDB.Actors;
 /// From LeaseActor to ClientActor: propose this batch if this node still leads in this term, and never forward it to
 /// another leader. The response is a <see cref="ForwardedBatchResponse"/>.
 /// </summary>
-internal sealed record ProposeInTerm(Term Term, ulong BatchId, ReadOnlyMemory<byte> Payload)
-    : INoSerializationVerificationNeeded;
+internal sealed record ProposeInTerm(Term Term, ulong BatchId, ReadOnlyMemory<byte> Payload) : ILocalMessage;

@@ -1,4 +1,4 @@
-using Akka.Actor;
+using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Storage.Tree;
 
@@ -9,23 +9,22 @@ namespace HarmonyDB.Actors;
 /// </summary>
 /// <param name="PagesMax">Most pages to move.</param>
 /// <param name="IsFirst">Whether this is the first step.</param>
-internal sealed record DefragmentStore(int PagesMax, bool IsFirst) : INoSerializationVerificationNeeded;
+internal sealed record DefragmentStore(int PagesMax, bool IsFirst) : ILocalMessage;
 
 /// <summary>From StorageActor: a step of defragmenting is done and durable.</summary>
 /// <param name="Progress">The progress so far; null if the disk was too full and nothing changed.</param>
 /// <param name="OlderDurable">The applied index of the older of the two checkpoints.</param>
-internal sealed record StoreDefragmented(CompactionProgress? Progress, LogIndex OlderDurable)
-    : INoSerializationVerificationNeeded;
+internal sealed record StoreDefragmented(CompactionProgress? Progress, LogIndex OlderDurable) : ILocalMessage;
 
 /// <summary>
 /// To StorageActor: subscribe the sender to changes. It gets a <see cref="RevisionApplied"/> at once, and whenever
 /// there is unread history to release.
 /// </summary>
 /// <param name="Each">Whether it also gets one for each change that readers can see.</param>
-internal sealed record ObserveRevisions(bool Each) : INoSerializationVerificationNeeded;
+internal sealed record ObserveRevisions(bool Each) : ILocalMessage;
 
 /// <summary>From StorageActor: new changes are visible to readers.</summary>
-internal sealed class RevisionApplied : INoSerializationVerificationNeeded
+internal sealed class RevisionApplied : ILocalMessage
 {
     /// <summary>The one instance.</summary>
     public static readonly RevisionApplied Instance = new();

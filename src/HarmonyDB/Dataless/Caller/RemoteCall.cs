@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
@@ -8,7 +7,7 @@ namespace HarmonyDB.Dataless;
 /// <summary>One attempt of a remote call, shared by its caller and <see cref="RemoteClientActor"/>.</summary>
 /// <param name="method">The operation.</param>
 /// <param name="opening">The frame that opens it, with a call id that is unique on this node.</param>
-internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : INoSerializationVerificationNeeded
+internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILocalMessage
 {
     // Bounded by the credit that the member has.
     private readonly Channel<MemberFrame> _frames = Channel.CreateUnbounded<MemberFrame>(new() { SingleReader = true });

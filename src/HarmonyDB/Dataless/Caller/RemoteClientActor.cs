@@ -288,7 +288,7 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
 }
 
 /// <summary>From a caller to <see cref="RemoteClientActor"/>: a later frame of its call.</summary>
-internal sealed record ContinueCall(ClientFrame Frame) : INoSerializationVerificationNeeded;
+internal sealed record ContinueCall(ClientFrame Frame) : ILocalMessage;
 
 /// <summary>What a <see cref="RemoteClientActor"/> needs.</summary>
 /// <param name="Contacts">The addresses at which members may be found now.</param>

@@ -193,9 +193,9 @@ internal sealed class RemoteServerActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>The member's leader or term has changed.</summary>
-    internal sealed record StateChanged : INoSerializationVerificationNeeded;
+    internal sealed record StateChanged : ILocalMessage;
 
-    private sealed record Emitted(Channel Channel, MemberFrame Frame) : INoSerializationVerificationNeeded;
+    private sealed record Emitted(Channel Channel, MemberFrame Frame) : ILocalMessage;
 
     private sealed class Channel(ulong id, IActorRef client)
     {
