@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
 using HarmonyDB.Remoting;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -94,16 +95,21 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     private HarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)
     {
         ILoggerFactory? loggers = services.GetService<ILoggerFactory>();
+        Config defaults = HostConfiguration.DefaultsOf(services.GetService<IConfiguration>(), null);
         if (options.Configuration is { } configuration)
         {
             ILogger logger = (loggers ?? NullLoggerFactory.Instance).CreateLogger("HarmonyDB");
-            Config settings = configuration.WithFallback(ShutdownSignals.HookOff());
+            Config settings = configuration.WithFallback(ShutdownSignals.HookOff()).WithFallback(defaults);
             _own = NodeActorSystem.CreateAsync(settings, text => logger.LogWarning("{Text}", text), _stopping)
                 .GetAwaiter().GetResult();
             if (!configuration.HasPath(ShutdownSignals.Hook))
             {
                 ShutdownSignals.StopHost(_own, services.GetService);
             }
+        }
+        else if (!defaults.IsEmpty)
+        {
+            system?.Settings.InjectTopLevelFallback(defaults);
         }
 
         try

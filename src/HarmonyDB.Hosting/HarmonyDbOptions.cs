@@ -21,6 +21,14 @@ public sealed class HarmonyDbOptions
     public string? DataDirectory { get; set; }
 
     /// <summary>
+    /// <c>temporary</c>: for tests. The database starts empty in a directory of its own, and is deleted when it stops.
+    /// It leaves <see cref="DataDirectory"/>, the backups and the archive alone. It is a single node, and fails if
+    /// there are other members or Akka.Cluster nodes. Default: <c>Harmony:Temporary</c> of the host's
+    /// <c>IConfiguration</c>, or else false.
+    /// </summary>
+    public bool? Temporary { get; set; }
+
+    /// <summary>
     /// <c>cluster.members</c>: the <c>host:port</c> of each member's remoting, in the same order on every node. A node
     /// that is not listed holds no data. If it is empty, the default, the members come from Akka.Cluster.
     /// </summary>
@@ -86,6 +94,7 @@ public sealed class HarmonyDbOptions
             $"{{ name = {Quote(DiscoverySettings.NameOf(address))}, raft-address = {Quote(address)} }}");
         string options = $"""
             {(DataDirectory is null ? "" : $"data-dir = {Quote(DataDirectory)}")}
+            {(Temporary is { } temporary ? $"temporary = {(temporary ? "on" : "off")}" : "")}
             {(Role is null ? "" : $"cluster.role = {Quote(Role)}")}
             {(ExpectedMembers is null ? "" : $"cluster.expected-members = {ExpectedMembers}")}
             {(Zone is null ? "" : $"cluster.zone = {Quote(Zone)}")}

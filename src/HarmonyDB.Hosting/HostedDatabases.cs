@@ -9,6 +9,7 @@ using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Node;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -136,7 +137,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                   data-dir = "harmony-data{{(name is null ? "" : $"-{name}")}}"
                   cluster.actor-system = "{{system.Name}}"
                 }
-                """));
+                """).WithFallback(HostConfiguration.DefaultsOf(ServiceOf<IConfiguration>(system), name)));
         }
 
         Compaction.Apply(system, Names);
@@ -160,7 +161,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                select $"{need.User} needs {Describe(need.Name)}. Add it with WithHarmonyDb.",
             .. setups.SelectMany(setup => NodeRequirements.ProblemsOf(system, setup)),
             .. from setup in setups
-               where setup is { WhyDataless: null, Settings.DataDirectory.Length: > 0 }
+               where setup is { WhyDataless: null, Settings: { IsTemporary: false, DataDirectory.Length: > 0 } }
                group $"{HarmonyDbOptions.SectionOf(setup.Settings.DatabaseName)}.data-dir"
                    by Path.TrimEndingDirectorySeparator(setup.Settings.DataDirectory) into same
                where same.Count() > 1

@@ -82,6 +82,7 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
     {
         var reader = new SettingsReader(system.Settings.Config);
         string[] phases = reader.Texts(LastPhase);
+        bool mayBePartitioned = system.Settings.HasCluster && !setups.Any(setup => setup.Settings.IsTemporary);
         return
         [
             .. HiddenSettings(),
@@ -89,7 +90,7 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
                 ? Array.Empty<string>()
                 : [$"{LastPhase} lacks \"{ShutdownOrder.StopDatabases}\", in which the database stops. Add it."],
             .. system.Provider.DefaultAddress.Host is null ? [] : RemotingConflicts(reader, setups),
-            .. system.Settings.HasCluster ? ResolverConflicts(reader, setups) : [],
+            .. mayBePartitioned ? ResolverConflicts(reader, setups) : [],
         ];
     }
 

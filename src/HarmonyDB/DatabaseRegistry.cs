@@ -93,9 +93,11 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
     private (IHarmonyDb, Func<long, ResponseHeader>) StartDataless(DatabaseSetup setup, ILoggerFactory? loggers)
     {
         HarmonySettings settings = setup.Settings;
-        NodeRequirements.Prepare(system, setup, loggers).HoldsNoData(setup.WithOwnPaths(setup.WhyDataless!));
+        NodeLog log = NodeRequirements.Prepare(system, setup, loggers);
+        string advice = setup.WithOwnPaths(MemberShortage.SingleNodeRemedy(system, setup));
+        log.HoldsNoData(setup.WithOwnPaths(setup.WhyDataless!), advice);
         Cluster? cluster = settings.Discovery.IsOn ? Cluster.Get(system) : null;
-        var node = new DatalessNode(system, settings, () => cluster is null
+        var node = new DatalessNode(system, settings, advice, () => cluster is null
             ? setup.Contacts
             : cluster.State.Members
                 .Where(member => member.HasRole(settings.Discovery.Role) && member.Status != MemberStatus.Down)

@@ -103,6 +103,24 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
             akka => InCluster(akka, ports[node], ports[0], role).WithHarmonyDb(_hosts.In($"{node}")));
     }
 
+    [Fact(Timeout = Timeout)]
+    public async Task OneClusteredNode_WithoutTheRole_GetsTheWholeRemedyAtOnce_WhichWorks()
+    {
+        IReadOnlyList<int> ports = FreePorts.Take(2);
+        IHost plain = await _hosts.StartAsync(
+            akka => InCluster(akka, ports[0], ports[0], "web").WithHarmonyDb(_hosts.In("a")));
+        var failure = await Assert.ThrowsAsync<RequestTimeoutException>(
+            () => Database(plain).WithTimeout(TimeSpan.FromMilliseconds(100)).GetAsync(Key));
+
+        Assert.All(
+            [_hosts.Log.Events.First(e => e.Category == "HarmonyDB").Text, failure.Message],
+            text => Assert.Matches("add \"harmony\".*db.Role.*db.ExpectedMembers = 1", text));
+
+        IHost advised = await _hosts.StartAsync(akka => InCluster(akka, ports[1], ports[1], "web")
+            .WithHarmonyDb(_hosts.In("a", db => (db.Role, db.ExpectedMembers) = ("web", 1))));
+        await Database(advised).PutAsync(Key, Key);
+    }
+
     [Theory(Timeout = Timeout)]
     [InlineData("", "lease-majority", false)]
     [InlineData("split-brain-resolver.active-strategy = keep-oldest", "keep-oldest", true)]

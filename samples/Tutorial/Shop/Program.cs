@@ -7,6 +7,7 @@ using HarmonyDB.Persistence;
 using Shop;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+bool cluster = builder.Configuration.GetValue<bool>("cluster");
 int node = builder.Configuration.GetValue("node", 1);
 var archive = new ShopArchive(builder.Configuration);
 if (builder.Configuration["restore"] is { } mark)
@@ -16,9 +17,13 @@ if (builder.Configuration["restore"] is { } mark)
 }
 
 builder.Services.AddAkka("shop", akka => akka
-    .WithShopCluster(node, builder.Configuration)
-    .WithHarmonyDb(db => db.DataDirectory = $"data/{node}")
-    .WithEtcdApi($"http://127.0.0.1:{5300 + node}")
+    .WithShopCluster(node, cluster)
+    .WithHarmonyDb(db =>
+    {
+        db.DataDirectory = $"data/{node}";
+        db.Transport = cluster ? HarmonyTransport.Sockets : null;
+    })
+    .WithEtcdApi(builder.Configuration["api"] ?? $"http://127.0.0.1:{5300 + node}")
     .WithHarmonyArchive(archive.Configure)
     .WithHarmonyPersistence()
     .WithHarmonyProjection<Sales>()

@@ -6,10 +6,9 @@ namespace Shop;
 
 public static class ShopCluster
 {
-    public static AkkaConfigurationBuilder WithShopCluster(
-        this AkkaConfigurationBuilder akka, int node, IConfiguration configuration)
+    public static AkkaConfigurationBuilder WithShopCluster(this AkkaConfigurationBuilder akka, int node, bool cluster)
     {
-        if (!configuration.GetValue<bool>("cluster"))
+        if (!cluster)
         {
             return akka;
         }
@@ -17,7 +16,6 @@ public static class ShopCluster
         string[] seeds = [.. Enumerable.Range(5201, 3).Select(port => $"akka.tcp://shop@127.0.0.1:{port}")];
         return akka
             .WithRemoting("127.0.0.1", 5200 + node)
-            .AddHocon("harmony.transport = sockets", HoconAddMode.Prepend)
             .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] });
     }
 }

@@ -164,6 +164,11 @@ public sealed class SystemDisk : Disk
     public override IDisposable Lock(string path)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
+        return new HeldLock(path, OpenLocked);
+    }
+
+    private SafeFileHandle OpenLocked(string path)
+    {
         SafeFileHandle handle;
         try
         {

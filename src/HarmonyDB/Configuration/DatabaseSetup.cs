@@ -43,10 +43,10 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         SettingNames.Check(given, reader.Problems);
         IReadOnlyList<MemberSettings> listed = reader.Members("harmony.cluster.members");
         bool followsCluster = reader.Switch("harmony.cluster.members-from-akka-cluster");
+        bool findsMembers = listed.Count == 0 && system.Settings.HasCluster && !reader.Switch("harmony.temporary");
         DatabaseSetup setup = reader.Text("harmony.name").Length > 0 || (followsCluster && listed.Count > 0)
             ? new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
-            : Automatic(
-                system, config, reader, listed, followsCluster || (listed.Count == 0 && system.Settings.HasCluster));
+            : Automatic(system, config, reader, listed, followsCluster || findsMembers);
         return setup with
         {
             Settings = setup.Settings with { DatabaseName = database },

@@ -28,7 +28,11 @@ public sealed partial record HarmonySettings
     public required string Name { get; init; }
 
     /// <summary><c>harmony.data-dir</c>, as a full path.</summary>
+    /// <remarks>In the settings of a running temporary database, it is the directory that was made for it.</remarks>
     public required string DataDirectory { get; init; }
+
+    /// <summary><c>harmony.temporary</c>: whether the database starts empty, and is deleted when it stops.</summary>
+    public bool IsTemporary { get; private init; }
 
     /// <summary>Name of the ActorSystem on every node.</summary>
     public required string ActorSystemName { get; init; }
@@ -179,6 +183,7 @@ public sealed partial record HarmonySettings
         {
             Name = name,
             DataDirectory = ReadDataDirectory(reader),
+            IsTemporary = reader.Switch("harmony.temporary"),
             ActorSystemName = ReadActorSystemName(reader),
             Members = members,
             Self = self,
@@ -222,7 +227,9 @@ public sealed partial record HarmonySettings
                 "harmony.streams.upload-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             ResolveTimeout = reader.Duration("harmony.resolve-timeout", Millisecond, TimeSpan.FromHours(24)),
         };
-        settings = settings with
+
+        // A temporary database would add to the real one's backups and archive, and prune them.
+        settings = settings.IsTemporary ? settings : settings with
         {
             Backup = BackupSettings.From(reader, settings.DataDirectory),
             Archive = ArchiveOptions.From(reader, settings),
@@ -287,7 +294,7 @@ public sealed partial record HarmonySettings
 
     private static string ReadDataDirectory(SettingsReader reader)
     {
-        if (reader.Text("harmony.data-dir").Length == 0)
+        if (reader.Text("harmony.data-dir").Length == 0 && !reader.Switch("harmony.temporary"))
         {
             reader.Problems.Add("harmony.data-dir is not set. Name the directory that keeps this node's data.");
         }
@@ -368,7 +375,13 @@ public sealed partial record HarmonySettings
                 + "or one late heartbeat starts an election.");
         }
 
-        if (Joins && !Discovery.IsOn && Members.Count < 2)
+        if (IsTemporary && (Joins || ClusterId != 0))
+        {
+            problems.Add(
+                "harmony.temporary starts a new database, which harmony.cluster.id or harmony.cluster.join "
+                + "(AllowBootstrap = false) forbids. Remove one of the settings.");
+        }
+        else if (Joins && !Discovery.IsOn && Members.Count < 2)
         {
             problems.Add(
                 "harmony.cluster.join is on, but harmony.cluster.members lists no other member. "

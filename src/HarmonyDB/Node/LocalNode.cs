@@ -113,6 +113,9 @@ internal sealed class LocalNode
     /// <summary>Why this node can be a cluster only by itself; null when it can have peers.</summary>
     public string? PeerProblem { get; private init; }
 
+    /// <summary>What is deleted when the node has stopped; null unless the database is temporary.</summary>
+    public TemporaryDirectory? Temporary { get; private init; }
+
     /// <summary>The data directory, for reads of the store.</summary>
     /// <exception cref="RequestTimeoutException">It is being reopened.</exception>
     public NodeFiles Files => Incarnation.Files;
@@ -168,14 +171,48 @@ internal sealed class LocalNode
     {
         setup ??= DatabaseSetup.From(system, null);
         NodeLog log = NodeRequirements.Prepare(system, setup, loggers);
-        HarmonySettings settings = setup.Settings;
+        if (!setup.Settings.IsTemporary)
+        {
+            return Open(system, loggers, setup.Settings, log, null);
+        }
+
+        TemporaryDirectory directory = TemporaryDatabase.CreateDirectory(setup, log);
+        try
+        {
+            LocalNode node =
+                Open(system, loggers, setup.Settings with { DataDirectory = directory.DataDirectory }, log, directory);
+            if (system.Settings.HasCluster)
+            {
+                TemporaryDatabase.StopUnlessAlone(system, setup, node._supervisor);
+            }
+
+            return node;
+        }
+        catch
+        {
+            directory.Dispose();
+            throw;
+        }
+    }
+
+    private static LocalNode Open(
+        ExtendedActorSystem system,
+        ILoggerFactory? loggers,
+        HarmonySettings settings,
+        NodeLog log,
+        TemporaryDirectory? temporary)
+    {
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
         string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
         ArchiveObjects? objects = settings.Archive is null ? null : new ArchiveObjects(settings.Archive);
         (NodeFiles files, ReplicaRestore restore) = NodeLifecycle.Open(settings, log, peerProblem);
         try
         {
-            var node = new LocalNode(system, settings, files, restore, factory, log) { PeerProblem = peerProblem };
+            var node = new LocalNode(system, settings, files, restore, factory, log)
+            {
+                PeerProblem = peerProblem,
+                Temporary = temporary,
+            };
             node.Archive = objects is null ? null : new(new ArchiveSource(node, settings.Archive!, objects, log));
             Props supervisor = Props.Create(() => new HarmonySupervisor(node._lifecycle.Parts(restore)));
             node._supervisor = system.ActorOf(supervisor.WithMailbox(NodeDispatchers.Mailbox), node.Paths.RootName);

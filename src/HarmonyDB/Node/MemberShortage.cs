@@ -15,6 +15,15 @@ internal sealed class MemberShortage(ActorSystem system, DatabaseSetup setup, Fu
     private static readonly TimeSpan FirstReminder = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>All that a node without the database's role needs to run alone; empty for any other node.</summary>
+    public static string SingleNodeRemedy(ActorSystem system, DatabaseSetup setup) =>
+        setup is { WhyDataless: not null, Settings.Discovery: { IsOn: true, Role: var role } }
+        && !SeedNodes.NameAnotherNode(system)
+            ? $" To develop on this node alone, make two changes: add \"{role}\" to its Akka.Cluster roles (or set "
+                + "db.Role to one of them), and set db.ExpectedMembers = 1 in WithHarmonyDb. In HOCON these are "
+                + "akka.cluster.roles and harmony.cluster.expected-members."
+            : "";
+
     /// <summary>What is missing, with the remedy; null if nothing is known to be.</summary>
     public string? Describe() =>
         !knowsCluster() && (Pinned() ?? (setup.Settings.Discovery.IsOn ? InAkkaCluster() : InList())) is { } text
@@ -64,7 +73,7 @@ internal sealed class MemberShortage(ActorSystem system, DatabaseSetup setup, Fu
         return up >= expected
             ? null
             : $"The database is waiting for Akka.Cluster nodes with the role \"{role}\": {up} of {expected} are up. "
-                + $"{remedy}";
+                + remedy + (members.Count > 1 ? "" : SingleNodeRemedy(system, setup));
     }
 
     private string? InList()

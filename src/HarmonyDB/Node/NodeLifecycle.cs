@@ -228,6 +228,7 @@ internal sealed class NodeLifecycle
         finally
         {
             files?.Dispose();
+            _node.Temporary?.Dispose();
             reason = reason.Failed || !_node.IsDowned
                 ? reason
                 : new NodeStopReason("Akka.Cluster has terminated this ActorSystem: the node was partitioned from the "

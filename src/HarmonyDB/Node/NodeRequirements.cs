@@ -113,6 +113,11 @@ internal static class NodeRequirements
     /// </summary>
     public static string? PeerProblemOf(ExtendedActorSystem system, HarmonySettings settings)
     {
+        if (settings.IsTemporary)
+        {
+            return TemporaryDatabase.HasNoPeers;
+        }
+
         long frameBytes = RemotingFrames.SizeBytes(system.Settings.Config);
         int largest = Math.Max(
             SnapshotWindow.ChunkBytes,
@@ -151,6 +156,11 @@ internal static class NodeRequirements
         {
             yield return $"harmony.cluster.role is \"{settings.Discovery.Role}\", which is not among this node's "
                 + "akka.cluster.roles. Add it: nodes without it cannot be members.";
+        }
+
+        if (settings.IsTemporary && SeedNodes.NameAnotherNode(system))
+        {
+            yield return $"akka.cluster.seed-nodes names another node. {TemporaryDatabase.HasNoPeers}";
         }
 
         Address own = system.Provider.DefaultAddress;

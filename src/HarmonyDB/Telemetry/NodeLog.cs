@@ -139,12 +139,16 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 42, Level = LogLevel.Warning, Message = "{Text}")]
     public partial void WaitsForMembers(string text);
 
+    /// <summary>A temporary database starts.</summary>
+    [LoggerMessage(EventId = 90, Message = "{Text}")]
+    public partial void Temporary(LogLevel level, string text);
+
     /// <summary>A node without data has started.</summary>
     [LoggerMessage(
         EventId = 27,
         Level = LogLevel.Information,
-        Message = "This node holds no data, because {Reason}. It uses the members over Akka.Remote")]
-    public partial void HoldsNoData(string reason);
+        Message = "This node holds no data, because {Reason}. It uses the members over Akka.Remote.{Advice}")]
+    public partial void HoldsNoData(string reason, string advice);
 
     /// <summary>The leader proposes a compaction by itself.</summary>
     [LoggerMessage(

@@ -112,7 +112,7 @@ public sealed class SplitBrainResolverTests
         await using var cluster = new TestCluster(Three with { NodesWithoutData = 1 });
         string[] majority = ByAddress("n1", "n2");
         string[] minority = ByAddress("n3", "c1");
-        foreach (string name in cluster.Layout.InitialNodes)
+        foreach (string name in cluster.Layout.Founders.Concat(cluster.Layout.WithoutData))
         {
             bool isUpgraded = (name == majority[0] || name == minority[0]) == lowestAreUpgraded;
             TestNode node = await cluster.StartNodeAsync(name, isUpgraded ? "" : LeaseMajority);

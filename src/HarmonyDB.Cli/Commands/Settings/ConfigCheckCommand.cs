@@ -41,7 +41,7 @@ internal sealed class ConfigCheckCommand(CommandHost host, GlobalOptions globals
         host.Terminal.WriteLine($"The configuration is valid ({source}).");
         host.Terminal.WriteLine($"  name     {settings.Name}");
         host.Terminal.WriteLine($"  members  {string.Join(", ", settings.Members.Select(member => member.Name))}");
-        host.Terminal.WriteLine($"  data     {settings.DataDirectory}");
+        host.Terminal.WriteLine($"  data     {(settings.IsTemporary ? "temporary" : settings.DataDirectory)}");
         return Task.FromResult(ExitCode.Success);
     }
 }

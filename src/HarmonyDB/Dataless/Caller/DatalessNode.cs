@@ -21,8 +21,10 @@ internal sealed class DatalessNode : IVersionGate
     /// <summary>Starts the node.</summary>
     /// <param name="system">Where its actors run.</param>
     /// <param name="settings">Its limits and timeouts.</param>
+    /// <param name="advice">Sentences to add to the error of a call that finds no member.</param>
     /// <param name="contacts">The addresses at which members may be found now.</param>
-    public DatalessNode(ExtendedActorSystem system, HarmonySettings settings, Func<IEnumerable<string>> contacts)
+    public DatalessNode(
+        ExtendedActorSystem system, HarmonySettings settings, string advice, Func<IEnumerable<string>> contacts)
     {
         Settings = settings;
         _awaitsRestore = settings.Archive is { RestoreIfEmpty: true };
@@ -44,6 +46,7 @@ internal sealed class DatalessNode : IVersionGate
             })
         {
             PinnedClusterId = settings.ClusterId,
+            Advice = advice,
             PrefersLeader = true,
             PublishRestore = isAwaited => _awaitsRestore = isAwaited,
         };

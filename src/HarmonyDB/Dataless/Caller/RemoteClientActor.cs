@@ -205,7 +205,7 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
             : $" {foreign.Address} has cluster {foreign.State!.ClusterId:x16}, but this node's cluster.id is "
                 + $"{_settings.PinnedClusterId:x16}. Correct that setting, or the seed nodes or members.";
         return _channels.Count == 0
-            ? "No member of the database was found. Is a node that holds data up?"
+            ? $"No member of the database was found. Is a node that holds data up?{_settings.Advice}"
             : $"No member of the database could serve the request. Tried: {string.Join(", ", _channels.Keys)}."
                 + mismatch;
     }
@@ -314,6 +314,9 @@ internal sealed record RemoteClientSettings(
 
     /// <summary>The only cluster that the node may use; 0 for any.</summary>
     public ulong PinnedClusterId { get; init; }
+
+    /// <summary>Sentences to add to the error of a call that finds no member.</summary>
+    public string Advice { get; init; } = "";
 
     /// <summary>Whether new calls go to the leader. A member that is behind needs that link to catch up.</summary>
     public bool PrefersLeader { get; init; }
