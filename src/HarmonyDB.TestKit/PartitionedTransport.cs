@@ -35,7 +35,7 @@ internal sealed class PartitionedTransport : Transport
     {
         return IsOpen()
             ? new Connection(await _inner.Associate(remoteAddress).ConfigureAwait(false), _network, IsOpen)
-            : throw new InvalidAssociationException($"The test has cut this node off from {remoteAddress}.");
+            : throw new InvalidAssociationException("The test has crashed it, or cut the link.");
 
         bool IsOpen() => _network.Connects(_port, remoteAddress.Port ?? 0);
     }

@@ -5,7 +5,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Testing;
 using Xunit;
 
-namespace HarmonyDB.Hosting.Tests;
+namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>What an application's test sees in the log of the test kit's nodes.</summary>
 public sealed class QuietTestKitTests
@@ -13,7 +13,7 @@ public sealed class QuietTestKitTests
     private static readonly ConcurrentQueue<string> Lines = [];
 
     // These report the load of the machine.
-    private static readonly string[] Delays = ["The Raft tick fired", "The disk ", "heartbeat"];
+    private static readonly string[] Delays = ["The Raft tick fired", "The disk ", "heartbeat", "Slow "];
 
     [Theory]
     [InlineData(false)]
