@@ -187,6 +187,22 @@ public sealed partial class RaftNode
         _behavior.Tick(isLate);
     }
 
+    /// <summary>
+    /// Campaigns without waiting for the election timeout, if this follower is the only voter of an applied
+    /// configuration. It leads once its vote is durable.
+    /// </summary>
+    /// <returns>Whether it campaigns. If not, nothing has changed.</returns>
+    public bool TryCampaignAlone()
+    {
+        // A leader that removed itself may hold a lease until that change is committed, but no longer (R15, R22).
+        if (Role != Role.Follower || !IsOnlyVoter || Commit < ConfigurationIndex || !Ballot.CanCampaign)
+        {
+            return false;
+        }
+        Campaign(isLeadershipTransfer: false);
+        return true;
+    }
+
     /// <summary>Proposes a command to be appended to the log.</summary>
     /// <param name="payload">The command; kept by reference, so it must not be changed afterwards.</param>
     /// <returns>

@@ -44,6 +44,7 @@ internal sealed partial class Replica
 
     private NodeIdentity _identity;
     private RaftNode? _node;
+    private bool _startsAlone;
     private readonly TimeSpan _lateAfter;
     private TimeSpan _now;
     private TimeSpan? _leaderHeardAt;
@@ -446,6 +447,9 @@ internal sealed partial class Replica
 
         RaftOptions options = _options.RaftOptions(new MemberId(_identity.MemberId));
         _node = new RaftNode(options, restore.ForRaft() with { MayBeOldCopy = mayBeOldCopy }, _random, _now);
+
+        // A sole voter that knows other nodes waits for its election timeout, so that they can refuse an old copy.
+        _startsAlone = _options.Members.Count <= 1 && restore.Configuration is { Members.Count: 1 };
     }
 
     private void TakeFrame(PeerFrame frame, string? address, RaftNode node)
@@ -520,6 +524,12 @@ internal sealed partial class Replica
         if (_node is not null)
         {
             TickSpace(_node);
+            if (_startsAlone && !IsHeld)
+            {
+                // It may have to apply its configuration first.
+                _node.TryCampaignAlone();
+                _startsAlone = _node.Role == Role.Follower;
+            }
         }
 
         while (_node is { HasReady: true } && !IsHeld)

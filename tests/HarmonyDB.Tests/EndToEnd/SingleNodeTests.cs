@@ -39,6 +39,19 @@ public sealed class SingleNodeTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task EachStart_ServesWithoutAnElectionTimeout()
+    {
+        for (int revision = 2; revision <= 3; revision++)
+        {
+            ActorSystem system = System("harmony.raft { election-timeout-min = 20s, election-timeout-max = 21s }");
+            var database = HarmonyDb.Get(system);
+            PutResult put = await database.WithTimeout(TimeSpan.FromSeconds(15)).PutAsync(Bytes("a"), Bytes("1"));
+            Assert.Equal(revision, put.Header.Revision);
+            await system.Terminate();
+        }
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Get_Twice_IsTheSameNodeAndServes()
     {
         ActorSystem system = System();
