@@ -31,10 +31,15 @@ public sealed record LogOptions
 
     internal uint MaximumBodyBytes => (uint)(MaximumEntryBytes + LogRecord.EntryBodyBytes);
 
+    internal static void ValidateSegmentBytes(int bytes, string name)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(bytes, SegmentBytesMinimum, name);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(bytes, BytesMaximum, name);
+    }
+
     internal void Validate()
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(SegmentBytes, SegmentBytesMinimum);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(SegmentBytes, BytesMaximum);
+        ValidateSegmentBytes(SegmentBytes, nameof(SegmentBytes));
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaximumEntryBytes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(MaximumEntryBytes, BytesMaximum);
     }

@@ -36,6 +36,7 @@ public sealed class SegmentedLog : IDisposable
         _disk = disk;
         _directory = directory;
         _options = options;
+        SegmentBytes = options.SegmentBytes;
         _void = new VoidSegments(disk, directory);
         _index = replay.Index;
         HardState = replay.HardState;
@@ -73,6 +74,21 @@ public sealed class SegmentedLog : IDisposable
 
     /// <summary>Length of all segment files, in bytes.</summary>
     public long LengthBytes => _index.Segments.Sum(segment => segment.Header.LengthBytes);
+
+    /// <summary>
+    /// The size of new segments, in bytes; <see cref="LogOptions.SegmentBytes"/> after each opening. Segments that
+    /// exist or are prepared keep their size.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The size is not between 8 KiB and 1 GiB.</exception>
+    public int SegmentBytes
+    {
+        get;
+        set
+        {
+            LogOptions.ValidateSegmentBytes(value, nameof(value));
+            field = value;
+        }
+    }
 
     private Segment Active => _index.Segments[^1];
 
@@ -224,7 +240,7 @@ public sealed class SegmentedLog : IDisposable
             return null;
         }
 
-        return _preparation = new SegmentPreparation(_disk, _directory, _options.SegmentBytes);
+        return _preparation = new SegmentPreparation(_disk, _directory, SegmentBytes);
     }
 
     /// <summary>
@@ -548,17 +564,20 @@ public sealed class SegmentedLog : IDisposable
         }
     }
 
+    // The header's length is the least that the segment needs.
     private Segment CreateSegment(SegmentHeader header)
     {
-        if (_preparation is not { } preparation || preparation.LengthBytes < header.LengthBytes)
+        if (_preparation is { } spare && spare.LengthBytes >= header.LengthBytes)
         {
-            return SegmentFile.Create(_disk, _directory, header);
+            _preparation = null;
+            if (spare.End())
+            {
+                return SegmentFile.CreateFromSpare(_disk, _directory, header with { LengthBytes = spare.LengthBytes });
+            }
         }
 
-        _preparation = null;
-        return preparation.End()
-            ? SegmentFile.CreateFromSpare(_disk, _directory, header with { LengthBytes = preparation.LengthBytes })
-            : SegmentFile.Create(_disk, _directory, header);
+        return SegmentFile.Create(
+            _disk, _directory, header with { LengthBytes = Math.Max(SegmentBytes, header.LengthBytes) });
     }
 
     private SegmentHeader CreateHeader(ulong sequence, long wantedBytes, Segment? previous, bool isReset)
@@ -573,7 +592,7 @@ public sealed class SegmentedLog : IDisposable
             PreviousEnd = previous?.EndPosition ?? default,
             PreviousChecksum = previous?.LastChecksum ?? 0,
             IsReset = isReset,
-            LengthBytes = Math.Max(_options.SegmentBytes, wantedBytes),
+            LengthBytes = wantedBytes,
             MaximumBodyBytes = _options.MaximumBodyBytes,
         };
     }

@@ -39,7 +39,11 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         Receive<AppendEffect>(append =>
         {
             prefetcher.Add(append.Entries);
-            Gather(() => _log.Append(append));
+            Gather(() =>
+            {
+                _log.Append(append);
+                _files.GrowReserve();
+            });
         });
         Receive<InstallSnapshotEffect>(install => Gather(() => _log.Install(install)));
         Receive<Gathered>(_ =>
@@ -139,7 +143,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
 
         if (!_log.IsStalled)
         {
-            _meter.Time("allocation of the reserve", () => _files.Reserve.TryTake());
+            _meter.Time("allocation of the reserve", _files.TakeReserve);
             _meter.Time("write to the log", _log.Vouch);
         }
 

@@ -53,7 +53,11 @@ public sealed partial record HarmonySettings
     public required RaftSettings Raft { get; init; }
 
     /// <summary>Size of a log segment, in bytes.</summary>
+    /// <remarks>With <c>auto</c> this is the upper bound: a small database has smaller segments.</remarks>
     public required long LogSegmentBytes { get; init; }
+
+    /// <summary>Whether that size is <c>auto</c>.</summary>
+    internal bool GrowsSegments { get; init; }
 
     /// <summary>Whether this node, while uninitialized, joins an existing cluster.</summary>
     public required bool Joins { get; init; }
@@ -177,6 +181,7 @@ public sealed partial record HarmonySettings
             .. members.Select(m => m.Name == name && m.ClientUrls.Count == 0 ? m with { ClientUrls = clientUrls } : m),
         ];
         MemberSettings self = CheckMembers(reader, name, members);
+        long? segment = reader.BytesOrAuto("harmony.log.segment-bytes", 64 << 10, 1 << 30);
         long? retained = reader.BytesOrAuto("harmony.log.retain-bytes", 1 << 20, long.MaxValue);
         long? forFollowers = reader.BytesOrAuto("harmony.log.retain-for-followers-bytes", 1 << 20, long.MaxValue);
         var settings = new HarmonySettings
@@ -202,7 +207,8 @@ public sealed partial record HarmonySettings
             Compaction = CompactionSettings.From(reader),
             HashCheck = HashCheckSettings.From(reader),
             Raft = RaftSettings.From(reader),
-            LogSegmentBytes = reader.Bytes("harmony.log.segment-bytes", 64 << 10, 1 << 30),
+            LogSegmentBytes = segment ?? 64 << 20,
+            GrowsSegments = segment is null,
             LogRetainBytes = retained ?? (1L << 30),
             LogRetainForFollowersBytes = forFollowers ?? (4L << 30),
             AutoRetention = new AutoRetention(ForAll: retained is null, ForFollowers: forFollowers is null),

@@ -8,7 +8,7 @@ namespace HarmonyDB.DataFolder;
 /// <param name="RoomBytes">The size at which the log would fill the volume.</param>
 internal readonly record struct LogBudget(long StoreBytes, long RoomBytes)
 {
-    // Two default segments, since the newest may be almost empty.
+    // Two full-grown segments, since the newest may be almost empty.
     private const long MinUsefulBytes = 128 << 20;
 
     // A member that lacks more gets a snapshot anyway.

@@ -37,8 +37,10 @@ internal sealed class NodeFiles : IDisposable
         SegmentedLog log,
         OpenStore open,
         StoreOptions storeOptions,
-        SpaceReserve reserve)
+        SpaceReserve reserve,
+        SegmentSizes segmentSizes)
     {
+        SegmentSizes = segmentSizes;
         Reserve = reserve;
         _disk = disk;
         _directory = directory;
@@ -60,6 +62,9 @@ internal sealed class NodeFiles : IDisposable
 
     /// <summary>Space reserved for when the disk is full.</summary>
     public SpaceReserve Reserve { get; }
+
+    /// <summary>The sizes of new log segments.</summary>
+    public SegmentSizes SegmentSizes { get; }
 
     /// <summary>Marks a store that is behind the cluster, across restarts.</summary>
     public CatchUpMark CatchUp { get; }
@@ -143,10 +148,14 @@ internal sealed class NodeFiles : IDisposable
                 new CatchUpMark(disk, directory).Set();
             }
 
-            reserve = new SpaceReserve(disk, directory, settings.LogSegmentBytes);
-            reserve.TryTake();
-            return new NodeFiles(
-                disk, directory, (@lock, storeLock), identity, log, open, recovery.StoreOptions(identity), reserve);
+            GitIgnoreFile.Add(disk, directory);
+            var sizes = SegmentSizes.Of(settings);
+            reserve = new SpaceReserve(disk, directory, sizes.MinBytes);
+            StoreOptions options = recovery.StoreOptions(identity);
+            var files = new NodeFiles(
+                disk, directory, (@lock, storeLock), identity, log, open, options, reserve, sizes);
+            files.TakeReserve();
+            return files;
         }
         catch (Exception e)
         {
@@ -183,6 +192,35 @@ internal sealed class NodeFiles : IDisposable
             {
                 // It was replaced between the two lines above.
             }
+        }
+    }
+
+    /// <summary>
+    /// Allocates the reserve that log and store call for, as far as it fits. New segments grow only after the reserve
+    /// has, so a share always makes room for one. For the log's thread.
+    /// </summary>
+    /// <exception cref="DeviceFailedException">The device failed.</exception>
+    public void TakeReserve()
+    {
+        long dataBytes = Log.LengthBytes;
+        if (SegmentSizes.For(dataBytes) < SegmentSizes.MaxBytes)
+        {
+            StoreStatistics store = ReadStatistics();
+            dataBytes += store.UsedPageCount * store.PageSizeBytes;
+        }
+
+        Reserve.TryTake(SegmentSizes.For(dataBytes));
+        Log.SegmentBytes = (int)Reserve.ShareBytes;
+    }
+
+    /// <summary>Enlarges a held reserve that the log has outgrown. Cheap enough to follow every append.</summary>
+    /// <exception cref="DeviceFailedException">The device failed.</exception>
+    public void GrowReserve()
+    {
+        long share = Reserve.ShareBytes;
+        if (share < SegmentSizes.MaxBytes && Reserve.IsHeld && SegmentSizes.For(Log.LengthBytes) > share)
+        {
+            TakeReserve();
         }
     }
 

@@ -32,8 +32,8 @@ internal sealed class SpaceReserve : IDisposable
         _isHeld = _file.LengthBytes >= Shares * shareBytes;
     }
 
-    /// <summary>The size of one share, which is that of a log segment.</summary>
-    public long ShareBytes { get; }
+    /// <summary>The size of one share, which is that of a new log segment.</summary>
+    public long ShareBytes { get; private set; }
 
     /// <summary>Whether all of the space is held.</summary>
     public bool IsHeld => _isHeld;
@@ -51,13 +51,14 @@ internal sealed class SpaceReserve : IDisposable
     }
 
     /// <summary>Allocates as many shares as fit.</summary>
+    /// <param name="shareBytes">Their size. It becomes <see cref="ShareBytes"/> only once all of them are held.</param>
     /// <returns>False while the disk is too full.</returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
-    public bool TryTake()
+    public bool TryTake(long shareBytes)
     {
         lock (_gate)
         {
-            if (_isHeld)
+            if (_isHeld && shareBytes == ShareBytes)
             {
                 return true;
             }
@@ -65,18 +66,19 @@ internal sealed class SpaceReserve : IDisposable
             long held = _file.LengthBytes;
             try
             {
-                for (; held < Shares * ShareBytes; held = _file.LengthBytes)
+                for (; held < Shares * shareBytes; held = _file.LengthBytes)
                 {
-                    _file.Allocate(Math.Min(held + ShareBytes, Shares * ShareBytes));
+                    _file.Allocate(Math.Min(held + shareBytes, Shares * shareBytes));
                 }
 
+                ShareBytes = shareBytes;
                 return _isHeld = true;
             }
             catch (DiskFullException)
             {
                 // Some file systems keep the blocks of a failed allocation.
                 _file.SetLength(held);
-                return false;
+                return _isHeld = false;
             }
         }
     }

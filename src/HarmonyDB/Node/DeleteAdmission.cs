@@ -49,7 +49,10 @@ internal static class DeleteAdmission
                 StoreSpace space = files.MeasureSpace();
                 long room = space.CapacityBytes - space.UsedBytes + files.Reserve.HeldBytes;
                 room = Math.Min(room, view.QuorumRoomBytes ?? room);
-                room = Math.Max(room / SmallDeleteDivisor, room - node.Settings.LogSegmentBytes - CompactionBytes);
+
+                // Another member's segments may have grown further than this one's.
+                long segment = view.QuorumRoomBytes is null ? files.Reserve.ShareBytes : files.SegmentSizes.MaxBytes;
+                room = Math.Max(room / SmallDeleteDivisor, room - segment - CompactionBytes);
                 foreach (Command command in commands)
                 {
                     room -= command.LeaseRevoke is { } revoke ? HistorySize.OfRevoke(read, revoke.Id, room) : 0;

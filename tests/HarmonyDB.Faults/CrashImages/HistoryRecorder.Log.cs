@@ -107,8 +107,10 @@ internal sealed partial class HistoryRecorder
             _logStates.Add(_logStates[^1].With(entry));
         }
 
+        // Segments grow and shrink, also after the next one was prepared.
+        Log!.SegmentBytes = FolderContent.LogOptions.SegmentBytes + (_logStates.Count % 4 * 512);
         Note();
-        Retry(() => Log!.Append(hardState, entries));
+        Retry(() => Log.Append(hardState, entries));
     }
 
     private void FlushLog()

@@ -106,7 +106,7 @@ internal sealed class SimulatedLogDevice
         if (!_log.IsStalled)
         {
             _stalled.Clear();
-            _files.Reserve.TryTake();
+            _files.TakeReserve();
             _log.Vouch();
         }
 

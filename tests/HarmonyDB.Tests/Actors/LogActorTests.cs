@@ -158,7 +158,7 @@ public sealed class LogActorTests : TestKit
     {
         using SimulatedDisk disk = FolderFixture.Member();
         using NodeFiles files = FolderFixture.Open(disk);
-        Assert.True(files.Reserve.TryTake());
+        Assert.True(files.Reserve.TryTake(files.Reserve.ShareBytes));
         var hold = new LogHold(2, long.MaxValue);
         IActorRef log = Watch(Sys.ActorOf(LogActor.Props(files, TimeSpan.FromMinutes(1), () => hold)));
         log.Tell(Append(1, firstIndex: 2), TestActor);

@@ -50,7 +50,7 @@ public sealed class LogWriterTests
         using SegmentedLog log = SegmentedLog.Open(
             disk, "/log", new LogOptions { OwnerId = 1, SegmentBytes = SegmentBytes, MaximumEntryBytes = 8 << 10 });
         using var reserve = new SpaceReserve(disk, "/", SegmentBytes);
-        Assert.True(reserve.TryTake());
+        Assert.True(reserve.TryTake(SegmentBytes));
         var writer = new LogWriter(log, hasReserve ? reserve : null);
         Fill(writer);
         disk.CapacityBytes = disk.UsedBytes;

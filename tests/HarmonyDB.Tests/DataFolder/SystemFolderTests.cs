@@ -1,3 +1,4 @@
+using System.IO.Enumeration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Testing;
@@ -33,6 +34,44 @@ public sealed class SystemFolderTests : IDisposable
 
         using NodeFiles again = Open(Data);
         Assert.Equal(birthId, again.Identity.BirthId);
+    }
+
+    [Fact]
+    public void Open_OwnFolder_HidesEachOfItsFilesFromGit()
+    {
+        // As a crash can leave it.
+        string path = _folder.Write("data/.gitignore", "");
+
+        Open(Data).Dispose();
+
+        bool IsIgnored(string name) =>
+            File.ReadLines(path).Any(line => FileSystemName.MatchesSimpleExpression(line, $"/{name}"));
+        Assert.All(Directory.GetFileSystemEntries(Data), file => Assert.True(IsIgnored(Path.GetFileName(file))));
+        Assert.False(IsIgnored("Program.cs"));
+    }
+
+    [Theory]
+    [InlineData("Program.cs", null)]
+    [InlineData(".git/HEAD", null)]
+    [InlineData(".gitignore", "mine")]
+    public void Open_FolderOfTheUser_LeavesGitAlone(string name, string? expected)
+    {
+        _folder.Write($"data/{name}", "mine");
+
+        Open(Data).Dispose();
+
+        string path = Path.Combine(Data, ".gitignore");
+        Assert.Equal(expected, File.Exists(path) ? File.ReadAllText(path) : null);
+    }
+
+    [Fact]
+    public void Restore_FolderWithOnlyAGitIgnore_CountsAsEmpty()
+    {
+        string path = _folder.Write("data/.gitignore", "mine");
+
+        new RestoreTarget(new SystemDisk(), Data).Dispose();
+
+        Assert.Equal("mine", File.ReadAllText(path));
     }
 
     [Fact]

@@ -18,6 +18,34 @@ public sealed class DiskFullEndToEndTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [SkippableFact(Timeout = TestTimeoutMilliseconds)]
+    public async Task SmallReserve_AnotherProgramFillsTheDisk_CompactionStillCommits()
+    {
+        using SmallDisk disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 64)
+            ?? throw new SkipException(SmallDisk.Requirement);
+        EmbeddedNode node = await EmbeddedNode.StartAsync(TestSettings.Parse($$"""
+            harmony {
+              data-dir = {{HoconPath.Quote(_folder.File("data"))}}
+              cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
+            }
+            """));
+        await node.PutAsync("first", "1");
+        long freeBytes = new DriveInfo(_folder.FullPath).AvailableFreeSpace;
+        await File.WriteAllBytesAsync(_folder.File("ballast"), new byte[freeBytes - (256 << 10)]);
+
+        string largest = new('v', 1_500_000);
+        int written = await FillAsync(node, largest);
+        DeleteRangeResult deleted = await node.Database.DeleteRangeAsync(new DeleteRangeRequest(Bytes("first")));
+        await node.Database.CompactAsync(new CompactRequest(deleted.Header.Revision));
+        await CheckAsync(node, written, largest);
+
+        File.Delete(_folder.File("ballast"));
+        await Poll.UntilAsync("it has space", async () => !(await node.Database.StatusAsync()).IsDiskFull);
+        await node.PutAsync("again", "written");
+        Assert.False((await node.StopAsync()).Failed);
+        Assert.InRange(freeBytes >> 20, 48, 64);
+    }
+
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
     public async Task W5_W22_Node_FileSystemFills_RefusesWritesReadsOnRestartsAndRecoversByItself()
     {
         using SmallDisk? disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 64);

@@ -122,7 +122,7 @@ internal sealed class StartupRecovery
         var options = new LogOptions
         {
             OwnerId = StoredIdentity.LogOwnerOf(identity.BirthId),
-            SegmentBytes = (int)_settings.LogSegmentBytes,
+            SegmentBytes = (int)SegmentSizes.Of(_settings).MinBytes,
             MaximumEntryBytes = LimitSettings.RequestBytesLargest + LimitSettings.RequestOverheadBytes,
             Progress = progress.Report,
         };

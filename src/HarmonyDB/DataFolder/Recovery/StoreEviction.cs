@@ -17,9 +17,10 @@ internal static class StoreEviction
         StoreSpace store = files.MeasureSpace();
         long capacity = store.CapacityBytes + files.Reserve.HeldBytes;
 
-        // A snapshot takes 1.1 times its size, beside the reserve and a log segment.
+        // A snapshot takes 1.1 times its size, beside the reserve and a log segment, which grow with it.
         // A log from entry 1 would be replayed instead.
-        long forSnapshot = capacity + files.Log.LengthBytes - ((SpaceReserve.Shares + 1) * files.Reserve.ShareBytes);
+        long allocated = (SpaceReserve.Shares + 1) * files.SegmentSizes.MaxBytes;
+        long forSnapshot = capacity + files.Log.LengthBytes - allocated;
         return new DiskMeasure(
             store.UsedBytes,
             capacity - store.UsedBytes,

@@ -61,6 +61,7 @@ internal sealed class RestoreTarget : IDisposable
         IdentityFile.Write(_disk, _directory, identity);
         _isMarked = false;
         _created.Clear();
+        GitIgnoreFile.Add(_disk, _directory);
     }
 
     /// <inheritdoc/>
@@ -85,6 +86,9 @@ internal sealed class RestoreTarget : IDisposable
     {
         string[] allowed = File.Exists(SnapshotFile.UnfinishedPath(_directory)) ? [.. ContentNames, MarkName, LockName]
             : isLocked ? [LockName] : [];
+
+        // "rm -r data/*" leaves this file.
+        allowed = [.. allowed, GitIgnoreFile.Name];
         if (Directory.Exists(_directory)
             && Directory.EnumerateFileSystemEntries(_directory).Any(path => !allowed.Contains(Path.GetFileName(path))))
         {
