@@ -68,6 +68,8 @@ const string Usage = """
                 --seconds N (3) per measurement  --rounds N (9)  --events N (100000) for recovery and bytes
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
                 --peer postgres|none (postgres)  --warm-up N (75) seconds at most  --dir DIR (temporary)  --check
+      guest     a new node's disk space, and a host's time to its first event against Akka.Persistence.Sql on SQLite
+                --rounds N (31)  --dir DIR (temporary)  --check
       journal-large
                 one node with a million streams and a store of ten times its memory: bytes written and read, restart,
                 backup and a new member. Needs twice --mib of disk space, and root for the memory limit
@@ -208,6 +210,9 @@ try
             StopGracefully();
             return await new JournalBenchmark(arguments, only, network, stopping.Token)
                 .RunAsync(args.Contains(Check));
+        case GuestBenchmark.Verb:
+            StopGracefully();
+            return await new GuestBenchmark(arguments, stopping.Token).RunAsync(args.Contains(Check));
         case LargeJournalBenchmark.Verb:
             StopGracefully();
             using (var large = new LargeJournalBenchmark(arguments, network, stopping.Token))
