@@ -64,11 +64,15 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
     {
         _isProbing = false;
         (Connectivity view, DowningStage stage) = Observe();
-        IReadOnlyList<string> downed = DowningDecision.Decide(view, result.Voters, stage);
+        (IReadOnlyList<string> downed, string reason) = DowningDecision.Decide(view, result.Voters, stage);
         if (downed.Count > 0)
         {
             _log.Warning(
-                result.Failure, "The split brain resolver downs {0}. {1}", List(downed), Describe(view, result.Voters));
+                result.Failure,
+                "The split brain resolver downs {0}, because {1}. {2}",
+                List(downed),
+                reason,
+                Describe(view, result.Voters));
             var nodes = _cluster.State.Members.Select(node => node.Address).ToLookup(ClusterReader.AddressOf);
             foreach (Address node in downed.SelectMany(address => nodes[address]))
             {
@@ -79,7 +83,8 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
         {
             _hasWarned = true;
             _log.Warning(
-                "The split brain resolver cannot down a node without risking the quorum. Repair the network. {0}",
+                "The split brain resolver cannot down a node without risking the quorum: {0}. Repair the network. {1}",
+                reason,
                 Describe(view, result.Voters));
         }
     }

@@ -5,63 +5,12 @@ namespace HarmonyDB.Coordination;
 /// <summary>Decides whom a node downs, so that the rest is fully connected and has a Raft quorum. Pure.</summary>
 internal static class DowningDecision
 {
-    /// <summary>The nodes to down now, this node last; none if it has to wait.</summary>
+    /// <summary>The nodes to down now, and the rule that says so.</summary>
     /// <param name="view">This node's view of Akka.Cluster.</param>
     /// <param name="voters">What this node, or a member that it reaches, knows; null for nothing.</param>
     /// <param name="stage">How long the view has lasted.</param>
-    public static IReadOnlyList<string> Decide(Connectivity view, VoterSets? voters, DowningStage stage)
-    {
-        bool leads = voters is { IsConfirmed: true } && voters.Leader == view.Self;
-        if (stage == DowningStage.Waiting || (stage == DowningStage.LeaderDecides && !leads))
-        {
-            return [];
-        }
-
-        // While the views change they differ, so only one node may act on its own.
-        if (stage == DowningStage.Unstable && voters is { IsConfirmed: true })
-        {
-            return leads && Survivors(view, voters) is { } kept ? SelfLast(view, view.Nodes.Except(kept)) : [];
-        }
-
-        // This node may only lag. Its leader will decide, or down itself.
-        string[] heard = [.. view.Nodes.Except(view.Unheard)];
-        if (stage != DowningStage.Unstable && voters is { IsConfirmed: false } && voters.Leader != view.Self
-            && heard.Contains(voters.Leader))
-        {
-            return [];
-        }
-
-        // If these ended one by one, each would restart and join the others again, and none would ever become Up.
-        if (voters is not { IsConfirmed: true } && heard.All(view.Joining.Contains))
-        {
-            return SelfLast(view, heard);
-        }
-
-        string[] side = [.. view.Side];
-        if (voters?.HaveQuorumIn(side) == false)
-        {
-            // Nodes of release 0.3.0 wait for another node of their side to down them. But if a node of this side is
-            // marked, the split is not clean, and its neighbours may belong to the quorum.
-            bool isClean = stage != DowningStage.Unstable && !view.Unreachable.Overlaps(side);
-            return isClean ? SelfLast(view, side) : [view.Self];
-        }
-
-        if (voters is not { IsConfirmed: true })
-        {
-            return [view.Self];
-        }
-
-        // Without a fully connected quorum, any downing that lets Akka.Cluster converge would stop the database.
-        if (Survivors(view, voters) is not { } survivors)
-        {
-            return [];
-        }
-
-        return !leads && !survivors.Contains(view.Self) ? [view.Self]
-            : leads || voters.HaveQuorumIn(survivors.Except(view.Unheard))
-                ? SelfLast(view, view.Nodes.Except(survivors))
-                : [];
-    }
+    public static Downing Decide(Connectivity view, VoterSets? voters, DowningStage stage) =>
+        new Rules(view, voters, stage).Decide();
 
     // The quorum is chosen by what all nodes know alike, so that none of them downs a part of it.
     private static HashSet<string>? Survivors(Connectivity view, VoterSets voters)
@@ -104,6 +53,101 @@ internal static class DowningDecision
         return subsets;
     }
 
-    private static string[] SelfLast(Connectivity view, IEnumerable<string> nodes) =>
-        [.. nodes.OrderBy(node => node == view.Self)];
+    // The first rule that applies decides.
+    private sealed class Rules(Connectivity view, VoterSets? voters, DowningStage stage)
+    {
+        private bool ReachesQuorum => voters is { IsConfirmed: true };
+
+        private bool Leads => ReachesQuorum && voters!.Leader == view.Self;
+
+        private bool IsUnstable => stage == DowningStage.Unstable;
+
+        private IEnumerable<string> Heard => view.Nodes.Except(view.Unheard);
+
+        // Null without a fully connected quorum. Only for a node that reaches a quorum.
+        private HashSet<string>? Kept => field ??= Survivors(view, voters!);
+
+        public Downing Decide() =>
+            WaitForOwnTurn()
+            ?? OnlyLeaderActsWhileUnstable()
+            ?? LaggingNodeWaitsForLeader()
+            ?? JoiningNodesEndTogether()
+            ?? MinorityEnds()
+            ?? NodeWithoutQuorumEnds()
+            ?? WaitWithoutConnectedQuorum()
+            ?? CutOffFollowerEnds()
+            ?? FollowerWaitsToHearQuorum()
+            ?? KeepConnectedQuorum();
+
+        private static Downing Wait(string reason) => new([], reason);
+
+        private Downing? WaitForOwnTurn() =>
+            stage == DowningStage.Waiting || (stage == DowningStage.LeaderDecides && !Leads)
+                ? Wait("it is not yet this node's turn")
+                : null;
+
+        // While the views change they differ, so only one node may act on its own.
+        private Downing? OnlyLeaderActsWhileUnstable()
+        {
+            if (!IsUnstable || !ReachesQuorum)
+            {
+                return null;
+            }
+
+            return Leads
+                ? WaitWithoutConnectedQuorum() ?? KeepConnectedQuorum()
+                : Wait("only the leader decides while reachability keeps changing");
+        }
+
+        // This node may only lag. Its leader will decide, or down itself.
+        private Downing? LaggingNodeWaitsForLeader() =>
+            !IsUnstable && voters is { IsConfirmed: false, Leader: var leader } && leader != view.Self
+                && Heard.Contains(leader)
+                ? Wait("this node still hears its leader, which decides")
+                : null;
+
+        // If these ended one by one, each would restart and join the others again, and none would ever become Up.
+        private Downing? JoiningNodesEndTogether() => !ReachesQuorum && Heard.All(view.Joining.Contains)
+            ? Down(Heard, "this side has no quorum and no node that is Up")
+            : null;
+
+        private Downing? MinorityEnds()
+        {
+            string[] side = [.. view.Side];
+            if (voters is null || voters.HaveQuorumIn(side))
+            {
+                return null;
+            }
+
+            // Nodes of release 0.3.0 wait for another node of their side to down them. But if a node of this side is
+            // marked, the split is not clean, and its neighbours may belong to the quorum.
+            bool isClean = !IsUnstable && !view.Unreachable.Overlaps(side);
+            return Down(isClean ? side : [view.Self], "this side has no majority of the voters");
+        }
+
+        private Downing? NodeWithoutQuorumEnds() =>
+            ReachesQuorum ? null : Down([view.Self], "no quorum has responded to this node");
+
+        // Any downing that lets Akka.Cluster converge would stop the database.
+        private Downing? WaitWithoutConnectedQuorum() => Kept is null ? Wait("no quorum is fully connected") : null;
+
+        private Downing? CutOffFollowerEnds() => !Leads && !Kept!.Contains(view.Self)
+            ? Down([view.Self], "this node is cut off from a node that remains")
+            : null;
+
+        private Downing? FollowerWaitsToHearQuorum() => !Leads && !voters!.HaveQuorumIn(Kept!.Except(view.Unheard))
+            ? Wait("this node does not hear the quorum that would remain")
+            : null;
+
+        private Downing KeepConnectedQuorum() =>
+            Down(view.Nodes.Except(Kept!), "the nodes that remain are fully connected and have the quorum");
+
+        private Downing Down(IEnumerable<string> nodes, string reason) =>
+            new([.. nodes.OrderBy(node => node == view.Self)], reason);
+    }
 }
+
+/// <summary>A decision of the split brain resolver.</summary>
+/// <param name="Nodes">The nodes to down now, this node last; none if it has to wait.</param>
+/// <param name="Reason">The rule that has decided, as the end of a sentence.</param>
+internal sealed record Downing(IReadOnlyList<string> Nodes, string Reason);

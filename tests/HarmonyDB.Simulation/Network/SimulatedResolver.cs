@@ -50,7 +50,7 @@ internal sealed class SimulatedResolver(ClusterSimulation simulation, SimulatedN
         _askedAt = null;
         HasDecidedWithoutConfiguration |= node.View.Configuration is null;
         var voters = VoterSets.Of((witness ?? node).View, isConfirmed: witness is not null);
-        IReadOnlyList<string> downed = DowningDecision.Decide(view, voters, stage);
+        IReadOnlyList<string> downed = DowningDecision.Decide(view, voters, stage).Nodes;
         if (downed.Count > 0)
         {
             simulation.Note(node.Number, $"downs {string.Join(' ', downed)}: {stage}, confirmed by {witness?.Address}");

@@ -72,6 +72,20 @@ public sealed class DowningDecisionTests
         Assert.Equal(downed, Decide(
             View(self, "abc", "bc cb"), Voters("abc") with { IsConfirmed = isConfirmed }, DowningStage.Unstable));
 
+    [Theory]
+    [InlineData("a", "bc cb", true, "the nodes that remain are fully connected and have the quorum")]
+    [InlineData("c", "bc cb", true, "this node is cut off from a node that remains")]
+    [InlineData("c", "ca cb", false, "this side has no majority of the voters")]
+    [InlineData("a", "ab ba", false, "no quorum has responded to this node")]
+    [InlineData("b", "bc", false, "this node still hears its leader, which decides")]
+    [InlineData("a", "ab bc ca", true, "no quorum is fully connected")]
+    public void Decision_NamesItsRule(string self, string marks, bool isConfirmed, string reason)
+    {
+        VoterSets voters = Voters("abc") with { IsConfirmed = isConfirmed };
+
+        Assert.Equal(reason, DowningDecision.Decide(View(self, "abc", marks), voters, DowningStage.AllDecide).Reason);
+    }
+
     [Fact]
     public void Timer_RestartsWhenReachabilityChanges_ButNotWhenANodeIsDowned()
     {
@@ -148,7 +162,7 @@ public sealed class DowningDecisionTests
                 Leader = leader ?? "",
                 Silent = [.. nodes.Except(following)],
             };
-            return DowningDecision.Decide(view, voters, DowningStage.AllDecide);
+            return DowningDecision.Decide(view, voters, DowningStage.AllDecide).Nodes;
         }))];
 
         bool canResolve = Enumerable.Range(0, 1 << nodes.Length)
@@ -174,7 +188,7 @@ public sealed class DowningDecisionTests
         new([.. sets.Split(' ').Select(Letters)]) { IsConfirmed = true, Leader = "a" };
 
     private static string Decide(Connectivity view, VoterSets? voters, DowningStage stage = DowningStage.AllDecide) =>
-        string.Concat(DowningDecision.Decide(view, voters, stage));
+        string.Concat(DowningDecision.Decide(view, voters, stage).Nodes);
 
     private static DowningTimer Timer(int unstableSeconds) =>
         new(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(unstableSeconds), TimeSpan.FromSeconds(4));

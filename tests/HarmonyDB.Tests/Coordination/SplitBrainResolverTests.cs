@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Cluster;
 using Akka.Coordination;
 using HarmonyDB.Client;
@@ -25,12 +26,21 @@ public sealed class SplitBrainResolverTests
     public async Task LinkBetweenFollowersBreaks_OneIsDowned_AndRejoinsAfterARestart()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(Three with { Spares = 1 });
-        TestNode[] followers = [.. cluster.Nodes.Take(3).Except([await cluster.LeaderAsync()])];
+        TestNode leader = await cluster.LeaderAsync();
+        TestNode[] followers = [.. cluster.Nodes.Take(3).Except([leader])];
+        using var warnings = Inbox.Create(leader.System);
+        foreach (TestNode node in cluster.Nodes)
+        {
+            node.System.EventStream.Subscribe(warnings.Receiver, typeof(Akka.Event.Warning));
+        }
 
         cluster.CutLink(followers[0].Name, followers[1].Name);
 
         TestNode downed = Assert.Single(cluster.Nodes.Except(await cluster.SettleAsync()));
         Assert.Contains(downed, followers);
+        object logged = warnings.ReceiveWhere(
+            warning => $"{warning}".Contains("resolver downs", StringComparison.Ordinal), TimeSpan.FromSeconds(50));
+        Assert.Matches("because (the nodes that remain|this node is cut off)", $"{logged}");
         await cluster["n4"].Database.PutAsync(Key, Key);
 
         cluster.Heal();
