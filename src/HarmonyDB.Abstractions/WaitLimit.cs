@@ -2,15 +2,15 @@ using System.Diagnostics;
 
 namespace HarmonyDB.Client;
 
-/// <summary>Counts the transient failures in a row of one long read, and limits how long they may last.</summary>
+/// <summary>Counts the transient failures in a row of one request, and limits how long they may last.</summary>
 /// <remarks>Not thread-safe.</remarks>
-/// <param name="limit">Counted from the first failure in a row; null for a read that waits out any outage.</param>
+/// <param name="limit">Counted from the first failure in a row; null for a request that waits out any outage.</param>
 internal sealed class WaitLimit(TimeSpan? limit)
 {
     private int _failures;
     private long _firstFailure;
 
-    /// <summary>Whether the read may be tried again.</summary>
+    /// <summary>Whether the request may be tried again.</summary>
     public bool HasTime => limit is null || _failures == 0 || Stopwatch.GetElapsedTime(_firstFailure) < limit;
 
     /// <summary>Counts a failure, and returns the pause before the next attempt.</summary>
@@ -20,6 +20,6 @@ internal sealed class WaitLimit(TimeSpan? limit)
         return Backoff.After(++_failures);
     }
 
-    /// <summary>Notes that the read has made progress.</summary>
+    /// <summary>Notes that the request has made progress.</summary>
     public void Reset() => _failures = 0;
 }

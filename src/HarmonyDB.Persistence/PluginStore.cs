@@ -95,6 +95,7 @@ internal sealed class PluginStore
                         + "quorum and free space, or set the plugin's circuit-breaker.call-timeout.");
                 }
 
+                // Not a RetryLoop, which would add a state machine to every write.
                 for (int attempt = 1; ; attempt++)
                 {
                     CancellationToken abandoned = _abandoned.Token;
@@ -109,9 +110,9 @@ internal sealed class PluginStore
                             "The node is shutting down, and the database has no quorum. A write that was in progress "
                             + "may or may not have happened.");
                     }
-                    catch (HarmonyException e) when (e.IsTransient && _deadline.HasTime(started))
+                    catch (HarmonyException e) when (RetryLoop.MayRepeat(e) && _deadline.HasTime(started))
                     {
-                        await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
+                        await PauseAsync(Backoff.After(attempt), cancellationToken).ConfigureAwait(false);
                     }
                 }
             }
@@ -168,27 +169,14 @@ internal sealed class PluginStore
     {
         IFencedStreams streams = Streams;
         long started = _deadline.Start();
-        for (int attempt = 1; ; attempt++)
+        var retry = new RetryLoop { While = _ => isLive || _deadline.HasTime(started), Pause = PauseAsync };
+        (IAsyncEnumerator<T> items, bool hasItem) = await retry.BeginReadAsync(
+                () => query(streams, cancellationToken).GetAsyncEnumerator(cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable disposal = items.ConfigureAwait(false);
+        for (; hasItem; hasItem = await items.MoveNextAsync().ConfigureAwait(false))
         {
-            IAsyncEnumerator<T> items = query(streams, cancellationToken).GetAsyncEnumerator(cancellationToken);
-            await using ConfiguredAsyncDisposable disposal = items.ConfigureAwait(false);
-            bool hasItem;
-            try
-            {
-                hasItem = await items.MoveNextAsync().ConfigureAwait(false);
-            }
-            catch (HarmonyException e) when (e.IsTransient && (isLive || _deadline.HasTime(started)))
-            {
-                await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
-                continue;
-            }
-
-            for (; hasItem; hasItem = await items.MoveNextAsync().ConfigureAwait(false))
-            {
-                yield return items.Current;
-            }
-
-            yield break;
+            yield return items.Current;
         }
     }
 
@@ -259,9 +247,9 @@ internal sealed class PluginStore
         }
     }
 
-    private Task PauseAsync(int attempt, CancellationToken cancellationToken)
+    private Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken)
     {
         Telemetry.CountRetry();
-        return Task.Delay(Backoff.After(attempt), cancellationToken);
+        return Task.Delay(pause, cancellationToken);
     }
 }

@@ -10,7 +10,7 @@ namespace HarmonyDB.AspNetCore;
 internal sealed class KeyRepository(Lazy<IHarmonyDb> database, string prefix) : IDeletableXmlRepository
 {
     // Covers the start of a cluster or a failover. A longer wait would delay the host's start, which reads the keys.
-    private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(5);
+    private static readonly RetryLoop Retry = new() { MaxTime = TimeSpan.FromSeconds(5) };
 
     private readonly byte[] _prefix = Encoding.UTF8.GetBytes(prefix);
 
@@ -42,21 +42,8 @@ internal sealed class KeyRepository(Lazy<IHarmonyDb> database, string prefix) : 
             .Where((response, index) => index == 0 || response.Events.Count > 0);
 
     // The interface is synchronous. Every request here is safe to repeat.
-    private static T Run<T>(Func<Task<T>> request) => Blocking.Wait(Task.Run(async () =>
-    {
-        var limit = new WaitLimit(RetryTime);
-        while (true)
-        {
-            try
-            {
-                return await request().ConfigureAwait(false);
-            }
-            catch (HarmonyException e) when ((e.IsTransient || e.MayHaveHappened) && limit.HasTime)
-            {
-                await Task.Delay(limit.NextPause()).ConfigureAwait(false);
-            }
-        }
-    }));
+    private static T Run<T>(Func<Task<T>> request) =>
+        Blocking.Wait(Task.Run(() => Retry.IdempotentAsync(request, CancellationToken.None)));
 
     private static StoredElement Parse(KeyValue stored)
     {

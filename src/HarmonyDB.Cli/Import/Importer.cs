@@ -28,6 +28,7 @@ internal sealed class Importer(
     private const int UnitBytes = 16 << 10;
     private const int MaxUnits = 2048;
 
+    private readonly RetryLoop _retry = new() { MaxAttempts = retry.MaxAttempts, Pause = pause };
     private readonly List<BadLine> _firstBadLines = [];
     private long _badLines;
     private long _written;
@@ -125,33 +126,33 @@ internal sealed class Importer(
 
     private async Task WriteAsync(ImportRecord record, CancellationToken cancellationToken)
     {
-        for (int attempt = 1; ; attempt++)
+        int attempts = 0;
+        try
         {
-            try
+            await _retry.IdempotentAsync(PutAsync, cancellationToken);
+            Interlocked.Increment(ref _written);
+        }
+        catch (Exception exception) when (RequestFailure.Of(exception) is { } failure)
+        {
+            if (failure.Kind != FailureKind.TooLarge)
             {
-                await client.PutAsync(new PutRequest(record.Key, record.Value), cancellationToken);
-                Interlocked.Increment(ref _written);
-                return;
+                string after = attempts == 1 ? "" : $" after {attempts} attempts";
+                string message = $"line {record.LineNumber} could not be written{after}: {failure.Message}";
+                throw new CommandException(failure.ExitCode, message, failure.Remedy, exception);
             }
-            catch (Exception exception) when (RequestFailure.Of(exception) is { } failure)
+
+            string sizes = $"a key of {record.Key.Length} bytes with a value of {record.Value.Length} bytes";
+            Add(new BadLine(record.LineNumber, $"{sizes} exceeds the cluster's limits"));
+        }
+
+        Task<PutResult> PutAsync()
+        {
+            if (++attempts > 1)
             {
-                if (failure.Kind == FailureKind.TooLarge)
-                {
-                    string sizes = $"a key of {record.Key.Length} bytes with a value of {record.Value.Length} bytes";
-                    Add(new BadLine(record.LineNumber, $"{sizes} exceeds the cluster's limits"));
-                    return;
-                }
-
-                if (!failure.IsTransient || attempt >= retry.MaxAttempts)
-                {
-                    string attempts = attempt == 1 ? "" : $" after {attempt} attempts";
-                    string message = $"line {record.LineNumber} could not be written{attempts}: {failure.Message}";
-                    throw new CommandException(failure.ExitCode, message, failure.Remedy, exception);
-                }
-
                 Interlocked.Increment(ref _retries);
-                await pause(Backoff.After(attempt), cancellationToken);
             }
+
+            return client.PutAsync(new PutRequest(record.Key, record.Value), cancellationToken);
         }
     }
 

@@ -73,20 +73,8 @@ internal sealed class WatchReader(IHarmonyDb database) : ICollectionReader
         }
     }
 
-    private static async ValueTask<T> RepeatAsync<T>(Func<ValueTask<T>> read, CancellationToken token)
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            try
-            {
-                return await read().ConfigureAwait(false);
-            }
-            catch (HarmonyException e) when (e.IsTransient)
-            {
-                await Task.Delay(Backoff.After(attempt), token).ConfigureAwait(false);
-            }
-        }
-    }
+    private static ValueTask<T> RepeatAsync<T>(Func<ValueTask<T>> read, CancellationToken token) =>
+        RetryLoop.Unlimited.IdempotentAsync(read, static read => read(), token);
 
     // An outage may end with a restore, whose revisions are different ones.
     private void CheckCluster(ResponseHeader header)

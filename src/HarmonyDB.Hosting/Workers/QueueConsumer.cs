@@ -9,8 +9,7 @@ namespace HarmonyDB.Hosting;
 /// </summary>
 internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFor)
 {
-    private const int MaxRecordAttempts = 3;
-
+    private static readonly RetryLoop RecordRetry = new() { MaxAttempts = 3 };
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
 
     private readonly Lock _counting = new();
@@ -83,20 +82,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     protected abstract void LogError(Exception? cause, string message);
 
     /// <summary>Repeats a write through an outage, until the database stops. It must be safe to repeat.</summary>
-    protected async Task<TResult> PersistAsync<TResult>(Func<Task<TResult>> write)
-    {
-        for (int failures = 1; ; failures++)
-        {
-            try
-            {
-                return await write().ConfigureAwait(false);
-            }
-            catch (HarmonyException e) when (e.IsTransient || e.MayHaveHappened)
-            {
-                await Task.Delay(Backoff.After(failures), queue.Store.Held.Stopping).ConfigureAwait(false);
-            }
-        }
-    }
+    protected Task<TResult> PersistAsync<TResult>(Func<Task<TResult>> write) =>
+        RetryLoop.Unlimited.IdempotentAsync(write, queue.Store.Held.Stopping);
 
     private void OnBuried(QueueRecord item) => LogError(
         null,
@@ -252,19 +239,6 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     }
 
     // It is safe to repeat after an unknown outcome: if the write has committed, the claim is lost.
-    private static async Task RecordAsync(Delivery<T> delivery, Func<Task> write)
-    {
-        for (int attempt = 1; !delivery.IsSettled; attempt++)
-        {
-            try
-            {
-                await write().ConfigureAwait(false);
-                return;
-            }
-            catch (HarmonyException e) when ((e.IsTransient || e.MayHaveHappened) && attempt < MaxRecordAttempts)
-            {
-                await Task.Delay(Backoff.After(attempt)).ConfigureAwait(false);
-            }
-        }
-    }
+    private static Task RecordAsync(Delivery<T> delivery, Func<Task> write) =>
+        RecordRetry.IdempotentAsync(() => delivery.IsSettled ? Task.CompletedTask : write(), CancellationToken.None);
 }

@@ -60,7 +60,7 @@ public sealed class HarmonyProjections(ActorSystem system)
                     .ConfigureAwait(false);
                 return;
             }
-            catch (HarmonyException e) when (e.IsTransient)
+            catch (HarmonyException e) when (RetryLoop.MayRepeat(e))
             {
                 await Task.Delay(Backoff.After(failures), cancellationToken).ConfigureAwait(false);
             }

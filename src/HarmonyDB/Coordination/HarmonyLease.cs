@@ -217,8 +217,7 @@ public sealed class HarmonyLease : Lease
                 {
                     session.End("the database's lease was revoked");
                 }
-                catch (Exception e) when (e is OperationCanceledException
-                    or HarmonyException { MayHaveHappened: true } or HarmonyException { IsTransient: true })
+                catch (Exception e) when (e is OperationCanceledException || RetryLoop.MayRepeat(e))
                 {
                     inDoubt = session ?? inDoubt;
                     if (session is null && e is OperationCanceledException)

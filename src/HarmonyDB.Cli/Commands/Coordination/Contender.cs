@@ -11,6 +11,7 @@ namespace HarmonyDB.Cli.Commands.Coordination;
 /// </summary>
 internal sealed class Contender(IHarmonyDb client, string name, TimeProvider time)
 {
+    private readonly RetryLoop _retry = new() { Pause = (pause, token) => Task.Delay(pause, time, token) };
     private readonly WaiterQueue _queue = new(client);
     private readonly byte[] _name = Encoding.UTF8.GetBytes(name);
 
@@ -85,18 +86,6 @@ internal sealed class Contender(IHarmonyDb client, string name, TimeProvider tim
             : null;
     }
 
-    private async Task<T> RetryAsync<T>(Func<Task<T>> request, CancellationToken cancellationToken)
-    {
-        for (int failures = 1; ; failures++)
-        {
-            try
-            {
-                return await request();
-            }
-            catch (HarmonyException exception) when (exception.IsTransient)
-            {
-                await Task.Delay(Backoff.After(failures), time, cancellationToken);
-            }
-        }
-    }
+    private Task<T> RetryAsync<T>(Func<Task<T>> request, CancellationToken cancellationToken) =>
+        _retry.IdempotentAsync(request, cancellationToken);
 }

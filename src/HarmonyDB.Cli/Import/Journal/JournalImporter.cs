@@ -14,6 +14,12 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
     private const int BatchEvents = 2048;
     private const int WritesAtOnce = 64;
 
+    private readonly RetryLoop _retry = new()
+    {
+        MaxAttempts = RetryPolicy.Default.MaxAttempts,
+        Pause = (pause, token) => Task.Delay(pause, time, token),
+    };
+
     private readonly List<StoredEvent> _batch = [];
     private readonly List<Task> _writes = [];
     private long _position;
@@ -162,18 +168,5 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
         return true;
     });
 
-    private async Task<T> RetryAsync<T>(Func<Task<T>> call)
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            try
-            {
-                return await call();
-            }
-            catch (HarmonyException e) when (e.IsTransient && attempt < RetryPolicy.Default.MaxAttempts)
-            {
-                await Task.Delay(Backoff.After(attempt), time, cancellationToken);
-            }
-        }
-    }
+    private Task<T> RetryAsync<T>(Func<Task<T>> call) => _retry.IdempotentAsync(call, cancellationToken);
 }
