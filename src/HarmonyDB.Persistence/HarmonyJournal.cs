@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using HarmonyDB.Client;
+using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
@@ -11,12 +12,10 @@ namespace HarmonyDB.Persistence;
 public sealed class HarmonyJournal : AsyncWriteJournal
 {
     private readonly PluginStore _store;
+    private readonly CurrentCaller _caller = new(Context.System);
 
     // The base class starts a replay after an await, so its recovery travels with the execution context.
     private readonly AsyncLocal<Recovering?> _recovering = new();
-
-    // The actor whose message is being handled. The base class calls this class before it returns from that message.
-    private RecoveredWriter? _writer;
 
     /// <summary>Creates the journal.</summary>
     /// <param name="config">Its section.</param>
@@ -30,7 +29,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     public override Task<long> ReadHighestSequenceNrAsync(
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
-        RecoveredWriter? writer = _writer;
+        RecoveredWriter? writer = RecoveredWriter.Of(_caller.Find());
         SharedBarrier barrier = _recovering.Value?.Barrier ?? new();
         return _store.CallAsync("read_highest", persistenceId, ReadAsync, cancellationToken);
 
@@ -109,7 +108,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     {
         try
         {
-            var call = new WriteCall(messages, _store, _writer);
+            var call = new WriteCall(messages, _store, RecoveredWriter.Of(_caller.Find()));
             return call.PersistenceId is not { } id ? null : await _store
                 .CallAsync("write", id, streams => call.StoreAsync(streams, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
@@ -127,20 +126,26 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         _store.ChangeAsync(
             "delete",
             persistenceId,
-            _writer,
+            RecoveredWriter.Of(_caller.Find()),
             streams => streams.DeleteAsync(persistenceId, toSequenceNr, cancellationToken),
             cancellationToken);
 
     /// <inheritdoc/>
     protected override bool AroundReceive(Receive receive, object message)
     {
-        _writer = message switch
+        if (message is ReplayMessages recovery)
         {
-            ReplayMessages replay => RecoveredWriter.Recover(replay.PersistentActor, _store, replay.PersistenceId),
-            WriteMessages write => RecoveredWriter.Of(write.PersistentActor),
-            DeleteMessagesTo delete => RecoveredWriter.Of(delete.PersistentActor),
+            RecoveredWriter.Recover(recovery.PersistentActor, _store, recovery.PersistenceId);
+            CheckShardingId(recovery);
+        }
+
+        _caller.Enter(message switch
+        {
+            ReplayMessages replay => replay.PersistentActor ?? ActorRefs.Nobody,
+            WriteMessages write => write.PersistentActor ?? ActorRefs.Nobody,
+            DeleteMessagesTo delete => delete.PersistentActor ?? ActorRefs.Nobody,
             _ => null,
-        };
+        });
         _recovering.Value = message is ReplayMessages { PersistentActor: var actor } ? new(actor, new()) : null;
         try
         {
@@ -149,11 +154,24 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         finally
         {
             _recovering.Value = null;
+            _caller.Exit();
         }
     }
 
     /// <inheritdoc/>
     protected override bool ReceivePluginInternal(object message) => PluginShutdown.Receive(Context, _store, message);
+
+    private static void CheckShardingId(ReplayMessages recovery)
+    {
+        if (ShardingActors.PropsOf(recovery.PersistentActor) is not null
+            && !InternalStreams.Contains(recovery.PersistenceId))
+        {
+            AkkaChanges.Warn(
+                Context.System,
+                "stores Cluster Sharding's state under persistence ids that HarmonyDB does not recognize",
+                $"Projections take the events and deletes of \"{recovery.PersistenceId}\" for the application's.");
+        }
+    }
 
     /// <summary>A recovery, whose replay shares the barrier of the read of its highest sequence number.</summary>
     private sealed record Recovering(IActorRef Actor, SharedBarrier Barrier);

@@ -10,10 +10,8 @@ namespace HarmonyDB.Persistence;
 public sealed class HarmonySnapshotStore : SnapshotStore
 {
     private readonly PluginStore _store;
+    private readonly CurrentCaller _caller = new(Context.System);
     private SnapshotMetadata? _failedSave;
-
-    // The actor whose message is being handled. The base class calls this class before it returns from that message.
-    private IActorRef _sender = ActorRefs.Nobody;
 
     /// <summary>Creates the snapshot store.</summary>
     /// <param name="config">Its section.</param>
@@ -32,7 +30,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
-        IActorRef actor = _sender;
+        IActorRef actor = _caller.Find() ?? ActorRefs.Nobody;
         return _store.CallAsync("load_snapshot", persistenceId, ReadAsync, cancellationToken);
 
         async Task<SelectedSnapshot?> ReadAsync(IFencedStreams streams)
@@ -56,7 +54,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
         await _store.ChangeAsync(
             "save_snapshot",
             metadata.PersistenceId,
-            RecoveredWriter.Of(_sender),
+            RecoveredWriter.Of(_caller.Find()),
             streams => streams.SaveSnapshotAsync(metadata.PersistenceId, stored, cancellationToken),
             cancellationToken).ConfigureAwait(false);
     }
@@ -82,7 +80,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
         _store.ChangeAsync(
             "delete_snapshots",
             persistenceId,
-            RecoveredWriter.Of(_sender),
+            RecoveredWriter.Of(_caller.Find()),
             streams => streams.DeleteSnapshotsAsync(persistenceId, Convert(criteria), cancellationToken),
             cancellationToken);
 
@@ -96,8 +94,15 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     /// <inheritdoc/>
     protected override bool AroundReceive(Receive receive, object message)
     {
-        _sender = Sender ?? ActorRefs.Nobody;
-        return base.AroundReceive(receive, message);
+        _caller.Enter(message is ISnapshotRequest ? Sender ?? ActorRefs.Nobody : null);
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            _caller.Exit();
+        }
     }
 
     private static SnapshotCriteria Convert(SnapshotSelectionCriteria criteria) => new()

@@ -47,21 +47,19 @@ internal sealed class RecoveredWriter
         }
     }
 
-    /// <summary>Starts an incarnation. Null for an actor on another node, which has no stable reference here.</summary>
-    public static RecoveredWriter? Recover(IActorRef actor, PluginStore journal, string persistenceId)
+    /// <summary>Starts an incarnation, unless the actor is on another node and so has no stable reference.</summary>
+    public static void Recover(IActorRef actor, PluginStore journal, string persistenceId)
     {
         if (actor is not IActorRefScope { IsLocal: true })
         {
-            return null;
+            return;
         }
 
         ulong snapshotCluster = Snapshots.Remove(actor, out LoadedSnapshot? loaded)
             && loaded.Database == journal.Database && loaded.PersistenceId == persistenceId
                 ? loaded.ClusterId
                 : 0;
-        var writer = new RecoveredWriter(journal, persistenceId, snapshotCluster);
-        ByActor.AddOrUpdate(actor, writer);
-        return writer;
+        ByActor.AddOrUpdate(actor, new RecoveredWriter(journal, persistenceId, snapshotCluster));
     }
 
     /// <summary>Notes the cluster from which an actor has loaded a snapshot; 0 if it has found none.</summary>

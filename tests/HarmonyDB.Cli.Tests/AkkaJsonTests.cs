@@ -33,6 +33,24 @@ public sealed class AkkaJsonTests
         }
     }
 
+    [Fact]
+    public void AkkasSerializers_HaveTheIdsAndNumbersThatSqlReads()
+    {
+        using var system = ActorSystem.Create("numbers", """
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+            """);
+        var numbers = (Akka.Serialization.SerializerWithStringManifest)system.Serialization.FindSerializerFor(1);
+
+        Assert.Equal(AkkaJson.SerializerId, system.Serialization.FindSerializerFor(new object()).Identifier);
+        Assert.Equal(EventsTable.PrimitiveSerializerId, numbers.Identifier);
+        Assert.Matches("^(I|System.Int32) 01000000$", Stored(1));
+        Assert.Matches("^(L|System.Int64) 0100000000000000$", Stored(1L));
+
+        string Stored(object value) =>
+            $"{AkkaJson.WithoutAssemblies(numbers.Manifest(value))} {Convert.ToHexString(numbers.ToBinary(value))}";
+    }
+
     [Theory]
     [InlineData("""{"$":"I42"}""", "42")]
     [InlineData("""[{"$":"FNaN"},{"$":"Many"},{"$":"I1","b":{}}]""", """["NaN",{"$":"Many"},{"$":"I1","b":{}}]""")]

@@ -37,6 +37,9 @@ internal sealed class TestNodes : IAsyncDisposable
 
     public string Root { get; } = Directory.CreateTempSubdirectory("harmony-persistence-").FullName;
 
+    /// <summary>How many warnings about a changed Akka.NET the test provokes. Any other number fails it.</summary>
+    public int ExpectedAkkaChanges { get; init; }
+
     /// <summary>The index of the member that leads, once all of them agree.</summary>
     public static async Task<int> LeaderAsync(params ActorSystem[] members)
     {
@@ -103,8 +106,11 @@ internal sealed class TestNodes : IAsyncDisposable
         await Task.WhenAll(_hosts
             .Where(host => !host.Services.GetRequiredService<ActorSystem>().WhenTerminated.IsCompleted)
             .Select(host => host.StopAsync()));
+        string[] changes =
+            [.. _hosts.SelectMany(host => AkkaChanges.SeenIn(host.Services.GetRequiredService<ActorSystem>()))];
         _hosts.ForEach(host => host.Dispose());
         Directory.Delete(Root, recursive: true);
+        Assert.True(changes.Length == ExpectedAkkaChanges, $"Changes of Akka.NET: [{string.Join("; ", changes)}]");
     }
 }
 

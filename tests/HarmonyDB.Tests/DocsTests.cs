@@ -37,6 +37,22 @@ public sealed partial class DocsTests
     }
 
     [Fact]
+    public void Assumptions_AboutAkka_NameTestsThatExist()
+    {
+        string tests = string.Concat(Files("tests", "*Tests.cs").Select(Read));
+        string[] named =
+        [
+            .. from row in Read("docs/akka-internals.md").Split('\n')
+               where row.StartsWith("| `", StringComparison.Ordinal)
+               from test in row.Split('|')[^2].Split(',')
+               select test.Trim(' ', '`'),
+        ];
+
+        Assert.NotEmpty(named);
+        Assert.All(named, test => Assert.Contains($" {test}(", tests, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Tutorial_FollowedToItsEnd_GivesTheFilesOfItsSample()
     {
         Dictionary<string, string> written = [];

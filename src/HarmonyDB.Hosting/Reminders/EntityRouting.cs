@@ -11,6 +11,18 @@ internal static class EntityRouting
 
     private static Type Envelope => field ??= Find("ShardingEnvelope");
 
+    /// <summary>Warns if a region hides its extractor. An application's stand-in for a region needs none.</summary>
+    public static void CheckExtractor(ActorSystem system, IActorRef region)
+    {
+        if (ShardingActors.PropsOf(region) is { } props && !props.Arguments.Any(Extractor.IsInstanceOfType))
+        {
+            AkkaChanges.Warn(
+                system,
+                "does not show a shard region's message extractor",
+                "If the shard depends on the message, a reminder can start a second entity in another shard.");
+        }
+    }
+
     /// <summary>The entity that the bare message would reach; null if there is none.</summary>
     public static string? EntityOf(IActorRef? region, object message) =>
         Extract(region, "EntityId", [typeof(object)], [message]);

@@ -65,6 +65,11 @@ internal sealed class ReminderDispatcher(ActorSystem system, HarmonyRemindersOpt
     private async Task<bool> ServeAsync(
         ReminderTarget target, IActorRef receiver, LateReplies lateReplies, CancellationToken stop)
     {
+        if (target.IsRegion)
+        {
+            EntityRouting.CheckExtractor(system, receiver);
+        }
+
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop);
         using var abort = new CancellationTokenSource();
         Task terminated = receiver.WatchAsync(leave.Token);

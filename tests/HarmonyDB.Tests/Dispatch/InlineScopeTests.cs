@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Actor.Dsl;
 using Akka.Dispatch;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Dispatch;
@@ -33,6 +34,26 @@ public sealed class InlineScopeTests : TestKit
             ExpectMsg(Thread.CurrentThread, Patience);
         },
         Patience);
+
+    [Fact]
+    public void Actor_OpensAScope_OnlyWithAnEmptyMailbox()
+    {
+        IActorRef actor = Sys.ActorOf(dsl => dsl.Receive<string>((message, context) =>
+        {
+            if (message == "first")
+            {
+                context.Self.Tell("last");
+            }
+
+            using InlineScope scope = InlineScope.OpenIfIdle(context);
+            TestActor.Tell(InlineScope.IsOpen);
+        }));
+
+        actor.Tell("first");
+
+        Assert.False(ExpectMsg<bool>(Patience));
+        Assert.True(ExpectMsg<bool>(Patience));
+    }
 
     [Fact]
     public void DispatcherThatMayBlock_KeepsItsThread_AndClaimsNoOther()

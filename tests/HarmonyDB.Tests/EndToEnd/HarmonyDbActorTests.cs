@@ -103,6 +103,22 @@ public sealed class HarmonyDbActorTests : TestKit
         Assert.True((await _requests.Ask<WatchResponse>(new WatchRequest(Bytes("a")), RemainingOrDefault)).IsCreated);
 
     [Fact]
+    public async Task Watch_ByAsk_EndsAfterItsResponse()
+    {
+        TestProbe asked = CreateTestProbe();
+        Task<WatchResponse> reply = asked.Ref.Ask<WatchResponse>("watch", RemainingOrDefault);
+        await asked.ExpectMsgAsync("watch");
+        var response = new WatchResponse(new ResponseHeader(1, 1, 1, 1), []);
+
+        IActorRef subscription =
+            Sys.ActorOf(WatchSubscriptionActor.Props(_ => AsyncEnumerable.Repeat(response, 2), asked.LastSender));
+
+        Assert.Equal(1, (await reply).Header.Revision);
+        await WatchAsync(subscription);
+        await ExpectTerminatedAsync(subscription);
+    }
+
+    [Fact]
     public void Watch_ThatFails_SaysWhy()
     {
         _requests.Tell(new WatchRequest(default), TestActor);

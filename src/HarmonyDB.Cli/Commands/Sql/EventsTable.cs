@@ -15,8 +15,8 @@ internal sealed record EventsTable(SqlSource Source, Task<JournalStatistics> End
     "events",
     "position INTEGER, stream TEXT, sequence_number INTEGER, time TEXT, type TEXT, tags TEXT, value")
 {
-    // Akka.Remote's serializer of string, int and long.
-    private const int PrimitiveSerializerId = 17;
+    /// <summary>Akka.Remote's serializer of string, int and long.</summary>
+    public const int PrimitiveSerializerId = 17;
 
     private bool _hasOtherSerializers;
 
