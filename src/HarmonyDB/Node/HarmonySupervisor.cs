@@ -43,7 +43,8 @@ internal sealed class HarmonySupervisor : ReceiveActor
             }
             else if (_rebuildCause is null)
             {
-                Fail($"{terminated.ActorRef.Path.Name} stopped: {_failure?.Message ?? "without an error"}");
+                string cause = _failure is null ? "without an error" : TextOf(_failure);
+                Fail($"{terminated.ActorRef.Path.Name} stopped: {cause}");
             }
             else if (!_isReopening && !Context.GetChildren().Any())
             {
@@ -106,7 +107,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
     // failure.
     /// <inheritdoc/>
     protected override void PostStop() => _parts.Stopped(_failure is not null && !_failed
-        ? new NodeStopReason($"A child actor failed while the node was stopping: {_failure.Message}", true, _failure)
+        ? new NodeStopReason($"A child actor failed while the node was stopping: {TextOf(_failure)}", true, _failure)
         : new NodeStopReason(_reason, _failed, _failure));
 
     private void Failed(PartFailed failed)
@@ -146,10 +147,25 @@ internal sealed class HarmonySupervisor : ReceiveActor
     {
         string reason = TextOf(_rebuildCause!);
         (_rebuildCause, _failure) = (null, failure);
-        Fail($"{reason} The store could not be rebuilt: {failure.Message}");
+        Fail($"{reason} The store could not be rebuilt: {TextOf(failure)}");
     }
 
-    private static string TextOf(PartFailed failed) => $"{failed.Reason}: {failed.Failure.Message}";
+    private static string TextOf(PartFailed failed) => $"{failed.Reason}: {TextOf(failed.Failure)}";
+
+    // The stop reason may be all that an operator sees, and often only an inner exception names the file and the error.
+    private static string TextOf(Exception failure)
+    {
+        string text = failure.Message;
+        for (Exception? cause = failure.InnerException; cause is not null; cause = cause.InnerException)
+        {
+            if (cause is not AggregateException && !text.Contains(cause.Message, StringComparison.Ordinal))
+            {
+                text = $"{text} {cause.Message}";
+            }
+        }
+
+        return text;
+    }
 
     private void Fail(string reason)
     {

@@ -36,6 +36,18 @@ public sealed class HarmonySupervisorTests : TestKit
     }
 
     [Fact]
+    public void PartFailsWithAWrappedError_TheReasonNamesTheCause()
+    {
+        var cause = new IOException("Writing store.hdb failed: No data available.");
+        Sys.ActorSelection(Start().Path / "storage")
+            .Tell(new InvalidOperationException("The checkpoint failed.", new AggregateException(cause)));
+
+        Assert.Equal(
+            "storage stopped: The checkpoint failed. Writing store.hdb failed: No data available.",
+            ((NodeStopReason)FishForMessage(m => m is NodeStopReason)).Reason);
+    }
+
+    [Fact]
     public void Stop_NothingFailed_TheNodeHasNotFailed()
     {
         Start().Tell(new StopParts());
@@ -201,6 +213,7 @@ public sealed class HarmonySupervisorTests : TestKit
             made();
             Receive<string>(
                 text => text == Fail, _ => throw new InvalidDataException("It came upon something that cannot be."));
+            Receive<Exception>(failure => throw failure);
             Receive<ManualResetEventSlim>(gate =>
             {
                 Sender.Tell("waiting");
