@@ -127,11 +127,54 @@ public sealed class ContentionTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Turn_ServesTheCallsThatWaitedForIt_AndThenTheNextProcess()
+    {
+        var plain = new HarmonyCollections(_link.Database);
+        Turn ahead = await TakeTurnAsync();
+        Task<int>[] early = [IncrementAsync(plain), IncrementAsync(plain)];
+        await Poll.UntilAsync("the early calls are in line", async () => await TicketsAsync() == 2);
+        Task<int> rival = IncrementAsync(new HarmonyCollections(shared.Cluster.Members[1].Database));
+        await Poll.UntilAsync("the rival is in line", async () => await TicketsAsync() == 3);
+        Task<int>? late = null;
+        _link.BeforeWrite = _ =>
+        {
+            late ??= IncrementAsync(plain);
+            return Task.CompletedTask;
+        };
+
+        await ahead.EndAsync();
+
+        int[] results = await Task.WhenAll([.. early, rival]);
+        Assert.Equal([1, 2, 3], results);
+        Assert.Equal(4, await late!);
+        await Poll.UntilAsync("no ticket is left", async () => await TicketsAsync() == 0);
+    }
+
+    [Fact]
+    public async Task Turn_KeptForACallThatIsCancelled_Ends()
+    {
+        var plain = new HarmonyCollections(_link.Database);
+        using var cancel = new CancellationTokenSource();
+        Turn ahead = await TakeTurnAsync();
+        Task<int> first = IncrementAsync(plain);
+        Task second = plain.Open(_numbers).TryUpdateAsync(1, _ => -1, cancel.Token).AsTask();
+        await Poll.UntilAsync("the calls are in line", async () => await TicketsAsync() == 2);
+        _link.BeforeWrite = async _ =>
+        {
+            await cancel.CancelAsync();
+            await second.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        };
+
+        await ahead.EndAsync();
+
+        Assert.Equal((1, true), (await first, second.IsCanceled));
+        await Poll.UntilAsync("no ticket is left", async () => await TicketsAsync() == 0);
+    }
+
+    [Fact]
     public async Task AbandonedTicket_IsRemovedByTheNextWriter()
     {
-        var keys = new CollectionKeys(CollectionKeys.Root, _numbers.Name);
-        await new Turn(shared.Database, [Turn.LineOf(keys.Entry(KeyEncoding.Encode(1)), keys.Lines)])
-            .WaitAsync(TimeSpan.FromMinutes(1), default);
+        await TakeTurnAsync();
         Assert.Equal(1, await TicketsAsync());
 
         Assert.Equal((1, 0), (await IncrementAsync(Collections), await TicketsAsync()));
@@ -158,6 +201,14 @@ public sealed class ContentionTests(SharedCluster shared)
         collections.Open(_numbers).AddOrUpdateAsync(1, 1, (_, old) => old + 1).AsTask();
 
     private async Task<int> TicketsAsync() => (await shared.KeysAsync(_numbers.Name, "w/")).Count;
+
+    private async Task<Turn> TakeTurnAsync()
+    {
+        var keys = new CollectionKeys(CollectionKeys.Root, _numbers.Name);
+        var turn = new Turn(shared.Database, [Turn.LineOf(keys.Entry(KeyEncoding.Encode(1)), keys.Lines)]);
+        await turn.WaitAsync(TimeSpan.FromMinutes(1), default);
+        return turn;
+    }
 
     // Starts a call, and holds its first write until the result is completed.
     private async Task<TaskCompletionSource> HoldAsync(Func<Task> call)

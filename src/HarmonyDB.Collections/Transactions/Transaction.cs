@@ -49,6 +49,12 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>The waiting lines of the first keys that it has read and then written.</summary>
     public IReadOnlyList<KeyRange> Lines { get; private set; } = [];
 
+    /// <summary>The turn in which this attempt runs; null for none.</summary>
+    public Turn? Turn { get; init; }
+
+    /// <summary>Whether a successful commit leaves that turn open. Its caller must then end it.</summary>
+    public bool KeepsTurn { get; set; }
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>One time of day for the whole attempt, so that no entry expires in the middle of it.</summary>

@@ -7,7 +7,9 @@ namespace HarmonyDB.Collections;
 /// <param name="Started">The timestamp from which its timeout counts.</param>
 /// <param name="ReadsLocally">Whether an attempt may read a member's store without a barrier.</param>
 /// <param name="LossesBeforeTurn">After how many conflicts it waits for a <see cref="Turn"/>.</param>
-internal readonly record struct AttemptPlan(long Started, bool ReadsLocally, int LossesBeforeTurn = 2);
+/// <param name="Turn">The turn that the transaction before has kept open, for the first attempt; null for none.</param>
+internal readonly record struct AttemptPlan(
+    long Started, bool ReadsLocally, int LossesBeforeTurn = 2, Turn? Turn = null);
 
 /// <summary>Runs transactions: commits each with its guards, and runs it again after a conflict.</summary>
 internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions options)
@@ -51,7 +53,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     public async ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> body, AttemptPlan plan, CancellationToken token)
     {
-        Turn? turn = null;
+        Turn? turn = plan.Turn;
         for (int attempt = 1; ; attempt++)
         {
             // A turn begins with a write or a watch event, after which the local store is recent enough.
@@ -62,6 +64,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             {
                 IsRetry = attempt > 1,
                 MayBeStale = consistency == ReadConsistency.Local,
+                Turn = turn,
                 Time = Time,
             };
             bool isInBody = true;
@@ -78,8 +81,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                         return result;
                     }
                 }
-                else if (await TryCommitAsync(tx, snapshot.Revision, turn, token).ConfigureAwait(false))
+                else if (await TryCommitAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
                 {
+                    turn = tx.KeepsTurn ? null : turn;
                     CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(plan.Started));
                     tx.Committed?.Invoke();
                     return result;
@@ -161,7 +165,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     }
 
     private async ValueTask<bool> TryCommitAsync(
-        Transaction transaction, long revision, Turn? turn, CancellationToken cancellationToken)
+        Transaction transaction, long revision, CancellationToken cancellationToken)
     {
         string outcome = "failed";
         try
@@ -174,18 +178,19 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             // Turns must not push a commit over a limit.
             bool hasRoom = guards.Count + Turn.MaxLines <= CommitRequest.MaxPlainGuards
                 && writes.Length < Transaction.MaxWrites && transaction.Writes.Bytes <= MaxSmallCommitBytes;
-            if (hasRoom && turn is not null)
+            Turn? ending = hasRoom && !transaction.KeepsTurn ? transaction.Turn : null;
+            if (ending is not null)
             {
-                writes = [.. writes, .. turn.Deletes];
+                writes = [.. writes, .. ending.Deletes];
             }
-            else if (hasRoom && TakesTurns)
+            else if (hasRoom && TakesTurns && transaction.Turn is null)
             {
                 guards.AddRange(transaction.Lines.Select(Turn.IsEmpty));
             }
 
             bool isCommitted =
                 await CommitRequest.SendAsync(database, guards, writes, cancellationToken).ConfigureAwait(false);
-            turn?.HasEnded = isCommitted && hasRoom;
+            ending?.HasEnded = isCommitted;
             outcome = isCommitted ? "committed" : "conflict";
             return isCommitted;
         }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Numerics;
 using HarmonyDB.Client;
 
@@ -17,9 +18,13 @@ internal sealed class Turn
 
     private const int MaxEvictedTickets = 1024;
 
+    // Well within the patience of those who wait.
+    private static readonly TimeSpan MaxSharing = Patience / 4;
+
     private readonly IHarmonyDb _database;
     private readonly RangeRequest[] _lines;
     private readonly Task<TxnResult> _joined;
+    private long _began;
 
     /// <summary>Joins all lines at one revision, so that no two transactions wait for each other.</summary>
     public Turn(IHarmonyDb database, IReadOnlyList<KeyRange> lines)
@@ -64,7 +69,12 @@ internal sealed class Turn
         {
             // The attempt goes ahead, and reports a failure that lasts.
         }
+
+        _began = Stopwatch.GetTimestamp();
     }
+
+    /// <summary>Whether a call that started at a timestamp has waited for the turn too, and may use it.</summary>
+    public bool Covers(long started) => started < _began && Stopwatch.GetElapsedTime(_began) < MaxSharing;
 
     /// <summary>Deletes the tickets unless a commit has. It never throws.</summary>
     public async Task EndAsync()

@@ -34,7 +34,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
         if (isFirst)
         {
-            _ = CommitAsync(lane, call.Started);
+            _ = CommitAsync(lane, PlanFrom(call.Started));
         }
         else
         {
@@ -78,14 +78,14 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         }
     }
 
-    private async Task CommitAsync(Lane lane, long started)
+    private async Task CommitAsync(Lane lane, AttemptPlan plan)
     {
         List<Call> batch = [];
+        Turn? kept = null;
         ExceptionDispatchInfo? failure = null;
         try
         {
-            await runner.RunAsync(tx => AttemptAsync(tx, lane, batch), PlanFrom(started), default)
-                .ConfigureAwait(false);
+            kept = await runner.RunAsync(tx => AttemptAsync(tx, lane, batch), plan, default).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -96,11 +96,12 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         {
             if (lane.Waiting is [var next, ..])
             {
-                _ = Background.RunAsync(() => CommitAsync(lane, next.Started));
+                _ = Background.RunAsync(() => CommitAsync(lane, PlanFrom(next.Started) with { Turn = kept }));
             }
             else
             {
                 _lanes.Remove(lane.Key);
+                _ = kept is null ? null : Background.RunAsync(kept.EndAsync);
             }
         }
 
@@ -117,8 +118,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         }
     }
 
-    // Calls join only before the first read, which must not precede them.
-    private async ValueTask<bool> AttemptAsync(Transaction tx, Lane lane, List<Call> batch)
+    // Calls join only before the first read, which must not precede them. Returns the turn that its commit keeps open.
+    private async ValueTask<Turn?> AttemptAsync(Transaction tx, Lane lane, List<Call> batch)
     {
         lock (_lanes)
         {
@@ -138,9 +139,13 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         {
             lane.Waiting.InsertRange(0, batch[done..]);
             batch.RemoveRange(done, batch.Count - done);
+
+            // Passing a turn to another process takes a round trip, so the calls that waited for this one all use it.
+            tx.KeepsTurn = tx.Writes.Count > 0 && lane.Waiting is [var next, ..]
+                && tx.Turn?.Covers(next.Started) == true;
         }
 
-        return true;
+        return tx.KeepsTurn ? tx.Turn : null;
     }
 
     private sealed class Lane(byte[] key, int maxCalls)
