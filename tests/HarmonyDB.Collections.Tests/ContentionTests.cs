@@ -127,6 +127,24 @@ public sealed class ContentionTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Loser_WhoseBodyOutlastsThePatienceOfTheWaiters_KeepsItsTurn()
+    {
+        var rival = new HarmonyCollections(shared.Cluster.Members[1].Database);
+        Task<int> last = Task.FromResult(0);
+        int attempts = 0;
+
+        int own = await Collections.TransactAsync(async _ =>
+        {
+            int value = await IncrementAsync(Collections);
+            await Concurrently(() => Task.FromResult(last = IncrementAsync(rival)));
+            await (++attempts < 3 ? (Task)last : Task.WhenAny(last, Task.Delay(2.5 * Turn.Patience)));
+            return value;
+        });
+
+        Assert.Equal((3, 3, 4), (attempts, own, await last));
+    }
+
+    [Fact]
     public async Task Turn_ServesTheCallsThatWaitedForIt_AndThenTheNextProcess()
     {
         var plain = new HarmonyCollections(_link.Database);

@@ -75,7 +75,8 @@ public sealed class TransactionConflictException : HarmonyException
 {
     internal TransactionConflictException(int attempts, TimeSpan timeout)
         : base($"The transaction conflicted with others in {attempts} attempts over {timeout.TotalSeconds:0.###} s. "
-            + "Nothing was written. Read fewer contended keys, or raise CollectionOptions.TransactionTimeout.")
+            + "Nothing was written. Read fewer contended keys, move slow work out of the body, or raise "
+            + "CollectionOptions.TransactionTimeout.")
     {
     }
 

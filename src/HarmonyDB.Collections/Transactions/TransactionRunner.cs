@@ -124,6 +124,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
             await (turn?.WaitAsync(left, token) ?? Task.Delay(Random.Shared.Next(ceiling), token))
                 .ConfigureAwait(false);
+            _ = turn?.RenewAsync();
         }
     }
 

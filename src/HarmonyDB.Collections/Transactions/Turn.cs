@@ -18,12 +18,18 @@ internal sealed class Turn
 
     private const int MaxEvictedTickets = 1024;
 
-    // Well within the patience of those who wait.
+    // Both are well within the patience of those who wait.
     private static readonly TimeSpan MaxSharing = Patience / 4;
+    private static readonly TimeSpan RenewalInterval = Patience / 3;
+
+    // An attempt that hangs must not hold up the other writers until their timeouts.
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(5);
 
     private readonly IHarmonyDb _database;
     private readonly RangeRequest[] _lines;
     private readonly Task<TxnResult> _joined;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TxnOperation[] _renewals;
     private long _began;
 
     /// <summary>Joins all lines at one revision, so that no two transactions wait for each other.</summary>
@@ -34,7 +40,9 @@ internal sealed class Turn
         _database = database;
         _lines = [.. lines.Select(line => new RangeRequest(line.Start, line.End) { KeysOnly = true })];
         Deletes = [.. tickets.Select(ticket => new DeleteRangeRequest(ticket))];
-        _joined = SendAsync([.. _lines, .. tickets.Select(ticket => new PutRequest(ticket, default))]);
+        PutRequest[] puts = [.. tickets.Select(ticket => new PutRequest(ticket, default))];
+        _renewals = [.. puts.Select(IfExists)];
+        _joined = SendAsync([.. _lines, .. puts]);
     }
 
     /// <summary>The writes that end the turn.</summary>
@@ -73,12 +81,28 @@ internal sealed class Turn
         _began = Stopwatch.GetTimestamp();
     }
 
+    /// <summary>Shows the waiters that the turn is in use, until it ends or has lasted too long.</summary>
+    public async Task RenewAsync()
+    {
+        while (true)
+        {
+            await _ended.Task.WaitAsync(RenewalInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_ended.Task.IsCompleted || Stopwatch.GetElapsedTime(_began) > MaxDuration)
+            {
+                return;
+            }
+
+            await ((Task)SendAsync(_renewals)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     /// <summary>Whether a call that started at a timestamp has waited for the turn too, and may use it.</summary>
     public bool Covers(long started) => started < _began && Stopwatch.GetElapsedTime(_began) < MaxSharing;
 
     /// <summary>Deletes the tickets unless a commit has. It never throws.</summary>
     public async Task EndAsync()
     {
+        _ended.TrySetResult();
         if (!HasEnded)
         {
             await ((Task)_joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -86,15 +110,19 @@ internal sealed class Turn
         }
     }
 
+    // A late renewal must not bring a ticket back.
+    private static TxnRequest IfExists(PutRequest put) =>
+        new() { Compares = [TxnCompare.CreateRevision(put.Key, TxnCompareResult.Greater, 0)], Success = [put] };
+
     private async Task WaitInLineAsync(
         RangeRequest line, IReadOnlyList<KeyValue> ahead, long joined, CancellationToken token)
     {
-        while (ahead.MaxBy(ticket => ticket.ModRevision) is { } previous
+        while (ahead.MaxBy(ticket => ticket.CreateRevision) is { } previous
             && !await IsDeletedSoonAsync(previous, joined, token).ConfigureAwait(false))
         {
             RangeResult now = await _database.RangeAsync(line, token).ConfigureAwait(false);
-            KeyValue[] left = [.. now.KeyValues.Where(ticket => ticket.ModRevision < joined)];
-            if (left.Length == ahead.Count)
+            KeyValue[] left = [.. now.KeyValues.Where(ticket => ticket.CreateRevision < joined)];
+            if (left.Select(ticket => ticket.ModRevision).SequenceEqual(ahead.Select(ticket => ticket.ModRevision)))
             {
                 TxnOperation[] deletes = [.. left.Take(MaxEvictedTickets).Select(t => new DeleteRangeRequest(t.Key))];
                 await CommitRequest.SendAsync(_database, [], deletes, token).ConfigureAwait(false);
@@ -109,10 +137,10 @@ internal sealed class Turn
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(token);
         patience.CancelAfter(Patience);
+        var deletes = new WatchRequest(ticket.Key) { StartRevision = after + 1, WithoutPuts = true };
         try
         {
-            return await _database
-                .WatchAsync(new WatchRequest(ticket.Key) { StartRevision = after + 1 }, patience.Token)
+            return await _database.WatchAsync(deletes, patience.Token)
                 .AnyAsync(response => response.Events.Count > 0, patience.Token)
                 .ConfigureAwait(false);
         }
