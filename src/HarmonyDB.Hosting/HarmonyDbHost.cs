@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
 using HarmonyDB.Remoting;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -95,7 +94,8 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     private HarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)
     {
         ILoggerFactory? loggers = services.GetService<ILoggerFactory>();
-        Config defaults = HostConfiguration.DefaultsOf(services.GetService<IConfiguration>(), null);
+        var host = new HostConfiguration(services.GetService);
+        Config defaults = host.DefaultsOf(null);
         if (options.Configuration is { } configuration)
         {
             ILogger logger = (loggers ?? NullLoggerFactory.Instance).CreateLogger("HarmonyDB");
@@ -114,11 +114,13 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
 
         try
         {
-            return HarmonyDb.Get(
+            HarmonyDb database = HarmonyDb.Get(
                 _own ?? system ?? throw new ConfigurationProblemException(
                     "There is neither HarmonyDbHostOptions.Configuration nor an ActorSystem among the host's services. "
                     + "Give one of them."),
                 loggers);
+            host.WarnInProduction(database.Settings);
+            return database;
         }
         catch
         {

@@ -9,7 +9,6 @@ using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Node;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -129,6 +128,8 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     private string[] ProblemsOf(ExtendedActorSystem system)
     {
+        var host = new HostConfiguration(type => ServiceOf(system, type));
+
         // Only now, so that they rank below all of the application's settings, in whatever order those were added.
         foreach (string? name in Names)
         {
@@ -137,7 +138,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                   data-dir = "harmony-data{{(name is null ? "" : $"-{name}")}}"
                   cluster.actor-system = "{{system.Name}}"
                 }
-                """).WithFallback(HostConfiguration.DefaultsOf(ServiceOf<IConfiguration>(system), name)));
+                """).WithFallback(host.DefaultsOf(name)));
         }
 
         Compaction.Apply(system, Names);
@@ -150,6 +151,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         }
 
         DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
+        Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
         IEnumerable<string> problems =
         [

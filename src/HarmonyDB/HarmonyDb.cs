@@ -541,7 +541,11 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     }
 
     Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
-        _writes.MarkAsync(mark, cancellationToken);
+        Settings.IsTemporary
+            ? throw new ArchiveException(
+                ArchiveFailure.Unavailable,
+                "A temporary database has no archive, so it cannot set a mark. To test marks, turn Temporary off.")
+            : _writes.MarkAsync(mark, cancellationToken);
 
     private NodeStatus Status()
     {

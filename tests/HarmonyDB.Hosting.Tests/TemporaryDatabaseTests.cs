@@ -1,6 +1,7 @@
 using System.Net.Http.Json;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
+using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Storage.Files;
@@ -75,6 +76,8 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
             .WithHarmonyArchive(options => (options.Url, options.Unencrypted) = (archive, true)));
         Assert.Null(await Database(host).GetAsync(Key));
         await Database(host).PutAsync(Key, Key);
+        var noArchive = await Assert.ThrowsAsync<ArchiveException>(() => Database(host).MarkArchiveAsync("mark"));
+        Assert.Contains("temporary", noArchive.Message, StringComparison.Ordinal);
         await host.StopAsync();
 
         Assert.Equal(before, Files());
@@ -99,6 +102,20 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
 
         Assert.True(host.Services.GetRequiredKeyedService<HarmonyDb>("orders").Settings.IsTemporary);
         Assert.Equal(["kept"], Directory.GetDirectories(_hosts.Root).Select(Path.GetFileName));
+    }
+
+    [Theory]
+    [InlineData("Production", 1)]
+    [InlineData("Development", 0)]
+    public async Task HostConfiguration_WarnsOnlyInProduction(string environment, int warnings)
+    {
+        IHost host = _hosts.Build(akka => akka.WithHarmonyDb(_hosts.In("new")));
+        host.Services.GetRequiredService<IConfiguration>()["Harmony:Temporary"] = "True";
+        host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = environment;
+        await host.StartAsync();
+
+        Assert.Equal(warnings, _hosts.Log.Events.Count(e =>
+            e.Level == LogLevel.Warning && e.Text.Contains("Harmony:Temporary", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -20,7 +20,9 @@ public static class ArchiveMarks
     /// <param name="cancellationToken">Ends the wait. The mark may still be set.</param>
     /// <returns>The mark's log index.</returns>
     /// <exception cref="ArgumentException">The name is invalid, or the database is a network client.</exception>
-    /// <exception cref="ArchiveException">It is not restorable after a minute. It may still become so.</exception>
+    /// <exception cref="ArchiveException">
+    /// It is not restorable after a minute, but may still become so. Or the database is temporary.
+    /// </exception>
     /// <exception cref="HarmonyException">The node has stopped, or the cluster version is below 4.</exception>
     public static async Task<ulong> MarkArchiveAsync(
         this IHarmonyDb database, string name, CancellationToken cancellationToken = default)
