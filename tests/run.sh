@@ -1,41 +1,53 @@
 #!/usr/bin/env bash
-# Builds everything and runs all tests. docs/testing.md says how long that takes.
+# Builds the test projects, without analyzers, and runs them. docs/testing.md says how long that takes.
 #
 #   tests/run.sh                      the build and the tests
 #   tests/run.sh --no-build           the tests of an earlier build
 #   tests/run.sh --filter Lease       other options go to `dotnet test`
 #
-# CONFIGURATION=Debug uses a Debug build. JOBS is the number of test projects that run at once: by default two, because
-# the tests of clusters mostly wait.
+# CONFIGURATION=Debug uses a Debug build. JOBS is the number of test projects that run at once: by default three,
+# because the tests of clusters mostly wait.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 configuration=${CONFIGURATION:-Release}
+
+# The build tools, the test runner and the programs that tests start all end before profiling pays off.
+export DOTNET_TieredPGO=0
+
+# 128 MiB. Each collection stops all nodes of all tests in a process, so make them rare.
+export DOTNET_GCgen0size=8000000
 
 if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
   sed -n '2,9s/^# \{0,1\}//p' tests/run.sh
   exit
 fi
 
-if [ "${1:-}" = --no-build ]; then
-  shift
-else
-  echo "Building."
-  dotnet build HarmonyDB.sln -c "$configuration" --nologo -v minimal -p:UseSharedCompilation=true
-fi
-
-# The longest first, so that the jobs end together.
-longest=(HarmonyDB.Tests HarmonyDB.Persistence.Tests HarmonyDB.Server.Tests HarmonyDB.Cli.Tests)
+# The directories of the test projects. The longest come first, so that the jobs end together.
 projects() {
   {
-    printf '%s\n' "${longest[@]}"
-    grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2
+    printf 'tests/HarmonyDB.%s\n' Tests {Persistence,Remoting,Hosting,Server,Collections,Cli}.Tests
+    grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj samples/*/*/*.csproj | xargs -n 1 dirname
   } | awk '!seen[$0]++'
 }
 
 logs=$(mktemp -d)
+trap 'kill ${progress_job:-} 2>/dev/null || true; rm -rf "$logs"' EXIT
 mkdir "$logs/running"
 : >"$logs/done"
 total=$(projects | grep -c .)
+
+# Builds only the test projects and what they refer to.
+build() {
+  local solution=artifacts/Tests.slnx
+  mkdir -p artifacts
+  {
+    echo '<Solution>'
+    projects | awk -F/ '{ printf "  <Project Path=\"../%s/%s.csproj\" />\n", $0, $NF }'
+    echo '</Solution>'
+  } >$solution
+  dotnet build $solution -c "$configuration" --nologo -v minimal -p:QuickBuild=true \
+    -p:UseSharedCompilation=true -p:ShouldUnsetParentConfigurationAndPlatform=false
+}
 
 # exclusively COMMAND...: prints its output in one piece, so that the lines of two jobs do not mix.
 exclusively() {
@@ -47,15 +59,16 @@ exclusively() {
   rmdir "$logs/printing"
 }
 
-# test_project NAME OPTIONS...
+# test_project DIRECTORY OPTIONS...
 test_project() {
-  touch "$logs/running/$1"
-  exclusively echo "Starting $1"
-  dotnet test "tests/$1/bin/$configuration/net10.0/$1.dll" --nologo --logger "trx;LogFileName=$logs/$1.trx" \
-    "${@:2}" </dev/null >"$logs/$1" 2>&1 || echo "$1" >>"$logs/failed"
-  rm "$logs/running/$1"
-  echo "$1" >>"$logs/done"
-  exclusively sed "\|$logs/$1.trx|d" "$logs/$1"
+  local name=${1##*/}
+  touch "$logs/running/$name"
+  exclusively echo "Starting $name"
+  dotnet test "$1/bin/$configuration/net10.0/$name.dll" --nologo --logger "trx;LogFileName=$logs/$name.trx" \
+    "${@:2}" </dev/null >"$logs/$name" 2>&1 || echo "$name" >>"$logs/failed"
+  rm "$logs/running/$name"
+  echo "$name" >>"$logs/done"
+  exclusively sed "\|$logs/$name.trx|d" "$logs/$name"
 }
 export -f exclusively test_project
 export configuration logs
@@ -67,12 +80,18 @@ report_progress() {
   done
 }
 
+if [ "${1:-}" = --no-build ]; then
+  shift
+else
+  echo "Building."
+  build
+fi
+
 echo "Running $total test projects."
 report_progress &
 progress_job=$!
-trap 'kill $progress_job 2>/dev/null || true; rm -rf "$logs"' EXIT
 
-projects | xargs -P "${JOBS:-2}" -I PROJECT bash -c 'test_project "$@"' - PROJECT "$@"
+projects | xargs -P "${JOBS:-3}" -I PROJECT bash -c 'test_project "$@"' - PROJECT "$@"
 
 if [ -e "$logs/failed" ]; then
   echo "FAILED after $SECONDS s: $(xargs <"$logs/failed")"

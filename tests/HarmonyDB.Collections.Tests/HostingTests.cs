@@ -295,12 +295,16 @@ public sealed class HostingTests : IDisposable
         {
             HarmonyQueue<int> queue = host.Services.GetRequiredService<HarmonyCollections>().Open(jobs);
             await Task.WhenAll(Enumerable.Range(0, 4).Select(i => queue.EnqueueAsync(i, id: $"{i}").AsTask()));
+
+            // A token's callbacks run in reverse order, so this one follows the consumer's.
+            var stopping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            queue.Store.Held.Stopping.Register(stopping.SetResult);
             await using IAsyncEnumerator<Delivery<int>> consumer = queue.ReceiveAsync(Hour).GetAsyncEnumerator();
             await consumer.MoveNextAsync();
             await queue.DeferAsync(consumer.Current, Hour);
             await consumer.MoveNextAsync();
             Task stopped = host.StopAsync();
-            await Poll.UntilAsync("the stop has begun", () => queue.Store.Held.Stopping.IsCancellationRequested);
+            await stopping.Task.WaitAsync(TimeSpan.FromMinutes(1));
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => consumer.MoveNextAsync().AsTask());
             await stopped;
         }

@@ -17,6 +17,7 @@ using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
+[Collection(nameof(RunsAlone))]
 public sealed class HostingTests
 {
     private const string ByHocon = """

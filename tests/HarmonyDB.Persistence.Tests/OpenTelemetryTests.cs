@@ -15,6 +15,7 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>What OpenTelemetry's SDK exports of a node that runs a projection.</summary>
+[Collection(nameof(RunsAlone))]
 public sealed class OpenTelemetryTests
 {
     [Fact]

@@ -180,9 +180,9 @@ public sealed class RestoreTests : IAsyncLifetime
                         Assert.Equal(put.Header.Revision, Assert.Single(read.KeyValues).ModRevision);
                     }
                 }
-                catch (OutcomeUnknownException) when (mayFail)
+                catch (OutcomeUnknownException) when (mayFail || (i == 0 && backups.Count > 1))
                 {
-                    // The old cluster had it when it stopped.
+                    // It was in flight when the old cluster stopped, or when its node learned of the new one.
                 }
             }
         }

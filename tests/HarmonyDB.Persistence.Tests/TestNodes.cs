@@ -140,5 +140,6 @@ public sealed class SharedNodes : IAsyncLifetime
     public async Task DisposeAsync() => await _nodes.DisposeAsync();
 }
 
-[CollectionDefinition(nameof(SharedNodes))]
+// Some of these tests measure the allocations of the process.
+[CollectionDefinition(nameof(SharedNodes), DisableParallelization = true)]
 public sealed class SharedNodesDefinition : ICollectionFixture<SharedNodes>;

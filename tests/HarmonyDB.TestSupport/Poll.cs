@@ -6,7 +6,8 @@ namespace HarmonyDB.Testing;
 public static class Poll
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(50);
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
+    private const int MinIntervalMs = 5;
+    private const int MaxIntervalMs = 25;
 
     /// <summary>Waits until a condition holds.</summary>
     /// <param name="what">The condition in words, for the failure.</param>
@@ -26,7 +27,8 @@ public static class Poll
                 throw new TimeoutException($"Waited {Limit.TotalSeconds} s in vain until {what}.");
             }
 
-            await Task.Delay(Interval);
+            // A long wait asks less often, and leaves the CPUs to the other tests.
+            await Task.Delay((int)Math.Clamp(waited.ElapsedMilliseconds / 20, MinIntervalMs, MaxIntervalMs));
         }
     }
 }

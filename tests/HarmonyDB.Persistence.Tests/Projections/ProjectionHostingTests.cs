@@ -19,7 +19,8 @@ namespace HarmonyDB.Persistence.Tests;
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
 public sealed class ProjectionHostingTests : IAsyncLifetime
 {
-    private const string Name = "chain";
+    // No other class uses this name, so the metrics with it are ours.
+    private const string Name = "hosted";
     private const string LogErrors = """akka { loglevel = ERROR, loggers = ["Akka.Event.TraceLogger, Akka"] }""";
 
     private readonly TestNodes _nodes = new();
@@ -111,7 +112,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         var projections = new HarmonyProjections(system);
 
         await gate.Reached;
-        await AssertDegradedAsync(system, "chain (version 1) is catching up");
+        await AssertDegradedAsync(system, "hosted (version 1) is catching up");
         gate.Open();
         await projections.UntilAsync(Name, status => status.Failure is not null);
         await AssertDegradedAsync(system, "event 3 of \"a\" (offset 3): FormatException: No.");
@@ -273,9 +274,14 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         listener.Start();
         return listener;
 
-        void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
-            measured[instrument.Name[Prefix.Length..] + (tags is [_, _, var outcome] ? $" {outcome.Value}" : "")] =
-                value;
+        void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+        {
+            if (tags is [{ Value: Name }, ..])
+            {
+                string outcome = tags is [_, _, var tag] ? $" {tag.Value}" : "";
+                measured[instrument.Name[Prefix.Length..] + outcome] = value;
+            }
+        }
     }
 
     private Task<ActorSystem> StartAsync(string directory, params Projection[] projections) =>

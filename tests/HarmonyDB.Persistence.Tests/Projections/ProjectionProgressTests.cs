@@ -226,10 +226,10 @@ public sealed class ProjectionProgressTests(ProjectionHost host) : IClassFixture
         await _plugins.WriteAsync("a", 1, "one");
         ActivitySource.AddActivityListener(listener);
 
-        _projections.Start(new Chain(Name) { JournalPluginId = Journal });
-        await _projections.WaitForAsync(Name);
+        _projections.Start(new Chain("traced") { JournalPluginId = Journal });
+        await _projections.WaitForAsync("traced");
 
-        Activity batch = Assert.Single(spans, span => span.DisplayName == $"project {Name}");
+        Activity batch = Assert.Single(spans, span => span.DisplayName == "project traced");
         Assert.Single(spans, span => span.TraceId == batch.TraceId);
     }
 }

@@ -13,7 +13,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.Coordination;
 
 /// <summary>Akka.NET's lease on three members and a node without data.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     : IClassFixture<HarmonyLeaseTests.Fixture>, IDisposable
 {

@@ -8,7 +8,6 @@ using Xunit;
 namespace HarmonyDB.Tests.Coordination;
 
 /// <summary>The split brain resolver's lease, on three members that are never downed.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class QuorumLeaseTests
 {
     private const string Path = "akka.coordination.lease.harmony-quorum";

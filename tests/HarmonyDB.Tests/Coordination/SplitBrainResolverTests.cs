@@ -11,7 +11,6 @@ using Xunit;
 namespace HarmonyDB.Tests.Coordination;
 
 /// <summary>The split brain resolver, in test clusters whose members come from Akka.Cluster.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class SplitBrainResolverTests
 {
     // What release 0.3.0 runs by default.

@@ -15,7 +15,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// What is recorded of requests when there is a listener, and that it costs nothing without one. Runs alone, since
 /// other tests would be recorded too.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
+[Collection(nameof(RunsAlone))]
 public sealed class ActivityTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 60_000;

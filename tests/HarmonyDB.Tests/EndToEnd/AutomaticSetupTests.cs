@@ -9,7 +9,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Nodes that take their name, address and members from their ActorSystem, and named databases.</summary>
-[Collection(EndToEndCollection.Name)]
+[Collection(nameof(RunsAlone))]
 public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -7,7 +7,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A member whose store is behind serves its application through the others.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class CatchingUpTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

@@ -9,7 +9,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Data directories that are not where they belong: the node stops and says why, its cluster continues.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixture<EmbeddedCluster>
 {
     private const int TestTimeoutMilliseconds = 60_000;

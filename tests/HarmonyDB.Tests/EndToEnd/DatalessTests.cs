@@ -8,7 +8,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node without data in front of three members.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<DatalessTests.Fixture>
 {
     private readonly IHarmonyDb _db = nodes.Database;

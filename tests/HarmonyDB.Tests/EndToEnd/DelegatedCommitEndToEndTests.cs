@@ -6,7 +6,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-[Collection(EndToEndCollection.Name)]
 public sealed class DelegatedCommitEndToEndTests(EmbeddedCluster cluster) : IClassFixture<EmbeddedCluster>, IDisposable
 {
     private readonly List<IInternalActorRef> _suspended = [];

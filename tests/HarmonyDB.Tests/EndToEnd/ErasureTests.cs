@@ -6,7 +6,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Follows docs/erasure.md, and searches the files.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class ErasureTests : IAsyncLifetime
 {
     private const string Person = "ada-lovelace";

@@ -6,7 +6,6 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Three nodes with the smallest frames that they start with, and requests as large as their limits.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class FrameLimitTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

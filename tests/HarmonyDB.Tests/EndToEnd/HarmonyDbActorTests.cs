@@ -12,7 +12,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node asked by messages, as the actors of an application do.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class HarmonyDbActorTests : TestKit
 {
     private readonly TemporaryFolder _folder;

@@ -5,7 +5,6 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-[Collection(EndToEndCollection.Name)]
 public sealed class LeaderSnapshotTests(EmbeddedCluster cluster) : IClassFixture<EmbeddedCluster>
 {
     [Fact]

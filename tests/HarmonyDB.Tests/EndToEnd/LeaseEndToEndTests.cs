@@ -9,7 +9,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Leases on three nodes over real remoting: each node serves them, and they outlive their leader, but not their time.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class LeaseEndToEndTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 60_000;

@@ -8,7 +8,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Three nodes: a leader with a lease reads on the caller's thread, and only such a one, and only what may be read so.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class LeaseReadEndToEndTests
 {
     private const int TestTimeoutMilliseconds = 60_000;

@@ -15,7 +15,6 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node alone, without what callers have of it.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class LocalNodeTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

@@ -9,7 +9,6 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Most members are lost for good: what docs/recovery.md says to do then.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class LostMajorityTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;

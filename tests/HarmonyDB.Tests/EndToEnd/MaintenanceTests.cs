@@ -14,7 +14,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// What an operator does to a node that serves: a snapshot and a new cluster made of it, hashes to compare members by,
 /// a shorter file.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class MaintenanceTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

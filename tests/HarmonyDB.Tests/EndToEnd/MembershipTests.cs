@@ -8,7 +8,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Members join, lead and leave a cluster of real nodes, and one that comes late gets the store instead of the log.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class MembershipTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;

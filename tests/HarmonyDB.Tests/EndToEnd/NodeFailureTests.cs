@@ -8,7 +8,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Nodes of a cluster of three go away and come back.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class NodeFailureTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

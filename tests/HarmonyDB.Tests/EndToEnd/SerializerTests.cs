@@ -7,7 +7,6 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node in an ActorSystem that an application made without <c>HarmonyConfig.Akka</c>.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class SerializerTests : TestKit
 {
     public SerializerTests()

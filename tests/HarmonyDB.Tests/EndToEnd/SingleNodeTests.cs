@@ -19,7 +19,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// A single-node cluster, mostly in an ActorSystem without remoting: startup, rejected startup and shutdown.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class SingleNodeTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 60_000;

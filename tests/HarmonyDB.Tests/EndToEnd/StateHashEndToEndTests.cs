@@ -9,7 +9,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node of three whose store says something else than the others'.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class StateHashEndToEndTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

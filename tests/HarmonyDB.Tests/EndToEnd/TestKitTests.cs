@@ -11,7 +11,6 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>HarmonyDB.TestKit through its public API, as an application's tests use it.</summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
 {
     private static readonly byte[] Key = Bytes("key");

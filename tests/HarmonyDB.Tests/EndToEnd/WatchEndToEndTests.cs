@@ -8,7 +8,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Watches of a cluster of real nodes: on every member, across a change of the leader, and until the node stops.
 /// </summary>
-[Collection(EndToEndCollection.Name)]
 public sealed class WatchEndToEndTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 60_000;
