@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
 # A real etcdctl against three nodes: keys, leases, transactions, history, compaction, watches, locks, elections, members, maintenance, snapshots; make-mirror both ways with a real etcd,
 # if there is one; and curl on the JSON gateway, /health and /version. With --all also check perf, which takes a minute.
-# Needs etcdctl and a built src/HarmonyDB.Cli (Release). Prints what it ran; exits 1 at the first wrong answer.
+# Needs etcdctl and a built src/HarmonyDB.Cli (Release). Prints what it ran; exits 1 at the first wrong answer, 77 without etcdctl.
 set -euo pipefail
 all_parts=${1:-}
 cd "$(dirname "$0")/.."
+command -v etcdctl >/dev/null || { echo "skipped: etcdctl is not installed"; exit 77; }
 export ETCDCTL_API=3
 harmony=(dotnet src/HarmonyDB.Cli/bin/Release/net10.0/harmony.dll)
 folder=$(mktemp -d)
-client_port=${HARMONY_TEST_CLIENT_PORT:-23790}
-remote_port=${HARMONY_TEST_REMOTE_PORT:-20530}
+
+# Below the ports that tests take at random.
+client_port=${HARMONY_TEST_CLIENT_PORT:-7790}
+remote_port=${HARMONY_TEST_REMOTE_PORT:-7530}
 
 "${harmony[@]}" playground --dir "$folder" --client-port "$client_port" --remote-port "$remote_port" >"$folder/playground.log" 2>&1 </dev/null &
 playground=$!

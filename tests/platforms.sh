@@ -66,7 +66,7 @@ eventually() {
   done
 }
 
-first_port=${HARMONY_TEST_CLIENT_PORT:-23890}
+first_port=${HARMONY_TEST_CLIENT_PORT:-7890}
 url() { echo "http://127.0.0.1:$((first_port + $1))"; }
 call() { curl -sSf -m 60 "$(url "$1")/v3/$2" -d "${3:-}"; }
 field() { grep -o "\"$1\":\"\?[0-9]*" | head -n 1 | tr -dc 0-9; }

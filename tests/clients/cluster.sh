@@ -67,7 +67,7 @@ need dotnet curl etcdctl "$python"
 mapfile -t ports < <("$python" -c '
 import random, socket
 found = 0
-for port in random.sample(range(10000, 20000), 1000):
+for port in random.sample(range(8000, 10000), 1000):
     with socket.socket() as probe:
         if found < 12 and probe.connect_ex(("127.0.0.1", port)):
             found += 1
