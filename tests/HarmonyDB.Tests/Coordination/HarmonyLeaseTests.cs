@@ -6,7 +6,6 @@ using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests.EndToEnd;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

@@ -2,7 +2,6 @@ using Akka.Cluster;
 using Akka.Coordination;
 using HarmonyDB.Configuration;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests.EndToEnd;
 using Xunit;
 
 namespace HarmonyDB.Tests.Coordination;

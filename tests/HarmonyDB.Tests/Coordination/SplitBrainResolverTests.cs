@@ -5,7 +5,6 @@ using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Testing;
-using HarmonyDB.Tests.EndToEnd;
 using Xunit;
 
 namespace HarmonyDB.Tests.Coordination;
