@@ -23,7 +23,9 @@ cleanup() {
 
   # Only the processes of this run's own Wine prefix.
   [ ! -d "$work/wine" ] || { wineserver -k; wineserver -w; } 2>/dev/null || true
-  [ "$status" -eq 0 ] || tail -n 8 "$work"/*.log 2>/dev/null | cut -c 1-300 || true
+
+  # To standard error: standard output may still be redirected by the command that failed.
+  [ "$status" -eq 0 ] || tail -n 8 "$work"/*.log 2>/dev/null | cut -c 1-300 >&2 || true
   if [ "$status" -ne 0 ] && [ -d "$work/wine" ]; then
     status=1
     if [ -z "$check_failed" ] && grep -saE "$wine_crash" "$work"/*.log; then status=$wine_crash_status; fi
@@ -41,10 +43,12 @@ died() { echo "FAILED: $*"; exit 1; }
 fail() { check_failed=1; died "$@"; }
 
 # publish PROJECT RUNTIME: with its runtime, to artifacts/platforms/RUNTIME/NAME.
+# All runtimes share one build of the libraries, so two runs of this script take turns.
 publish() {
-  [ -n "${NO_PUBLISH:-}" ] || dotnet publish "$1" -c Release -r "$2" --self-contained -o "$out/$2/$(basename "$1")" \
-    --artifacts-path "$out/build" -p:PublishReadyToRun=false -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false \
-    -m:1 -v q --nologo
+  mkdir -p "$out"
+  [ -n "${NO_PUBLISH:-}" ] || flock --close "$out/lock" \
+    dotnet publish "$1" -c Release -r "$2" --self-contained -o "$out/$2/$(basename "$1")" \
+    --artifacts-path "$out/build" -p:PublishReadyToRun=false -p:QuickBuild=true -m:1 -v q --nologo
 }
 
 start_wine() {
