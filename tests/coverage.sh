@@ -13,7 +13,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # The model's own tests visit the same code again, slowly.
-$dotnet test tests/HarmonyDB.Raft.Tests -m:1 --nologo -v q --filter 'FullyQualifiedName!~Raft.Tests.Model' --results-directory "$work" \
+$dotnet test tests/HarmonyDB.Raft.Tests -p:QuickBuild=true -m:1 --nologo -v q \
+    --filter 'FullyQualifiedName!~Raft.Tests.Model' --results-directory "$work" \
     --collect "XPlat Code Coverage" -- \
     DataCollectionRunSettings.DataCollectors.DataCollector.Configuration.Format=cobertura \
     'DataCollectionRunSettings.DataCollectors.DataCollector.Configuration.Include=[HarmonyDB.Raft]*' \
