@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.WebSockets;
 using System.Text;
@@ -90,6 +91,38 @@ public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDi
         await _socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, _deadline.Token);
         await stopping;
     }
+
+    [Fact]
+    public async Task ServerStops_DuringASend_TheWatchHasNoGapAndEndsAsUnavailable()
+    {
+        await using HarmonyServer server = await node.ServeAsync();
+        _socket.Options.SetRequestHeader("Authorization", await node.LogInAsync("root", server.Url));
+        await ConnectAsync("watch", server.Url);
+        await SendAsync("""{"create_request":{"key":"Yg=="}}""");
+        await ReceiveAsync();
+
+        // More than the connection's buffers hold.
+        for (int i = 0; i < 50; i++)
+        {
+            await node.Root.PutAsync(new() { Key = Bytes("b"), Value = Bytes(new string('v', 200_000)) });
+        }
+
+        Task stopping = server.StopAsync();
+        List<int> versions = [];
+        JsonNode message;
+        while ((message = await ReceiveAsync())["result"] is { } result)
+        {
+            versions.AddRange(result["events"]!.AsArray().Select(change => VersionOf(change!["kv"]!)));
+        }
+
+        Assert.Equal(14, (int?)message["error"]!["grpc_code"]);
+        Assert.Equal(Enumerable.Range(1, versions.Count), versions);
+        await _socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, _deadline.Token);
+        await stopping;
+    }
+
+    private static int VersionOf(JsonNode keyValue) =>
+        int.Parse((string)keyValue["version"]!, CultureInfo.InvariantCulture);
 
     private Task ConnectAsync(string route, Uri? url = null) =>
         _socket.ConnectAsync(new Uri($"ws://{(url ?? node.Url).Authority}/v3/{route}"), _deadline.Token);

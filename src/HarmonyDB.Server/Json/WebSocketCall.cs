@@ -61,7 +61,17 @@ internal sealed class WebSocketCall : JsonCall
         UnsentBytes += text.Length;
     }
 
-    public override ValueTask FlushAsync() => SendAsync(Cancellation);
+    // Cancelling a send aborts the socket, and the caller would not learn why the call ends. So it gets time to finish.
+    public override async ValueTask FlushAsync()
+    {
+        using var timeout = new CancellationTokenSource();
+        await using (Cancellation.Register(() => timeout.CancelAfter(CloseTimeout)))
+        {
+            await SendAsync(timeout.Token);
+        }
+
+        Cancellation.ThrowIfCancellationRequested();
+    }
 
     public override async ValueTask EndAsync(GrpcStatus status)
     {
