@@ -150,7 +150,8 @@ public sealed class HarmonyDbActorTests : TestKit
         async IAsyncEnumerable<WatchResponse> Responses(
             [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellation)
         {
-            using CancellationTokenRegistration registration = cancellation.Register(ended.SetResult);
+            // Never unregistered: the enumeration can end on another thread before this callback has its turn.
+            cancellation.Register(ended.SetResult);
             for (int revision = 1; ; revision++)
             {
                 await Task.CompletedTask;
