@@ -247,7 +247,8 @@ public sealed class EtcdClientTests : ServerFixture
         var told = new TaskCompletionSource();
         Database.Wait = async token =>
         {
-            using var registration = token.Register(() => told.TrySetResult());
+            // Never unregistered: the call can end before this callback has its turn.
+            token.Register(() => told.TrySetResult());
             await Task.Delay(Timeout.Infinite, token);
         };
         using var client = new EtcdClient(new EtcdClientOptions

@@ -187,7 +187,8 @@ public sealed class HarmonyServerTests : ServerFixture
         var cut = new TaskCompletionSource();
         Database.Wait = async token =>
         {
-            using var registration = token.Register(cut.SetResult);
+            // Never unregistered: the call can end before this callback has its turn.
+            token.Register(cut.SetResult);
             await Task.Delay(Timeout.Infinite, token);
         };
         await using var server = await HarmonyServer.StartAsync(

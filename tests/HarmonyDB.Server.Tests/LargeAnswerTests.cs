@@ -230,7 +230,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         using var response = await AskAsync(
             server, path, isLarge ? new Etcd.RangeRequest { Key = First, RangeEnd = End } : await PutUnreadAsync());
         var body = await response.Content.ReadAsStreamAsync();
-        await body.ReadExactlyAsync(new byte[1]);
+        await UntilBegunAsync(body);
         await UntilFreeAsync(answers);
         await Assert.ThrowsAnyAsync<IOException>(() => body.CopyToAsync(Stream.Null));
     }
@@ -300,7 +300,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
             Enumerable.Range(0, 8).Select(_ => AskAsync(server, EtcdMethods.Snapshot, new SnapshotRequest())));
         foreach (var response in stuck)
         {
-            await (await response.Content.ReadAsStreamAsync()).ReadExactlyAsync(new byte[1]);
+            await UntilBegunAsync(await response.Content.ReadAsStreamAsync());
         }
 
         while (true)
@@ -397,6 +397,19 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         finally
         {
             callers.ForEach(caller => caller.Dispose());
+        }
+    }
+
+    // Waits for the first byte of an answer whose rest will not be read.
+    private static async Task UntilBegunAsync(Stream body)
+    {
+        try
+        {
+            await body.ReadExactlyAsync(new byte[1]);
+        }
+        catch (HttpProtocolException)
+        {
+            // On a busy machine the caller is cut off before this first read.
         }
     }
 

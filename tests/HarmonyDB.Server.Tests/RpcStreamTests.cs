@@ -95,7 +95,8 @@ public sealed class RpcStreamTests : IAsyncLifetime
         var cancelled = new TaskCompletionSource();
         Handler = async stream =>
         {
-            await using var registration = stream.Cancellation.Register(cancelled.SetResult);
+            // Never unregistered: the call can end before this callback has its turn.
+            stream.Cancellation.Register(cancelled.SetResult);
             await EchoAsync(stream);
         };
         (await OpenAsync()).Dispose();
