@@ -81,10 +81,7 @@ public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDi
     public async Task ServerStops_TheWatchEndsAsUnavailable()
     {
         await using HarmonyServer server = await node.ServeAsync();
-        _socket.Options.SetRequestHeader("Authorization", await node.LogInAsync("root", server.Url));
-        await ConnectAsync("watch", server.Url);
-        await SendAsync("""{"create_request":{"key":"YQ=="}}""");
-        await ReceiveAsync();
+        await WatchAsync(server, "a");
 
         Task stopping = server.StopAsync();
         Assert.Equal(14, (int?)(await ReceiveAsync())["error"]!["grpc_code"]);
@@ -96,10 +93,7 @@ public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDi
     public async Task ServerStops_DuringASend_TheWatchHasNoGapAndEndsAsUnavailable()
     {
         await using HarmonyServer server = await node.ServeAsync();
-        _socket.Options.SetRequestHeader("Authorization", await node.LogInAsync("root", server.Url));
-        await ConnectAsync("watch", server.Url);
-        await SendAsync("""{"create_request":{"key":"Yg=="}}""");
-        await ReceiveAsync();
+        await WatchAsync(server, "b");
 
         // More than the connection's buffers hold.
         for (int i = 0; i < 50; i++)
@@ -123,6 +117,15 @@ public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDi
 
     private static int VersionOf(JsonNode keyValue) =>
         int.Parse((string)keyValue["version"]!, CultureInfo.InvariantCulture);
+
+    // Returns when the watch has been created.
+    private async Task WatchAsync(HarmonyServer server, string key)
+    {
+        _socket.Options.SetRequestHeader("Authorization", await node.LogInAsync("root", server.Url));
+        await ConnectAsync("watch", server.Url);
+        await SendAsync($$$"""{"create_request":{"key":"{{{Bytes(key).ToBase64()}}}"}}""");
+        await ReceiveAsync();
+    }
 
     private Task ConnectAsync(string route, Uri? url = null) =>
         _socket.ConnectAsync(new Uri($"ws://{(url ?? node.Url).Authority}/v3/{route}"), _deadline.Token);
