@@ -29,7 +29,9 @@ internal readonly record struct LogBudget(long StoreBytes, long RoomBytes)
     public TruncateLogEffect Limit(TruncateLogEffect truncate) => truncate with
     {
         RetainBytes = truncate.Auto.ForAll
-            ? Math.Min(truncate.RetainBytes, Math.Min(UsefulBytes, MaxUnneededBytes))
+            ? Math.Min(
+                truncate.RetainBytes,
+                truncate.IsOnlyRecovery ? MaxUnneededBytes : Math.Min(UsefulBytes, MaxUnneededBytes))
             : truncate.RetainBytes,
         FollowersRetainBytes = truncate.Auto.ForFollowers
             ? Math.Min(truncate.FollowersRetainBytes, MaxNeededBytes)

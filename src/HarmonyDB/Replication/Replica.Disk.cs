@@ -155,6 +155,7 @@ internal sealed partial class Replica
             FollowersNeedFrom = LogIndex.Min(_truncatedTo, FollowersNeedFrom(node)),
             FollowersRetainBytes = _space.IsFull && !_keepsLogOnFullDisk ? 0 : _options.RetainLogForFollowersBytes,
             Auto = _options.AutoRetention,
+            IsOnlyRecovery = node.Configuration.Voters.Length < 3,
             KeepsUnarchived = retainsBytes && !_space.IsFull,
         });
     }

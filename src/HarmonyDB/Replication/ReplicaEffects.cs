@@ -54,6 +54,9 @@ internal sealed record TruncateLogEffect(LogIndex FirstIndexToKeep, long RetainB
 
     /// <summary>Which of the two sizes the host lowers to suit the store and the volume.</summary>
     public AutoRetention Auto { get; init; }
+
+    /// <summary>Whether only the log can rebuild a corrupt store, since the other voters are no majority.</summary>
+    public bool IsOnlyRecovery { get; init; }
 }
 
 /// <summary>

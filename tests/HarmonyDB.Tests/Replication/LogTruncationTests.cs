@@ -1,3 +1,4 @@
+using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -103,6 +104,24 @@ public sealed class LogTruncationTests
 
         cluster.Run(TimeSpan.FromSeconds(catchesUp ? 2 : 4));
         Assert.NotSame(leader, cluster.Leader);
+    }
+
+    [Theory]
+    [InlineData(1, 100_000, 1024)]
+    [InlineData(1, 400, 100)]
+    [InlineData(2, 100_000, 1024)]
+    [InlineData(3, 100_000, 128)]
+    public void SmallStoreThatOnlyItsLogCanRebuild_KeepsWhatTheVolumeAllows(int voters, long roomMiB, long keptMiB)
+    {
+        var cluster = new ReplicaCluster(
+            options => options, RetainedForFollowersBytes, [.. Enumerable.Range(1, voters).Select(i => $"n{i}")]);
+        cluster.Run(TimeSpan.FromSeconds(3));
+        cluster.Write(10);
+
+        TruncateLogEffect asked = Truncation(cluster.Leader, replica => replica.StoreCheckpointed(new LogIndex(3)));
+
+        var budget = new LogBudget(1 << 20, roomMiB << 20);
+        Assert.Equal(keptMiB << 20, budget.Limit(asked with { Auto = new(true, true) }).RetainBytes);
     }
 
     private static TruncateLogEffect Truncation(ReplicaCluster.Node node, Action<HarmonyDB.Replication.Replica> happens)

@@ -168,7 +168,8 @@ internal sealed class ReplicaCluster
     public Node Leader =>
         _nodes.Values.First(n => !Down.Contains(n.Name) && n.Replica.View.IsLeader
             && _nodes.Values.Count(
-                o => !Down.Contains(o.Name) && o.Replica.View.Leader.Value == n.Replica.View.Identity.MemberId) > 1);
+                o => !Down.Contains(o.Name) && o.Replica.View.Leader.Value == n.Replica.View.Identity.MemberId)
+                >= Math.Min(2, _nodes.Count));
 
     /// <summary>Asks the leader to change the members, and returns its response.</summary>
     public CompleteChangeEffect Change(MemberChange change) =>
