@@ -15,7 +15,7 @@ public static class HarmonyAspNetCoreServices
     /// </summary>
     /// <remarks>
     /// The cache is thread-safe. A write completes once it is durable on a majority, and a failure is a
-    /// <see cref="HarmonyException"/>. Unless <c>harmony.compaction.mode</c> is set, the first entry turns on periodic
+    /// <see cref="HarmonyException"/>. With <c>harmony.compaction.mode = auto</c>, the first entry turns on periodic
     /// compaction for all keys of the database.
     /// </remarks>
     /// <param name="services">The host's services.</param>

@@ -8,10 +8,8 @@ namespace HarmonyDB.Hosting;
 /// </summary>
 internal sealed class DefaultCompaction
 {
-    private const string Retention = "10m";
-
     private readonly List<(Func<ActorSystem, string?> Database, string User)> _requested = [];
-    private readonly List<(string? Database, string User)> _applied = [];
+    private List<(string? Database, string User)> _applied = [];
 
     /// <summary>Asks for the default in a database.</summary>
     /// <param name="database">The database; null is the unnamed one.</param>
@@ -21,24 +19,10 @@ internal sealed class DefaultCompaction
     /// <summary>Asks for the default in a database that is known only once all settings are.</summary>
     public void Request(Func<ActorSystem, string?> database, string user) => _requested.Add((database, user));
 
-    /// <summary>Adds the retention below the application's settings, unless they have a mode.</summary>
-    public void Apply(ActorSystem system, IReadOnlyList<string?> databases)
-    {
-        foreach ((Func<ActorSystem, string?> find, string user) in _requested)
-        {
-            string? database = find(system);
-            string section = SectionOf(database);
-            bool isDecided = CauseOf(database) is not null || system.Settings.Config.HasPath($"{section}.mode");
-            if (databases.Contains(database) && !isDecided)
-            {
-                system.Settings.InjectTopLevelFallback(HarmonyConfig.Parse($"{section}.retention = {Retention}"));
-                _applied.Add((database, user));
-            }
-        }
-    }
+    /// <summary>Finds the databases of the requests.</summary>
+    public void Apply(ActorSystem system) =>
+        _applied = _requested.ConvertAll(request => (request.Database(system), request.User));
 
     /// <inheritdoc cref="HostSetup.CompactionCause"/>
     public string? CauseOf(string? database) => _applied.Find(applied => applied.Database == database).User;
-
-    private static string SectionOf(string? database) => $"{HarmonyDbOptions.SectionOf(database)}.compaction";
 }

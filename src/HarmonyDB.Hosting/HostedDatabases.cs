@@ -42,7 +42,7 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <summary>The names of the databases; null is the unnamed one.</summary>
     public IReadOnlyList<string?> Names => [.. _databases.Select(database => database.Name)];
 
-    /// <summary>The databases whose history is compacted unless the application has set a mode.</summary>
+    /// <summary>The databases whose history is compacted in the mode <c>auto</c>.</summary>
     public DefaultCompaction Compaction { get; } = new();
 
     /// <summary>Those of a builder.</summary>
@@ -141,7 +141,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                 """).WithFallback(host.DefaultsOf(name)));
         }
 
-        Compaction.Apply(system, Names);
+        Compaction.Apply(system);
         List<string> leaseProblems = [];
         if (_hasLease)
         {

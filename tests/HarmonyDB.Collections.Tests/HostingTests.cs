@@ -29,9 +29,11 @@ public sealed class HostingTests : IDisposable
     [Theory]
     [InlineData("", CompactionMode.Periodic, 10)]
     [InlineData("compaction.retention = 2h", CompactionMode.Periodic, 120)]
+    [InlineData("compaction.mode = auto", CompactionMode.Periodic, 10)]
+    [InlineData("compaction { mode = auto, retention = auto }", CompactionMode.Periodic, 10)]
     [InlineData("compaction.mode = off", CompactionMode.Off, 0)]
     [InlineData("compaction.mode = periodic", CompactionMode.Periodic, 60)]
-    public async Task Collections_AreAService_AndTurnOnCompactionUnlessAModeIsSet(
+    public async Task Collections_AreAService_AndTurnOnCompactionUnlessAnotherModeIsSet(
         string hocon, CompactionMode mode, int minutes)
     {
         var users = new DictionaryDefinition<int, User>("users");

@@ -8,8 +8,8 @@ namespace HarmonyDB.Hosting;
 public static class HarmonyCollectionsExtensions
 {
     /// <summary>
-    /// Makes <see cref="HarmonyCollections"/> a service, for a database of <c>WithHarmonyDb</c>. Unless the application
-    /// sets <c>harmony.compaction.mode</c>, it also turns on periodic compaction with 10 minutes, for all keys.
+    /// Makes <see cref="HarmonyCollections"/> a service, for a database of <c>WithHarmonyDb</c>. With the default
+    /// <c>harmony.compaction.mode = auto</c>, it also turns on periodic compaction with 10 minutes, for all keys.
     /// </summary>
     /// <remarks>Call it on every node: the leader's compaction setting counts.</remarks>
     /// <param name="builder">The ActorSystem's builder.</param>

@@ -117,7 +117,7 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
             log.Compacting(revision);
             batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = revision } });
         }
-        else if (CompactsItself && _early.Due is { } early)
+        else if (CompactsItself && settings.Compaction.MayShortenRetention && _early.Due is { } early)
         {
             log.CompactingEarly(early);
             batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = early } });

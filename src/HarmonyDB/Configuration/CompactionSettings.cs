@@ -5,6 +5,8 @@ namespace HarmonyDB.Configuration;
 /// <summary><c>harmony.compaction</c>: automatic history compaction, as in etcd.</summary>
 public sealed record CompactionSettings
 {
+    private static readonly TimeSpan DefaultRetention = TimeSpan.FromHours(1);
+    private static readonly TimeSpan HostedRetention = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan RetentionMinimum = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetentionMaximum = TimeSpan.FromDays(3650);
 
@@ -12,14 +14,17 @@ public sealed record CompactionSettings
     public required CompactionMode Mode { get; init; }
 
     /// <summary>
-    /// With <see cref="CompactionMode.Periodic"/>: how long history is kept, unless space is short. Zero otherwise.
+    /// With <see cref="CompactionMode.Periodic"/>: how long history is kept. Zero otherwise.
     /// </summary>
     public required TimeSpan Retention { get; init; }
 
     /// <summary>
-    /// With <see cref="CompactionMode.Revision"/>: how many revisions are kept, unless space is short. 0 otherwise.
+    /// With <see cref="CompactionMode.Revision"/>: how many revisions are kept. 0 otherwise.
     /// </summary>
     public required long RetentionRevisions { get; init; }
+
+    /// <summary>Whether history within the retention is given up when space is short.</summary>
+    internal bool MayShortenRetention { get; init; }
 
     /// <summary>While <c>mode = auto</c> is not turned on: the retention that it will have. Null otherwise.</summary>
     internal TimeSpan? AutoRetention { get; init; }
@@ -36,6 +41,7 @@ public sealed record CompactionSettings
     {
         const string ModePath = "harmony.compaction.mode";
         const string RetentionPath = "harmony.compaction.retention";
+        const string ShortenPath = "harmony.compaction.shorten-retention";
         string text = reader.Text(ModePath);
         CompactionMode mode = text switch
         {
@@ -61,8 +67,10 @@ public sealed record CompactionSettings
 
         // A number meant as minutes, hours or revisions would be read as milliseconds and discard all history.
         string given = reader.Text(RetentionPath);
-        var retention = TimeSpan.FromHours(1);
-        bool isTimed = mode == CompactionMode.Periodic || (text == "auto" && reader.CompactionCause is not null);
+        bool isDefault = given == "auto";
+        bool isTurnedOn = text == "auto" && reader.CompactionCause is not null;
+        TimeSpan retention = isTurnedOn ? HostedRetention : DefaultRetention;
+        bool isTimed = mode == CompactionMode.Periodic || isTurnedOn;
         if (isTimed && SettingValues.IsBareNumber(given)
             && SettingValues.ParseTicks(given) < TimeSpan.TicksPerMinute)
         {
@@ -70,7 +78,7 @@ public sealed record CompactionSettings
                 $"{RetentionPath} is {given} without a unit, which is read as milliseconds: less than a minute of "
                 + $"history. Add the unit, as in {given}m or {given}h.");
         }
-        else if (isTimed || (mode == CompactionMode.Off && !isNumber))
+        else if (!isDefault && (isTimed || (mode == CompactionMode.Off && !isNumber)))
         {
             retention = reader.Duration(RetentionPath, RetentionMinimum, RetentionMaximum);
         }
@@ -81,6 +89,7 @@ public sealed record CompactionSettings
             Retention = mode == CompactionMode.Periodic ? retention : TimeSpan.Zero,
             RetentionRevisions = mode == CompactionMode.Revision ? revisions : 0,
             AutoRetention = text == "auto" ? retention : null,
+            MayShortenRetention = reader.Text(ShortenPath) == "auto" ? isDefault : reader.Switch(ShortenPath),
         };
         return reader.CompactionCause is { } cause ? settings.TurnOn(cause) : settings;
     }

@@ -155,7 +155,7 @@ internal sealed partial class NodeLog
         EventId = 10, Level = LogLevel.Information, Message = "Compacting the history before revision {Revision}")]
     public partial void Compacting(long revision);
 
-    /// <summary>A feature that rewrites keys all the time is in use, and no compaction mode is set.</summary>
+    /// <summary>A feature that rewrites keys all the time is in use, and the compaction mode is auto.</summary>
     [LoggerMessage(
         EventId = 78, Level = LogLevel.Information,
         Message = "{Cause} turned on periodic compaction: the history of all keys is kept for {Retention}. "

@@ -100,6 +100,35 @@ public sealed class HousekeepingActorTests : TestKit
         Assert.False(_client.HasMessages);
     }
 
+    [Theory]
+    [InlineData("mode = periodic", true)]
+    [InlineData("mode = periodic, retention = auto", true)]
+    [InlineData("mode = periodic, shorten-retention = off", false)]
+    [InlineData("mode = periodic, retention = 1h", false)]
+    [InlineData("mode = periodic, retention = 72h, shorten-retention = on", true)]
+    [InlineData("mode = revision, retention = 1000", false)]
+    [InlineData("mode = off, shorten-retention = on", false)]
+    public void FullDisk_ShortensOnlyARetentionThatAllowsIt(string compaction, bool compacts)
+    {
+        _keyspace.Put("a", "1");
+        _keyspace.Put("a", "2");
+        IActorRef full = Start(_settings with
+        {
+            Compaction = TestSettings.Read($"harmony.compaction {{ {compaction} }}").Compaction,
+            Space = () => new StoreSpace(100 << 20, 100 << 20, 0),
+            Health = () => _health with { IsDiskFull = true },
+        });
+        Settle(full);
+
+        // A hash check is due, so there is a proposal in any case.
+        _now += TimeSpan.FromMinutes(6);
+        full.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(4)));
+        full.Tell(ClockTick.Instance);
+
+        var proposed = (ProposeInTerm)_client.FishForMessage(message => message is ProposeInTerm);
+        Assert.Equal(compacts, Parse(proposed).Commands.Any(command => command.Compact is not null));
+    }
+
     [Fact]
     public void R54_UnusedSession_IsEndedByTheLeader()
     {
