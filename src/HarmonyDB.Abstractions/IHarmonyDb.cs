@@ -238,6 +238,7 @@ public interface IHarmonyDb
     /// until it can start.
     /// </exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>
+    /// <exception cref="OperationCanceledException">It was cancelled, or it delays the stop of the host.</exception>
     IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>What this node knows of itself and of its cluster. Never waits for other nodes.</summary>

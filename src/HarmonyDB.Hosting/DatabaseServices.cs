@@ -20,6 +20,7 @@ internal static class DatabaseServices
         services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, key) => ResolveMember(provider, $"{key}"));
         Register(services, HostedCollections.Collections);
         Register(services, HostedCollections.Reminders);
+        services.AddHostedService<HostStop>();
 
         // That package is optional and references this one, so its service is found by name.
         if (Type.GetType("HarmonyDB.Persistence.HarmonyProjections, HarmonyDB.Persistence") is { } projections)

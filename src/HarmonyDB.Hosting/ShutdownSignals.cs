@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -18,6 +19,10 @@ internal static class ShutdownSignals
     public const string Hook = "akka.coordinated-shutdown.run-by-clr-shutdown-hook";
 
     private static readonly TimeSpan DefaultShutdownTimeout = TimeSpan.FromSeconds(30);
+
+    // Docker kills a process 10 s after the signal, and the ActorSystem's own stop must fit in too.
+    private static readonly TimeSpan HostGrace = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan EndlessCallGrace = TimeSpan.FromSeconds(3);
 
     /// <summary>The settings of a system whose signals are handled here.</summary>
     /// <remarks>Not spelled <c>off</c>: Akka.NET would drop the application's equal setting if appended.</remarks>
@@ -38,8 +43,9 @@ internal static class ShutdownSignals
         Handle(system, async () =>
         {
             lifetime.StopApplication();
-            await system.WhenTerminated.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!system.WhenTerminated.IsCompleted && CoordinatedShutdown.Get(system).ShutdownReason is null)
+            _ = CancelEndlessCallsAsync(system);
+            _ = StopInPlaceOfHostAsync(system, serviceOf, timeout);
+            if (await StillRunsAfterAsync(system, timeout).ConfigureAwait(false))
             {
                 system.Log.Warning(
                     "The host has not stopped the ActorSystem {0} s after the signal, so it stops now. Run the host "
@@ -52,6 +58,48 @@ internal static class ShutdownSignals
 
     /// <summary>Makes signals stop the system at once, as Akka.NET's hook does.</summary>
     public static void StopSystem(ActorSystem system) => Handle(system, () => ShutDownAsync(system));
+
+    // Each call gets the whole grace, so a request that is draining can still use a short watch. Once the system stops,
+    // no call delays the host, and actors keep theirs until they stop.
+    private static async Task CancelEndlessCallsAsync(ActorSystem system)
+    {
+        while (true)
+        {
+            CancellationTokenSource[] open =
+                [.. DatabaseRegistry.StartedIn(system).Select(database => EndlessCalls.Of(database).TakeOpen())];
+            if (!await StillRunsAfterAsync(system, EndlessCallGrace).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            Array.ForEach(open, calls => _ = calls.CancelAsync());
+        }
+    }
+
+    // For a Main that waits for something else, such as the end of the ActorSystem.
+    private static async Task StopInPlaceOfHostAsync(
+        ActorSystem system, Func<Type, object?> serviceOf, TimeSpan timeout)
+    {
+        using var late = new CancellationTokenSource(timeout);
+        if (!await StillRunsAfterAsync(system, HostGrace).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        IHostedService[] services =
+            [.. serviceOf(typeof(IEnumerable<IHostedService>)) as IEnumerable<IHostedService> ?? []];
+        if (!HostStop.MayBeRunning(services))
+        {
+            await HostStop.DrainAsync(services, late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ShutDownAsync(system).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task<bool> StillRunsAfterAsync(ActorSystem system, TimeSpan time)
+    {
+        await system.WhenTerminated.WaitAsync(time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !system.WhenTerminated.IsCompleted && CoordinatedShutdown.Get(system).ShutdownReason is null;
+    }
 
     private static void Handle(ActorSystem system, Func<Task> stop)
     {

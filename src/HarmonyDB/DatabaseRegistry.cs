@@ -42,6 +42,12 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
     /// <summary>The names of the databases' root actors, under <c>/user</c>.</summary>
     public static IEnumerable<string> ActorNamesOf(ActorSystem system) => new Provider().Apply(system)._databases.Keys;
 
+    /// <summary>The databases that have been started.</summary>
+    public static IEnumerable<IHarmonyDb> StartedIn(ActorSystem system) =>
+        new Provider().Apply(system)._databases.Values
+            .Where(open => open.IsValueCreated)
+            .Select(open => open.Value.Database);
+
     /// <summary>Adds work that each database waits for, at most 10 s, before it stops. It may run repeatedly.</summary>
     public static void BeforeStop(ActorSystem system, Func<Task> work) =>
         new Provider().Apply(system)._beforeStop.Enqueue(work);

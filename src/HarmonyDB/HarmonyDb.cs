@@ -24,7 +24,8 @@ namespace HarmonyDB;
 /// <remarks>
 /// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
 /// </remarks>
-public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter
+public sealed class HarmonyDb
+    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IEmbeddedDatabase
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
@@ -38,6 +39,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     private readonly RequestOptions _options;
     private readonly AlarmAdministration _alarms;
     private readonly DatabaseWrites _writes;
+    private readonly EndlessCalls _endless;
 
     // Null for trusted code.
     private readonly ReadGuard? _guard;
@@ -51,6 +53,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     {
         _node = node;
         _options = options;
+        _endless = other?._endless ?? new();
         _limits = node.Settings.Limits;
         _watches = other?._watches ?? new NodeWatches(
             node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Incarnation.TellWatch(message),
@@ -107,6 +110,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
     internal ReplicaView View => _node.View;
 
     /// <inheritdoc/>
+    EndlessCalls IEmbeddedDatabase.EndlessCalls => _endless;
+
+    /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(
         _limits.RequestBytesMaximum,
         _writes.WriteAsync,
@@ -114,7 +120,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
         {
             IAsyncEnumerable<StreamPage> pages = NodeStreams.ReadAsync(_node, query, _options, cancellationToken);
             return _guard?.Guard(pages) ?? pages;
-        });
+        },
+        _options.IsApplication ? _endless : null);
 
     /// <summary>The node of an ActorSystem; the first call starts it.</summary>
     /// <remarks>
@@ -273,7 +280,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase, IInPlac
         IAsyncEnumerable<WatchResponse> watch = ((IMemberDatabase)this).WatchOrFailAsync(request, cancellationToken);
 
         // A network client gets the failure, and tries another node.
-        return _options.IsApplication ? watch.WhenAvailableAsync(cancellationToken) : watch;
+        return _options.IsApplication ? watch.AsLiveRead(_endless, cancellationToken) : watch;
     }
 
     /// <inheritdoc/>

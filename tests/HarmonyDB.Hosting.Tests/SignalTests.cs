@@ -12,7 +12,7 @@ using Xunit;
 namespace HarmonyDB.Hosting.Tests;
 
 /// <summary>The test process sends SIGTERM to itself.</summary>
-public sealed class SignalTests
+public sealed partial class SignalTests
 {
     private const string Hook = "akka.coordinated-shutdown.run-by-clr-shutdown-hook";
     private const string Quiet = "akka { loglevel = OFF, stdout-loglevel = OFF }";
@@ -26,19 +26,24 @@ public sealed class SignalTests
     public async Task Sigterm_StopsTheHost_WhileTheDatabaseServes(bool hasConsoleLifetime, bool hasOwnSystem)
     {
         await using var hosts = new TestHosts();
+        var drained = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         IHost host = hosts.BuildWith(services =>
         {
             _ = hasConsoleLifetime ? services : services.AddSingleton<IHostLifetime, NoSignals>();
             _ = hasOwnSystem
                 ? services.AddHarmonyDb(options => options.Configuration = OwnSystem(hosts))
                 : services.AddAkka("shop", akka => WithDatabase(akka, hosts));
+            services.AddHostedService(_ => new Draining(drained.Task));
         });
         await host.StartAsync();
+        Task main = host.WaitForShutdownAsync();
 
         await TerminateAsync();
 
         await Poll.UntilAsync("the host is asked to stop", () => Task.FromResult(IsStopping(host)));
         await host.Services.GetRequiredService<IHarmonyDb>().PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+        drained.SetResult();
+        await main.WaitAsync(Wait);
     }
 
     [UnixTheory]
@@ -111,6 +116,11 @@ public sealed class SignalTests
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    private sealed class Draining(Task drained) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => drained;
     }
 
     private sealed class UnixTheoryAttribute : TheoryAttribute

@@ -69,7 +69,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     /// </summary>
     /// <exception cref="InvalidDataException">The checkpoint key was overwritten with another value.</exception>
     public Task WaitAsync(string name, int version, CancellationToken cancellationToken = default) =>
-        WaitAsync(name, version, null, cancellationToken);
+        EndlessCalls.Of(database).RunAsync(token => WaitAsync(name, version, null, token), cancellationToken);
 
     /// <summary>Lists the events that the projection has parked, in the journal's order.</summary>
     /// <exception cref="InvalidDataException">The key of one was overwritten with another value.</exception>

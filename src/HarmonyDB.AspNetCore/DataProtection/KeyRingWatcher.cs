@@ -16,6 +16,7 @@ internal sealed partial class KeyRingWatcher(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        BackgroundWork.Begin();
         while (!stoppingToken.IsCancellationRequested)
         {
             try

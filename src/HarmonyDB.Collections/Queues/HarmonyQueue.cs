@@ -102,7 +102,7 @@ public sealed class HarmonyQueue<T>
     /// </param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
     /// <exception cref="InvalidOperationException">The handle belongs to a transaction.</exception>
-    /// <exception cref="OperationCanceledException">It was cancelled, or the host stops the database.</exception>
+    /// <exception cref="OperationCanceledException">It was cancelled, or the host stops.</exception>
     public IAsyncEnumerable<Delivery<T>> ReceiveAsync(
         TimeSpan claimFor, int prefetch = 32, CancellationToken cancellationToken = default)
     {
@@ -286,7 +286,8 @@ public sealed class HarmonyQueue<T>
     private async IAsyncEnumerable<Delivery<T>> ReceiveAllAsync(
         TimeSpan claimFor, int prefetch, [EnumeratorCancellation] CancellationToken token)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(token, _store.Held.Stopping);
+        using CancellationTokenSource call = EndlessCalls.Of(_store.Runner.Database).Begin(token);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(call.Token, _store.Held.Stopping);
         var bufferFor = TimeSpan.FromTicks(Math.Clamp(claimFor.Ticks / 2, 1, QueueLimits.MaxBufferTime.Ticks));
         Claimer claimer = Join();
         try

@@ -189,10 +189,13 @@ public sealed class HarmonyDictionary<TKey, TValue>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <exception cref="CompactedRevisionException">It fell behind the retention of history. Watch again.</exception>
     /// <exception cref="InvalidOperationException">The handle is a transaction's.</exception>
+    /// <exception cref="OperationCanceledException">It was cancelled, or it delays the stop of the host.</exception>
     public IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(
         Bounds<TKey> bounds = default, bool changesOnly = false, CancellationToken cancellationToken = default) =>
         _scope is StandaloneScope scope
-            ? DictionaryWatch.RunAsync(scope, _stored, bounds, Decode, changesOnly, cancellationToken)
+            ? EndlessCalls.Of(scope.Database).RunAsync(
+                DictionaryWatch.RunAsync(scope, _stored, bounds, Decode, changesOnly, CancellationToken.None),
+                cancellationToken)
             : throw new InvalidOperationException("A transaction cannot watch. Use a handle of HarmonyCollections.");
 
     /// <summary>Removes an entry, and returns whether it existed.</summary>

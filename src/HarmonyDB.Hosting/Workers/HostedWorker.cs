@@ -19,6 +19,9 @@ internal sealed class HostedWorker(
     private readonly CancellationTokenSource _abort = new();
     private Task _running = Task.CompletedTask;
 
+    /// <summary>Whether the host has begun to stop it.</summary>
+    public bool IsStoppedByHost { get; private set; }
+
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -43,6 +46,7 @@ internal sealed class HostedWorker(
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
+        IsStoppedByHost = true;
         services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _abort.Token);
         await _running.WaitAsync(over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

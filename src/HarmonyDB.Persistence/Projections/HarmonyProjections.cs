@@ -51,18 +51,22 @@ public sealed class HarmonyProjections(ActorSystem system)
     public async Task WaitAsync(string name, CancellationToken cancellationToken = default)
     {
         ProjectionContext context = _node.Find(name);
-        for (int failures = 1; ; failures++)
+        await EndlessCalls.Of(context.Database).RunAsync(RepeatAsync, cancellationToken).ConfigureAwait(false);
+
+        async Task RepeatAsync(CancellationToken token)
         {
-            try
+            for (int failures = 1; ; failures++)
             {
-                await context.Catalog
-                    .WaitAsync(name, context.Keys.Version, context.ThrowIfDefinitionDiffers, cancellationToken)
-                    .ConfigureAwait(false);
-                return;
-            }
-            catch (HarmonyException e) when (RetryLoop.MayRepeat(e))
-            {
-                await Task.Delay(Backoff.After(failures), cancellationToken).ConfigureAwait(false);
+                try
+                {
+                    await context.Catalog.WaitAsync(name, context.Keys.Version, context.ThrowIfDefinitionDiffers, token)
+                        .ConfigureAwait(false);
+                    return;
+                }
+                catch (HarmonyException e) when (RetryLoop.MayRepeat(e))
+                {
+                    await Task.Delay(Backoff.After(failures), token).ConfigureAwait(false);
+                }
             }
         }
     }

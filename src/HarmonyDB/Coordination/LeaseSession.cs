@@ -81,6 +81,7 @@ internal sealed class LeaseSession : LeaseRenewer
     // Only a client that changes these keys directly, such as an operator with etcdctl, makes this report a loss.
     private async Task WatchAsync(long revision)
     {
+        BackgroundWork.Begin();
         byte[] prefix = Encoding.UTF8.GetBytes(_settings.KeyPrefix);
         while (!Ended.IsCancellationRequested)
         {

@@ -12,7 +12,7 @@ namespace HarmonyDB.Dataless;
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeout, bool isAnonymous = false)
-    : IHarmonyDb, IMarkWriter
+    : IHarmonyDb, IMarkWriter, IEmbeddedDatabase
 {
     private readonly RemoteCaller _caller = node.Caller(requestTimeout, isAnonymous);
 
@@ -27,6 +27,9 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
 
     /// <inheritdoc cref="DatalessNode.AwaitsRestore"/>
     public bool AwaitsRestore => node.AwaitsRestore;
+
+    /// <inheritdoc/>
+    public EndlessCalls EndlessCalls => isAnonymous ? EndlessCalls.Unhosted : node.EndlessCalls;
 
     /// <summary>Asks a member whether network clients must log in.</summary>
     public Task<bool> IsAuthEnabledAsync(CancellationToken cancellationToken) =>
@@ -108,7 +111,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
         IAsyncEnumerable<WatchResponse> watch = _caller.WatchAsync(request, cancellationToken);
 
         // A network client gets the failure, and tries another node.
-        return _caller.IsAnonymous ? watch : watch.WhenAvailableAsync(cancellationToken);
+        return _caller.IsAnonymous ? watch : watch.AsLiveRead(EndlessCalls, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -215,7 +218,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
 
     /// <inheritdoc/>
     public IEventStreams Streams(string journal = "") => new EventStreams(
-        new StreamTransport(node.Settings.Limits.RequestBytesMaximum, _writes.WriteAsync, _caller.ReadAsync), journal);
+        new(node.Settings.Limits.RequestBytesMaximum, _writes.WriteAsync, _caller.ReadAsync, EndlessCalls), journal);
 
     Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
         _writes.MarkAsync(mark, cancellationToken);

@@ -275,7 +275,8 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     // Above the transport: a member must fail the query of a node without data, which then tries another member.
     private IAsyncEnumerable<StreamPage> PagesAsync(StreamQuery query, CancellationToken cancellationToken) =>
         query.Follows
-            ? transport.Read(query, cancellationToken).WhenAvailableAsync(cancellationToken)
+            ? transport.Read(query, cancellationToken)
+                .AsLiveRead(transport.Endless ?? EndlessCalls.Unhosted, cancellationToken)
             : transport.Read(query, cancellationToken);
 
     private StreamQuery Query(Kind kind, string? name = null) => new()

@@ -10,8 +10,13 @@ internal static class LiveRead
     private static readonly RetryLoop Retry =
         new() { While = e => e is RequestTimeoutException or NodeTimeoutException };
 
-    /// <summary>Repeats its start for as long as that times out. Once it has begun, the read resumes itself.</summary>
-    public static async IAsyncEnumerable<T> WhenAvailableAsync<T>(
+    /// <summary>Waits until it can start, and lets the host cancel it through its enumerator's token.</summary>
+    public static IAsyncEnumerable<T> AsLiveRead<T>(
+        this IAsyncEnumerable<T> read, EndlessCalls calls, CancellationToken cancellationToken) =>
+        calls.RunAsync(read.WhenAvailableAsync(CancellationToken.None), cancellationToken);
+
+    // Repeats its start for as long as that times out. Once it has begun, the read resumes itself.
+    private static async IAsyncEnumerable<T> WhenAvailableAsync<T>(
         this IAsyncEnumerable<T> read, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         (IAsyncEnumerator<T> items, bool hasItem) = await Retry

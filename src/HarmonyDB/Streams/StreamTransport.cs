@@ -11,10 +11,12 @@ namespace HarmonyDB.Streams;
 /// <param name="MaxRequestBytes">The size limit of one command.</param>
 /// <param name="Write">Commits and applies a command.</param>
 /// <param name="Read">Runs a query, up to its last page.</param>
+/// <param name="Endless">Where live queries count; null if they are not the application's.</param>
 internal sealed record StreamTransport(
     int MaxRequestBytes,
     Func<StreamCommand, CancellationToken, Task<StreamResult>> Write,
-    Func<StreamQuery, CancellationToken, IAsyncEnumerable<StreamPage>> Read)
+    Func<StreamQuery, CancellationToken, IAsyncEnumerable<StreamPage>> Read,
+    EndlessCalls? Endless = null)
 {
     // Small enough, and few enough at a time, that other writes and heartbeats get in between.
     private const int MaxChunkBytes = 256 << 10;

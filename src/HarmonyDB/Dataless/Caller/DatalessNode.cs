@@ -58,6 +58,9 @@ internal sealed class DatalessNode : IVersionGate
     /// <summary>The settings.</summary>
     public HarmonySettings Settings { get; }
 
+    /// <inheritdoc cref="IEmbeddedDatabase.EndlessCalls"/>
+    public EndlessCalls EndlessCalls { get; } = new();
+
     /// <summary>Whether the members wait for an automatic restore; until one responds, whether they may.</summary>
     public bool AwaitsRestore => _awaitsRestore;
 
