@@ -1,10 +1,11 @@
 using HarmonyDB.Testing;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace HarmonyDB.AspNetCore.Tests;
 
 /// <summary>samples/Web in three processes, each in a directory of its own.</summary>
-public sealed class WebSampleTests
+public sealed class WebSampleTests(ITestOutputHelper output)
 {
     [Fact]
     public async Task LoginAndSession_WorkOnOtherNodes_AlsoAfterTheFirstIsKilled()
@@ -32,7 +33,7 @@ public sealed class WebSampleTests
             new()
             {
                 WorkingDirectory = Directory.CreateDirectory(Path.Combine(folder.FullPath, $"{node}")).FullName,
-                LogFile = Path.Combine(folder.FullPath, $"{node}.log"),
+                OnLine = line => output.WriteLine($"{node}: {line}"),
             });
 
         Task ServesAsync(int node) => Poll.UntilAsync(

@@ -40,9 +40,10 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
         Assert.Equal(0, await CountAsync("turns/"));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Lock_Program_GetsTheFencingTokenAndGivesItsExitCode()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Needs sh.");
         const string Script = "test \"$HARMONY_LOCK_REV\" -gt 1 && test \"${ETCD_LOCK_KEY%/*}\" = job && exit 7";
         Assert.Equal(7, (await cluster.RunAsync("lock", "job", "--", "sh", "-c", Script)).ExitCode);
         Assert.Contains(
@@ -50,9 +51,10 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
         Assert.Equal(0, await CountAsync("job/"));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Lock_KeyIsDeleted_KillsTheProgram()
     {
+        Skip.If(OperatingSystem.IsWindows(), "Needs sh.");
         string file = Path.Combine(cluster.Root.FullName, "pid");
         var owner = cluster.Start(
             "lock", "lost", "--ttl", "600", "--", "sh", "-c", $"echo $$ >{file}.new; mv {file}.new {file}; sleep 100");
@@ -63,7 +65,7 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
         Assert.Equal(ExitCode.Failed, exitCode);
         Assert.Contains("lost lost: its key was deleted", error, StringComparison.Ordinal);
         await RealCluster.UntilAsync(
-            () => Task.FromResult(!Directory.Exists($"/proc/{File.ReadAllText(file).Trim()}")));
+            () => Task.FromResult(!SystemCommand.TryRun("sh", ["-c", $"kill -0 {File.ReadAllText(file)}"], out _)));
     }
 
     [Fact]

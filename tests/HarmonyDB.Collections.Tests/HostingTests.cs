@@ -200,9 +200,10 @@ public sealed class HostingTests : IDisposable
         }
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task CronReminder_FollowsDaylightSaving_AndIsUnreadableForRelease030()
     {
+        Skip.If(OperatingSystem.IsWindows(), "With invariant globalization, Windows knows no IANA time zones.");
         _time.SetUtcNow(Utc("03-26 12:00"));
         using IHost host = await StartAsync("", WithActor);
         ActorSystem system = host.Services.GetRequiredService<ActorSystem>();

@@ -14,6 +14,9 @@ public sealed class JobTests(SharedCluster shared)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
+    // With invariant globalization, Windows knows only its own ids.
+    private static readonly string Berlin = OperatingSystem.IsWindows() ? "W. Europe Standard Time" : "Europe/Berlin";
+
     // 02:30 in Berlin, on the day before the clocks skip that time.
     private static readonly DateTimeOffset First = new(2027, 3, 27, 1, 30, 0, TimeSpan.Zero);
     private static readonly DateTimeOffset Second = First.AddHours(23.5);
@@ -31,7 +34,7 @@ public sealed class JobTests(SharedCluster shared)
     public void BadDeclaration_FailsAtOnce()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddHarmonyJob<Report>("report", new CronSchedule("30 2 * * *", "Europe/Berlin"));
+        builder.Services.AddHarmonyJob<Report>("report", new CronSchedule("30 2 * * *", Berlin));
         builder.Services.AddHarmonyJob<Report>("report", "@daily", options => options.Database = "other");
 
         Assert.Throws<ArgumentException>(() => builder.Services.AddHarmonyJob<Report>("report", "@daily"));
@@ -207,7 +210,7 @@ public sealed class JobTests(SharedCluster shared)
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(_logs);
         builder.Services.AddKeyedSingleton("work", With(database)).AddSingleton(_begun);
-        builder.Services.AddHarmonyJob<Report>(_name, new CronSchedule(cron, "Europe/Berlin"), options =>
+        builder.Services.AddHarmonyJob<Report>(_name, new CronSchedule(cron, Berlin), options =>
         {
             (options.Database, options.RetryDelay) = ("work", TimeSpan.Zero);
             configure?.Invoke(options);

@@ -45,7 +45,7 @@ public sealed class MixedTransportTests() : NodeSystems("sockets")
             Create(NodeConfig($"{shared}\nharmony {{ name = {name}, transport = {name} }}"));
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("none", "byte-order = big-endian, enforce-ip-family = on, tcp-reuse-addr = on, hostname = localhost")]
     [InlineData("none", "applied-adapters = [trttl], public-hostname = localhost")]
     [InlineData("pkcs12", "")]
@@ -124,7 +124,7 @@ public sealed class MixedTransportTests() : NodeSystems("sockets")
         Assert.Contains(key, rejected.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [SkippableFact]
     public void SslSetupInCode_IsRejected()
     {
         var setup = BootstrapSetup.Create().WithConfig(HarmonyConfig.ForActorSystem(NodeConfig(TlsSettings("pkcs12"))))

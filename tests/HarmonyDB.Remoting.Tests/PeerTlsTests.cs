@@ -71,7 +71,7 @@ public abstract class PeerTlsTests(string transport) : NodeSystems(transport)
         await letters.FishForMessageAsync<DeadLetter>(letter => letter.Message is "secret");
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Peer_DiesDuringTheHandshake_TheNodeGoesOn(bool usesPem)

@@ -84,7 +84,8 @@ public abstract class ReconnectTests : Akka.TestKit.Xunit2.TestKit
             () => nobody.Ask<string>("there?", TimeSpan.FromMilliseconds(100)))));
     }
 
-    private static int Descriptors() => OperatingSystem.IsLinux() ? Directory.GetFiles("/proc/self/fd").Length : 0;
+    // Windows has no such list, so only the memory is checked there.
+    private static int Descriptors() => OperatingSystem.IsWindows() ? 0 : Directory.GetFiles("/dev/fd").Length;
 
     public sealed class OnSockets() : ReconnectTests("sockets");
 

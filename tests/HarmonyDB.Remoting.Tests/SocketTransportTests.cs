@@ -15,11 +15,12 @@ public sealed class SocketTransportTests() : NodeSystems("sockets")
 
     private static readonly ByteString Small = ByteString.CopyFromUtf8("small");
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("none")]
     [InlineData("pem")]
     public async Task PeerThatDoesNotRead_DelaysNoOther_AndShutdownFlushesItsBacklog_AndLeavesNoThread(string tls)
     {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Needs /proc for the names of threads.");
         ActorSystem system = Node(TlsSettings(tls));
         string[] before = Threads();
         await using (TransportEnd node = new(system), slow = new(system), other = new(system))

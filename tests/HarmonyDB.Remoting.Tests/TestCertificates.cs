@@ -25,6 +25,11 @@ internal static class TestCertificates
     internal static void TrustOwnAuthority()
     {
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Directory.Delete(Folder, recursive: true);
+        if (!OperatingSystem.IsLinux())
+        {
+            return;
+        }
+
         var roots = Path.Combine(Folder, "roots.pem");
         File.WriteAllText(roots, Trusted.ExportCertificatePem());
 
@@ -36,7 +41,10 @@ internal static class TestCertificates
     }
 
     /// <summary>The settings of a system whose certificate is in order and for the given host.</summary>
-    public static string For(string host, string more = "") => Settings(Issue(Trusted, host), more);
+    /// <exception cref="SkipException">This process cannot trust the authority.</exception>
+    public static string For(string host, string more = "") => OperatingSystem.IsLinux()
+        ? Settings(Issue(Trusted, host), more)
+        : throw new SkipException("Needs Linux, where SSL_CERT_FILE makes one process trust a CA.");
 
     /// <summary>The settings of a system whose certificate ends in so many days.</summary>
     public static string EndingIn(int days) => Settings(Issue(Trusted, "127.0.0.1", days), "");

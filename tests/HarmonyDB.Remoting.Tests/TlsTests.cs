@@ -21,7 +21,7 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
         _transport = RemoteSystem.On(transport);
     }
 
-    [Fact]
+    [SkippableFact]
     public void A9_CertificateForEachSystem_MessagesOfAllSizesArriveInOrder()
     {
         // At another host than the own: a client that looked for its own name would find another.
@@ -45,7 +45,7 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
         }
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("none")]
     [InlineData("wrong authority")]
     [InlineData("expired")]
@@ -63,7 +63,7 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
         ExpectNoMsg(TimeSpan.Zero);
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("wrong authority")]
     [InlineData("expired")]
     [InlineData("wrong name")]
@@ -79,7 +79,7 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
         probe.ExpectNoMsg(TimeSpan.Zero);
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")]
     [InlineData("\u0016\u0003\u0001\u0002\u0000\u0001\u0000\u0001\u00fc\u0003\u0003")]
     [InlineData("\u0016\u0003\u0001\u0000\u0005hello")]
@@ -96,7 +96,7 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
         AssertServed(Sys);
     }
 
-    [Fact]
+    [SkippableFact]
     public void A10_PeerWithoutTls_GetsNothingThrough_AndPeersAreServed()
     {
         var peer = Peer("");
@@ -112,7 +112,7 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
         AssertServed(Sys);
     }
 
-    [Fact]
+    [SkippableFact]
     public void S4_ManyThatSayNothing_OrAByteNowAndThen_AreClosedInTime_AndPeersAreServed()
     {
         const int Silent = 300;

@@ -341,8 +341,11 @@ public sealed class TlsTests : IAsyncLifetime
     private async Task<SslStream> SecureAsync(Socket socket)
     {
         var secured = new SslStream(new NetworkStream(socket));
-        using var certificate = X509Certificate2.CreateFromPemFile(
+        using var pem = X509Certificate2.CreateFromPemFile(
             _authority.CertificateFile("client"), _authority.KeyFile("client"));
+
+        // TLS on Windows takes no key that is only in memory.
+        using var certificate = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
         await secured.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
         {
             TargetHost = "127.0.0.1",

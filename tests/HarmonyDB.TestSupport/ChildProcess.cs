@@ -6,6 +6,7 @@ namespace HarmonyDB.Testing;
 /// <remarks>
 /// Its input closes when this process ends, however it ends. A program that does not stop on that needs
 /// <see cref="ChildProcessOptions.IsGuarded"/>. Disposing it kills the process, and never any other.
+/// Signals, pauses, the guard and a log file need <c>/bin/sh</c>, which Windows lacks.
 /// </remarks>
 public sealed class ChildProcess : IDisposable
 {

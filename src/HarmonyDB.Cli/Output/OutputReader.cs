@@ -15,8 +15,11 @@ internal static class OutputReader
     private const int AtOnce = 0;
     private const int InterruptedCall = 4;
 
-    // POLLERR and POLLHUP, the same on Linux and macOS. They are reported even if not requested.
+    // POLLERR and POLLHUP, the same on Linux and macOS.
     private const short ErrorOrHangUp = 0x08 | 0x10;
+
+    // POLLRDBAND, which no output has. macOS watches a descriptor only if some event is requested.
+    private const short PriorityData = 0x80;
 
     /// <summary>
     /// Cancelled once the reader of the standard output is gone. Never on Windows, nor when the output is a file.
@@ -48,7 +51,7 @@ internal static class OutputReader
 
     private static bool IsGone(int descriptor, int patienceMilliseconds)
     {
-        var output = new PollDescriptor { Descriptor = descriptor };
+        var output = new PollDescriptor { Descriptor = descriptor, Requested = PriorityData };
         while (Poll(ref output, 1, patienceMilliseconds) < 0)
         {
             if (Marshal.GetLastPInvokeError() != InterruptedCall)

@@ -92,6 +92,7 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
     // In its own process, because harmony start changes how the process's sockets work.
     protected async Task RunProgramAsync(string origin, Dictionary<string, string?> environment, Func<Task> meanwhile)
     {
+        Skip.If(OperatingSystem.IsWindows(), "Windows cannot send SIGTERM.");
         await File.WriteAllTextAsync(Node.PathOf("node.conf"), $$"""
             harmony {
               name = n0, data-dir = {{HoconPath.Quote(Node.PathOf("data"))}}, server.listen = "{{Node.Address(2)}}"

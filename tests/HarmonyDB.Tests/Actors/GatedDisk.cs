@@ -16,7 +16,7 @@ internal sealed class GatedDisk(Disk disk, ManualResetEventSlim gate) : Disk
         HasNoRoomAhead
         && Path.GetFileName(path)
             .StartsWith("0000000000000000-", StringComparison.Ordinal) ? throw new DiskFullException(path, 1)
-        : path.Contains("/log/", StringComparison.Ordinal) ? new GatedFile(disk.Open(path, mode), gate)
+        : Path.GetFileName(Path.GetDirectoryName(path)) == "log" ? new GatedFile(disk.Open(path, mode), gate)
         : disk.Open(path, mode);
 
     public override bool FileExists(string path) => disk.FileExists(path);

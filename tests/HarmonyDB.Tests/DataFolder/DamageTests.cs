@@ -19,7 +19,7 @@ namespace HarmonyDB.Tests.DataFolder;
 public sealed class DamageTests
 {
     private const int FirstRecordOffset = 4096 + 24;
-    private const string QuarantineDirectory = DataDirectory + "/quarantine";
+    private static readonly string QuarantineDirectory = Path.Combine(DataDirectory, "quarantine");
 
     private static readonly string[] Others = ["n2", "n3"];
 
@@ -56,7 +56,8 @@ public sealed class DamageTests
         Assert.Contains(told, t =>
             t.Contains("is corrupt at byte 4096", StringComparison.Ordinal)
             && t.Contains(QuarantineDirectory, StringComparison.Ordinal));
-        string[] kept = [.. disk.ListFiles(QuarantineDirectory).Select(name => $"{QuarantineDirectory}/{name}")];
+        string[] kept =
+            [.. disk.ListFiles(QuarantineDirectory).Select(name => Path.Combine(QuarantineDirectory, name))];
         Assert.Equal(log, Read(disk, kept.Single(f => f.EndsWith(".log", StringComparison.Ordinal))));
         Assert.Equal(store, Read(disk, $"{QuarantineDirectory}/1-store.hdb"));
         Assert.Equal(identity, Read(disk, $"{QuarantineDirectory}/1-identity"));
@@ -427,7 +428,8 @@ public sealed class DamageTests
 
     private static void AssertNamesTheDamage(ReplicaRestore restore)
     {
-        Assert.StartsWith($"The log '{DataDirectory}/log/", restore.Damage, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"The log '{LogDirectory}{Path.DirectorySeparatorChar}", restore.Damage, StringComparison.Ordinal);
         Assert.Contains("is corrupt at byte 4096", restore.Damage, StringComparison.Ordinal);
         Assert.Contains($"'{QuarantineDirectory}'; harmony store salvage", restore.Damage, StringComparison.Ordinal);
     }

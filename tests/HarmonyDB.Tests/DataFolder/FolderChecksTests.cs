@@ -15,7 +15,8 @@ public sealed class FolderChecksTests
         DataFolderException refusal = Assert.Throws<DataFolderException>(
             () => Open(new PretendingDisk(disk) { LocksMeanNothing = true }));
         Assert.Contains("pretendfs", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains($"'{DataDirectory}/lock' be locked twice", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"'{Path.Combine(DataDirectory, "lock")}' be locked twice", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("Set harmony.data-dir", refusal.Message, StringComparison.Ordinal);
         Assert.False(disk.FileExists(IdentityPath));
     }

@@ -13,10 +13,10 @@ namespace HarmonyDB.Tests.DataFolder;
 internal static class FolderFixture
 {
     public const ulong ClusterId = 0xC1;
-    public const string DataDirectory = "/simulated/n1";
-    public const string IdentityPath = DataDirectory + "/identity";
-    public const string LogDirectory = DataDirectory + "/log";
-    public const string StorePath = DataDirectory + "/store.hdb";
+    public static readonly string DataDirectory = Path.GetFullPath("/simulated/n1");
+    public static readonly string IdentityPath = Path.Combine(DataDirectory, "identity");
+    public static readonly string LogDirectory = Path.Combine(DataDirectory, "log");
+    public static readonly string StorePath = Path.Combine(DataDirectory, "store.hdb");
 
     private const string Small =
         "harmony { limits.max-request-bytes = 4KiB, raft.max-append-bytes = 4KiB, log.segment-bytes = 128KiB }\n";
@@ -91,7 +91,7 @@ internal static class FolderFixture
 
     /// <summary>Paths of the segments of the log.</summary>
     public static string[] Segments(SimulatedDisk disk) =>
-        [.. disk.ListFiles(LogDirectory).Select(name => $"{LogDirectory}/{name}")];
+        [.. disk.ListFiles(LogDirectory).Select(name => Path.Combine(LogDirectory, name))];
 
     /// <summary>The content of a file.</summary>
     public static byte[] Read(Disk disk, string path)

@@ -19,7 +19,7 @@ public sealed class IncomingSnapshotTests
     private const ulong OldIndex = 3;
     private const ulong SnapshotIndex = 40;
 
-    private const string IncomingDirectory = DataDirectory + "/incoming";
+    private static readonly string IncomingDirectory = Path.Combine(DataDirectory, "incoming");
 
     private static readonly SnapshotTransfer Transfer = new(
         new MemberId(2), new Term(1), 7, new LogIndex(SnapshotIndex));
@@ -100,7 +100,7 @@ public sealed class IncomingSnapshotTests
         Assert.Null(incoming.Check(Complete));
         Assert.DoesNotContain(disk.Operations.Skip(written), operation => operation.Kind == DiskOperationKind.Create);
         string name = Assert.Single(disk.ListFiles(IncomingDirectory));
-        Assert.InRange(Read(disk, $"{IncomingDirectory}/{name}").Length, stream.Length, stream.Length * 1.1);
+        Assert.InRange(Read(disk, Path.Combine(IncomingDirectory, name)).Length, stream.Length, stream.Length * 1.1);
     }
 
     [Theory]
@@ -198,7 +198,7 @@ public sealed class IncomingSnapshotTests
     public void Start_FileThatCannotBeResumed_IsDeleted(string name)
     {
         using SimulatedDisk disk = MemberWithPartial(out string path);
-        disk.Rename(path, $"{IncomingDirectory}/{name}");
+        disk.Rename(path, Path.Combine(IncomingDirectory, name));
         using NodeFiles files = Open(disk);
 
         Assert.Null(Restore(files).PartialSnapshot);
@@ -535,7 +535,7 @@ public sealed class IncomingSnapshotTests
         using IncomingSnapshot incoming = files.CreateIncomingSnapshot(32 << 10);
         byte[] stream = MakeLargeStream(400_000);
         Assert.Null(incoming.Write(Chunk(stream, 0) with { Data = stream.AsMemory(0, 300_000) }));
-        path = $"{IncomingDirectory}/{Assert.Single(disk.ListFiles(IncomingDirectory))}";
+        path = Path.Combine(IncomingDirectory, Assert.Single(disk.ListFiles(IncomingDirectory)));
         return disk;
     }
 

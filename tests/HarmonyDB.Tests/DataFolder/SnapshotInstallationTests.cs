@@ -25,7 +25,7 @@ public sealed class SnapshotInstallationTests
     private const ulong SnapshotIndex = 40;
     private const ulong NextIndex = SnapshotIndex + 1;
 
-    private const string IncomingDirectory = DataDirectory + "/incoming";
+    private static readonly string IncomingDirectory = Path.Combine(DataDirectory, "incoming");
 
     private static readonly MemberId Self = new(1);
     private static readonly MemberId DeposedLeader = new(2);
