@@ -39,6 +39,25 @@ public sealed class ContentionTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task WaitingUpdate_FailsAfterItsWrite_LeavesNothingInTheSharedCommit()
+    {
+        TaskCompletionSource gate = await HoldAsync(() => IncrementAsync(Collections));
+        using var cancel = new CancellationTokenSource();
+        Task failing = Numbers.TryUpdateAsync(1, CancelAndAdd, cancel.Token).AsTask();
+        Task<int> next = IncrementAsync(Collections);
+        gate.SetResult();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => failing);
+        Assert.Equal(2, await next);
+
+        int CancelAndAdd(int old)
+        {
+            cancel.Cancel();
+            return old + 100;
+        }
+    }
+
+    [Fact]
     public async Task WaitingUpdates_ByDefault_ReachAWatchOneByOne_WithoutAConflict()
     {
         var plain = new HarmonyCollections(_link.Database);

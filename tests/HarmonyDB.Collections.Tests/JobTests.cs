@@ -157,6 +157,24 @@ public sealed class JobTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task LostClaim_NeitherBeginsNorEndsAnAttempt()
+    {
+        JobStore store = Store;
+        _time.SetUtcNow((await store.DeclareAsync(new JobDeclarer(store.Own, _time.GetUtcNow()), default)).Next.Due);
+        using var limit = new CancellationTokenSource(Limit);
+        await using var claims = store.Queue.ReceiveAsync(TimeSpan.FromHours(1), 1, limit.Token).GetAsyncEnumerator();
+        await claims.MoveNextAsync();
+        JobAttempt attempt = await store.BeginAsync(claims.Current);
+
+        await store.Queue.RetryAsync(claims.Current);
+
+        await Assert.ThrowsAsync<DeliveryLostException>(() => store.BeginAsync(claims.Current));
+        await Assert.ThrowsAsync<DeliveryLostException>(
+            () => store.EndAsync(claims.Current, attempt with { Outcome = JobOutcome.Failed }, isFinal: false));
+        Assert.Equal(attempt, (await UntilAsync(_ => true)).Last);
+    }
+
+    [Fact]
     public async Task RemovedJob_IsDeletedAfterFortyDays()
     {
         await Store.DeclareAsync(new JobDeclarer(Store.Own, _time.GetUtcNow()), default);

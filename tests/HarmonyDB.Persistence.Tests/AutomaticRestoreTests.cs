@@ -1,6 +1,8 @@
 using Akka.Actor;
+using Google.Protobuf;
 using HarmonyDB.Archive;
 using HarmonyDB.Client;
+using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Testing;
 using Xunit;
@@ -35,6 +37,25 @@ public sealed class AutomaticRestoreTests : IDisposable
         await write;
         await Poll.UntilAsync("n1 is ready", () => HealthOf(restored).Level != HealthLevel.Unhealthy);
         await Poll.UntilAsync("the wait is over for good", () => !IsMarked(cluster));
+    }
+
+    [Fact]
+    public async Task OneCopyOfThree_TakesNoForwardedWrite_UntilThereAreTwo()
+    {
+        await using TestCluster cluster = await StartAsync(new());
+        await RestoreOnOneAsync(cluster);
+        await AssertWaitsAsync(cluster["n1"]);
+        ulong clusterId = (await cluster["n1"].Database.StatusAsync()).Header.ClusterId;
+        var put = new CommandBatch { Commands = { new Command { Put = new() { Key = ByteString.CopyFrom(Key) } } } };
+        ActorSelection leader = cluster["n1"].System.ActorSelection("/user/harmony/client");
+
+        Assert.Equal(BatchOutcome.NotTaken, (await ForwardAsync()).Outcome);
+
+        await cluster.StartNodeAsync("n2");
+        await Poll.UntilAsync("it is applied", async () => (await ForwardAsync()).Outcome == BatchOutcome.Applied);
+
+        Task<ForwardedBatchResponse> ForwardAsync() =>
+            leader.Ask<ForwardedBatchResponse>(new ForwardedBatch(clusterId, 1, put.ToByteArray()), Plugins.Timeout);
     }
 
     [Fact]

@@ -67,15 +67,24 @@ public sealed class WeaveMutants : Task
         foreach (var text in texts)
         {
             var file = Path.Combine(Folder, Path.GetFileName(text.Key));
-            File.WriteAllText(file, text.Value);
+            WriteIfChanged(file, text.Value);
             yield return file;
         }
         var chosen = Path.Combine(Folder, "Mutant.cs");
-        File.WriteAllText(chosen, "namespace HarmonyDB;\n\ninternal static class Mutant\n{\n"
+        WriteIfChanged(chosen, "namespace HarmonyDB;\n\ninternal static class Mutant\n{\n"
             + "    private static readonly string? Chosen = "
             + "System.Environment.GetEnvironmentVariable(\"HARMONY_MUTANT\");\n\n"
             + "    internal static bool Is(string id) => id == Chosen;\n}\n");
         yield return chosen;
+    }
+
+    // An untouched file keeps the build incremental.
+    private static void WriteIfChanged(string file, string text)
+    {
+        if (!File.Exists(file) || File.ReadAllText(file) != text)
+        {
+            File.WriteAllText(file, text);
+        }
     }
 
     private List<Edit> ReadBank()
@@ -113,7 +122,7 @@ public sealed class WeaveMutants : Task
             {
                 file = Path.GetFullPath(Path.Combine(Root, line.Substring(5).Trim()));
             }
-            else
+            else if (char.IsUpper(line[0]))
             {
                 id = line.Substring(0, line.IndexOf(' '));
             }

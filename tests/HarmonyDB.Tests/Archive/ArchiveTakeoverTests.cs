@@ -65,6 +65,25 @@ public sealed class ArchiveTakeoverTests : IDisposable
     }
 
     [Fact]
+    public async Task Takeover_TheOldClusterReturnsDuringTheDownload_IsRefused()
+    {
+        await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
+        await _scenario.WriteAndUploadAsync(cluster["n1"]);
+        await cluster.StopAsync("n1");
+        var upload = new Lazy<Task>(
+            async () => await _scenario.WriteAndUploadAsync(await cluster.StartNodeAsync("n1")));
+
+        ArchiveException refusal = await Refused(
+            _scenario.Archive.RestoreAsync(_scenario.NewDirectory(), TakeOver with { Progress = WaitForUpload }));
+
+        Assert.True(upload.IsValueCreated, "The download did not begin.");
+        Assert.Contains("still uploads", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal("first current", await _scenario.TimelinesAsync());
+
+        void WaitForUpload(double progress) => upload.Value.GetAwaiter().GetResult();
+    }
+
+    [Fact]
     public async Task Move_ToAnOlderCopyOfTheBucket_LosesNoState_AlsoIfAnOldLeaderReturns()
     {
         await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });

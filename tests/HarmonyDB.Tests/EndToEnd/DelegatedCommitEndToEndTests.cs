@@ -36,6 +36,25 @@ public sealed class DelegatedCommitEndToEndTests(EmbeddedCluster cluster) : ICla
     }
 
     [Fact]
+    public async Task LeaseGrant_AppliedOnlyByTheFollowers_WaitsForTheLeader()
+    {
+        const long Lease = 7;
+        (EmbeddedNode leader, EmbeddedNode[] followers) = await PrepareAsync();
+        await SuspendAsync(leader, "storage");
+
+        Task grant = followers[0].Database.GrantLeaseAsync(new(TimeSpan.FromHours(1)) { Id = Lease });
+        var put = new PutRequest(Bytes("leased"), Bytes("v")) { Lease = Lease };
+        await Poll.UntilAsync(
+            "the other follower can use the lease",
+            async () => await Record.ExceptionAsync(() => followers[1].Database.PutAsync(put)) is null);
+
+        Assert.Equal("v", await followers[0].GetAsync("leased"));
+        Assert.False(grant.IsCompleted);
+        Dispose();
+        await grant;
+    }
+
+    [Fact]
     public async Task R75_Reads_NoFollowerCanFlushADelegatedWrite_GoOnEverywhere()
     {
         (EmbeddedNode leader, EmbeddedNode[] followers) = await PrepareAsync();
