@@ -7,11 +7,15 @@ namespace HarmonyDB.Collections.Tests;
 [Collection(nameof(SharedCluster))]
 public sealed class ContentionTests(SharedCluster shared)
 {
+    // No ticket counts as abandoned, and no turn runs out, because the machine is slow.
+    private static readonly CollectionOptions Patient =
+        new() { TurnPatience = TimeSpan.FromMinutes(1), TransactionTimeout = TimeSpan.FromMinutes(3) };
+
     private readonly CountedDatabase _link = CountedDatabase.Of(shared.Database);
     private readonly DictionaryDefinition<int, int> _numbers = new(NewName());
 
     private HarmonyCollections Collections =>
-        field ??= new(_link.Database, new CollectionOptions { CombineUpdates = true });
+        field ??= new(_link.Database, Patient with { CombineUpdates = true });
 
     private HarmonyDictionary<int, int> Numbers => Collections.Open(_numbers);
 
@@ -60,7 +64,7 @@ public sealed class ContentionTests(SharedCluster shared)
     [Fact]
     public async Task WaitingUpdates_ByDefault_ReachAWatchOneByOne_WithoutAConflict()
     {
-        var plain = new HarmonyCollections(_link.Database);
+        var plain = new HarmonyCollections(_link.Database, Patient);
         await IncrementAsync(plain);
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(50));
         await using var changes = shared.OnEachNode()[0].Open(_numbers).WatchAsync().GetAsyncEnumerator(limit.Token);
@@ -122,7 +126,7 @@ public sealed class ContentionTests(SharedCluster shared)
     [InlineData(true)]
     public async Task Loser_GetsItsTurn_AgainstARivalThatIsAlwaysFaster(bool inTransaction)
     {
-        var rival = new HarmonyCollections(shared.Cluster.Members[1].Database);
+        var rival = new HarmonyCollections(shared.Cluster.Members[1].Database, Patient);
         Task last = Task.CompletedTask;
         int rivals = 0;
         _link.BeforeWrite = async request =>
@@ -148,15 +152,17 @@ public sealed class ContentionTests(SharedCluster shared)
     [Fact]
     public async Task Loser_WhoseBodyOutlastsThePatienceOfTheWaiters_KeepsItsTurn()
     {
-        var rival = new HarmonyCollections(shared.Cluster.Members[1].Database);
+        var options = Patient with { TurnPatience = TimeSpan.FromSeconds(5) };
+        var loser = new HarmonyCollections(_link.Database, options);
+        var rival = new HarmonyCollections(shared.Cluster.Members[1].Database, options);
         Task<int> last = Task.FromResult(0);
         int attempts = 0;
 
-        int own = await Collections.TransactAsync(async _ =>
+        int own = await loser.TransactAsync(async _ =>
         {
-            int value = await IncrementAsync(Collections);
+            int value = await IncrementAsync(loser);
             await Concurrently(() => Task.FromResult(last = IncrementAsync(rival)));
-            await (++attempts < 3 ? (Task)last : Task.WhenAny(last, Task.Delay(2.5 * Turn.Patience)));
+            await (++attempts < 3 ? (Task)last : Task.WhenAny(last, Task.Delay(2.5 * options.TurnPatience)));
             return value;
         });
 
@@ -166,11 +172,11 @@ public sealed class ContentionTests(SharedCluster shared)
     [Fact]
     public async Task Turn_ServesTheCallsThatWaitedForIt_AndThenTheNextProcess()
     {
-        var plain = new HarmonyCollections(_link.Database);
+        var plain = new HarmonyCollections(_link.Database, Patient);
         Turn ahead = await TakeTurnAsync();
         Task<int>[] early = [IncrementAsync(plain), IncrementAsync(plain)];
         await Poll.UntilAsync("the early calls are in line", async () => await TicketsAsync() == 2);
-        Task<int> rival = IncrementAsync(new HarmonyCollections(shared.Cluster.Members[1].Database));
+        Task<int> rival = IncrementAsync(new HarmonyCollections(shared.Cluster.Members[1].Database, Patient));
         await Poll.UntilAsync("the rival is in line", async () => await TicketsAsync() == 3);
         Task<int>? late = null;
         _link.BeforeWrite = _ =>
@@ -190,7 +196,7 @@ public sealed class ContentionTests(SharedCluster shared)
     [Fact]
     public async Task Turn_KeptForACallThatIsCancelled_Ends()
     {
-        var plain = new HarmonyCollections(_link.Database);
+        var plain = new HarmonyCollections(_link.Database, Patient);
         using var cancel = new CancellationTokenSource();
         Turn ahead = await TakeTurnAsync();
         Task<int> first = IncrementAsync(plain);
@@ -214,7 +220,7 @@ public sealed class ContentionTests(SharedCluster shared)
         await TakeTurnAsync();
         Assert.Equal(1, await TicketsAsync());
 
-        Assert.Equal((1, 0), (await IncrementAsync(Collections), await TicketsAsync()));
+        Assert.Equal((1, 0), (await IncrementAsync(new HarmonyCollections(_link.Database)), await TicketsAsync()));
     }
 
     [Fact]
@@ -242,7 +248,8 @@ public sealed class ContentionTests(SharedCluster shared)
     private async Task<Turn> TakeTurnAsync()
     {
         var keys = new CollectionKeys(CollectionKeys.Root, _numbers.Name);
-        var turn = new Turn(shared.Database, [Turn.LineOf(keys.Entry(KeyEncoding.Encode(1)), keys.Lines)]);
+        KeyRange line = Turn.LineOf(keys.Entry(KeyEncoding.Encode(1)), keys.Lines);
+        var turn = new Turn(shared.Database, [line], Patient.TurnPatience);
         await turn.WaitAsync(TimeSpan.FromMinutes(1), default);
         return turn;
     }

@@ -39,6 +39,9 @@ public sealed record CollectionOptions
     /// <remarks>It runs in the call that causes the warning, on any thread. If it throws, that call fails.</remarks>
     public Action<string>? OnWarning { get; init; }
 
+    /// <summary>How long a line of <see cref="Turn"/>s may stall before its tickets count as abandoned.</summary>
+    internal TimeSpan TurnPatience { get; init; } = TimeSpan.FromSeconds(1);
+
     internal Strictness Strictness => new(Strict, OnWarning);
 
     internal static ReadConsistency Valid(ReadConsistency consistency) =>

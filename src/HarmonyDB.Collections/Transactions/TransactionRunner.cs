@@ -24,6 +24,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TimeProvider Time => options.TimeProvider;
 
+    public TimeSpan TurnPatience => options.TurnPatience;
+
     /// <summary>How long a transaction is retried, within what a timer can wait.</summary>
     public TimeSpan Timeout => TimeSpan.FromTicks(Math.Min(options.TransactionTimeout.Ticks, TimeSpan.TicksPerDay));
 
@@ -35,7 +37,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         field ?? Interlocked.CompareExchange(ref field, new(this, options.CombineUpdates), null) ?? field;
 
     // A shorter timeout could not outlast an abandoned ticket.
-    private bool TakesTurns => options.TransactionTimeout > 2 * Turn.Patience && !_areLinesDenied;
+    private bool TakesTurns => options.TransactionTimeout > 2 * TurnPatience && !_areLinesDenied;
 
     /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
     public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
@@ -120,7 +122,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
             // One that lost in its turn has a rival that takes none. It backs off without holding up the line.
             bool waitsInLine = TakesTurns && turn is null && attempt >= plan.LossesBeforeTurn && tx.Lines.Count > 0;
-            turn = waitsInLine ? new Turn(database, tx.Lines) : null;
+            turn = waitsInLine ? new Turn(database, tx.Lines, TurnPatience) : null;
             int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
             await (turn?.WaitAsync(left, token) ?? Task.Delay(Random.Shared.Next(ceiling), token))
                 .ConfigureAwait(false);

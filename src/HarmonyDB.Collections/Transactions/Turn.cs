@@ -13,19 +13,10 @@ internal sealed class Turn
     /// <summary>The most lines that one transaction respects and joins.</summary>
     public const int MaxLines = 4;
 
-    /// <summary>How long a line may stall before its tickets count as abandoned.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
-
     private const int MaxEvictedTickets = 1024;
 
-    // Both are well within the patience of those who wait.
-    private static readonly TimeSpan MaxSharing = Patience / 4;
-    private static readonly TimeSpan RenewalInterval = Patience / 3;
-
-    // An attempt that hangs must not hold up the other writers until their timeouts.
-    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(5);
-
     private readonly IHarmonyDb _database;
+    private readonly TimeSpan _patience;
     private readonly RangeRequest[] _lines;
     private readonly Task<TxnResult> _joined;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -33,11 +24,12 @@ internal sealed class Turn
     private long _began;
 
     /// <summary>Joins all lines at one revision, so that no two transactions wait for each other.</summary>
-    public Turn(IHarmonyDb database, IReadOnlyList<KeyRange> lines)
+    public Turn(IHarmonyDb database, IReadOnlyList<KeyRange> lines, TimeSpan patience)
     {
         byte[] id = KeyEncoding.Encode(Guid.NewGuid());
         byte[][] tickets = [.. lines.Select(line => (byte[])[.. line.Start, .. id])];
         _database = database;
+        _patience = patience;
         _lines = [.. lines.Select(line => new RangeRequest(line.Start, line.End) { KeysOnly = true })];
         Deletes = [.. tickets.Select(ticket => new DeleteRangeRequest(ticket))];
         PutRequest[] puts = [.. tickets.Select(ticket => new PutRequest(ticket, default))];
@@ -50,6 +42,14 @@ internal sealed class Turn
 
     /// <summary>Whether a commit has made those writes.</summary>
     public bool HasEnded { get; set; }
+
+    // Both are well within the patience of those who wait.
+    private TimeSpan MaxSharing => _patience / 4;
+
+    private TimeSpan RenewalInterval => _patience / 3;
+
+    // An attempt that hangs must not hold up the other writers until their timeouts.
+    private TimeSpan MaxDuration => 5 * _patience;
 
     /// <summary>The line of a key, under a prefix. Keys with the same hash share one.</summary>
     public static KeyRange LineOf(byte[] key, byte[] prefix) =>
@@ -136,7 +136,7 @@ internal sealed class Turn
     private async Task<bool> IsDeletedSoonAsync(KeyValue ticket, long after, CancellationToken token)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(token);
-        patience.CancelAfter(Patience);
+        patience.CancelAfter(_patience);
         var deletes = new WatchRequest(ticket.Key) { StartRevision = after + 1, WithoutPuts = true };
         try
         {

@@ -11,10 +11,10 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
     private const int MaxBatchCalls = 256;
     private const int MaxBatchBytes = 256 << 10;
 
-    // Longer than a batch waits behind an abandoned ticket.
-    private static readonly TimeSpan Patience = 3 * Turn.Patience;
-
     private readonly Dictionary<byte[], Lane> _lanes = new(ByteOrder.Instance);
+
+    // Longer than a batch waits behind an abandoned ticket.
+    private TimeSpan Patience => 3 * runner.TurnPatience;
 
     /// <summary>Runs an operation that reads a key and then writes it.</summary>
     public async ValueTask<T> RunAsync<T>(
