@@ -96,8 +96,13 @@ public abstract class ClientScenario : TestKit
     internal void Pass(TimeSpan time)
     {
         // Earlier messages must be handled first, so that their deadlines count from the current time.
-        Client.Tell(new Identify(time), TestActor);
-        ExpectMsg<ActorIdentity>();
+        // Twice, because the actor sends its batches after a message to itself.
+        for (int i = 0; i < 2; i++)
+        {
+            Client.Tell(new Identify(i), TestActor);
+            ExpectMsg<ActorIdentity>();
+        }
+
         Time += time;
         Client.Tell(ClockTick.Instance, ActorRefs.NoSender);
     }

@@ -42,6 +42,7 @@ public sealed class LeadershipTests : RaftScenario
 
         Assert.True(stood > TwoElectionTimeouts / 2, $"It gave up after {stood} already.");
         Assert.Equal(BatchOutcome.Unknown, Answer(7).Outcome);
+        Settle();
         Assert.False(View.IsLeader);
         ResumeLog();
     }

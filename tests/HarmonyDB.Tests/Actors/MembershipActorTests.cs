@@ -118,7 +118,9 @@ public sealed class MembershipActorTests : TestKit
         }
         else
         {
-            ExpectNoMsg(TimeSpan.FromMilliseconds(100));
+            // The deadline must be set before the clock moves.
+            _members.Tell(new Identify(0), TestActor);
+            ExpectMsg<ActorIdentity>();
         }
 
         _now = Timeout;

@@ -93,7 +93,6 @@ public sealed class RaftRoleTests : RaftScenario
         Start();
         Term term = Elect();
         AcknowledgeFirst(term);
-        AwaitCondition(() => View.Commit.Value == 2);
         Raft.Tell(new ProposeBatch(1, Batch("k", "v")) { Place = new BatchPlace(Client, 1, 0) { IsOwn = true } });
         Expect<AppendEntries>(PeerTwo, append => append.Entries.Any(entry => entry.Index.Value == 3));
         From(new AppendEntriesResponse(Two, Self, term, true, new LogIndex(3), default, default));

@@ -185,12 +185,17 @@ public abstract class RaftScenario : TestKit
     }
 
     /// <summary>Lets time pass in which the timer does not fire.</summary>
-    internal void Pass(TimeSpan time) => _now += time;
+    internal void Pass(TimeSpan time)
+    {
+        // Earlier messages must be handled at the earlier time.
+        Settle();
+        _now += time;
+    }
 
     /// <summary>Lets time pass.</summary>
     internal void Elapse(TimeSpan time)
     {
-        _now += time;
+        Pass(time);
         Raft.Tell(ClockTick.Instance);
     }
 
@@ -230,6 +235,9 @@ public abstract class RaftScenario : TestKit
     {
         Expect<AppendEntries>(PeerTwo);
         From(new AppendEntriesResponse(Two, Self, term, true, new LogIndex(2), default, default));
+
+        // Time that passed before its own flush would count as a stall of its disk.
+        AwaitCondition(() => View.Commit >= new LogIndex(2));
     }
 
     /// <summary>A batch of one put.</summary>

@@ -29,7 +29,6 @@ public sealed class SlowDiskTests : RaftScenario
         Start();
         Term term = Elect();
         AcknowledgeFirst(term);
-        AwaitCondition(() => View.Commit == new LogIndex(2));
 
         _gate.Reset();
         Raft.Tell(new ProposeBatch(7, Batch("k", "v")), Client.Ref);
