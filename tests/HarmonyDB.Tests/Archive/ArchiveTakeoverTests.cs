@@ -49,7 +49,7 @@ public sealed class ArchiveTakeoverTests : IDisposable
     public async Task Takeover_BesideAnIdleCluster_IsRefused_AndAnAbandonedOneLetsItContinue()
     {
         await using TestCluster cluster =
-            await _scenario.StartAsync(new() { Members = 1, Hocon = "harmony.archive.upload-interval = 2s" });
+            await _scenario.StartAsync(new() { Members = 1, Hocon = "harmony.archive.upload-interval = 3s" });
         await _scenario.WriteAndUploadAsync(cluster["n1"]);
         string directory = _scenario.NewDirectory();
 

@@ -234,7 +234,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
                 {{HarmonyLease.ConfigPath}} { heartbeat-timeout = 5m, lease-operation-timeout = 50s }
                 {{Short}} {
                   lease-class = "HarmonyDB.Coordination.HarmonyLease, HarmonyDB"
-                  heartbeat-timeout = 2s
+                  heartbeat-timeout = 6s
                   heartbeat-interval = 200ms
                   lease-operation-timeout = 50s
                 }

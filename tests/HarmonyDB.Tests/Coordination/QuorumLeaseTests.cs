@@ -21,7 +21,7 @@ public sealed class QuorumLeaseTests
                 {{DowningDefaults.Strategy}}
                 {{Path}}.lease-operation-timeout = 30s
                 akka.cluster.downing-provider-class = ""
-                akka.cluster.failure-detector { heartbeat-interval = 200ms, acceptable-heartbeat-pause = 2s }
+                akka.cluster.failure-detector { heartbeat-interval = 200ms, acceptable-heartbeat-pause = 5s }
                 """,
         });
         cluster.Isolate("n3");

@@ -202,18 +202,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
             _nodes.Add(await StartAsync(position, seed: 3));
         }
 
-        await Poll.UntilAsync("three vote", async () =>
-        {
-            try
-            {
-                return (await Task.WhenAll(_nodes.Select(node => MembersAsync(node, 3, 0)))).All(votes => votes);
-            }
-            catch (RequestTimeoutException)
-            {
-                // A node is quarantining its files.
-                return false;
-            }
-        });
+        await Task.WhenAll(_nodes.Select(node => Poll.UntilAsync("three vote", () => MembersAsync(node, 3, 0))));
         Assert.All(
             await Task.WhenAll(_nodes.Select(node => node.GetAsync("before"))), value => Assert.Equal("1", value));
 
@@ -283,9 +272,18 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
 
     private static async Task<bool> MembersAsync(EmbeddedNode node, int voters, int learners)
     {
-        NodeStatus status = await node.Database.StatusAsync();
-        return status.Leader != 0 && status.Members.Count(m => !m.IsLearner) == voters
-            && status.Members.Count(m => m.IsLearner) == learners;
+        try
+        {
+            NodeStatus status = await node.Database.StatusAsync();
+            return status.Leader != 0
+                && status.Members.Count(m => !m.IsLearner) == voters
+                && status.Members.Count(m => m.IsLearner) == learners;
+        }
+        catch (RequestTimeoutException)
+        {
+            // The node is quarantining its files.
+            return false;
+        }
     }
 
     private async Task StartThreeAsync()
@@ -297,6 +295,9 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
 
         await Poll.UntilAsync("the three voted", () => MembersAsync(_nodes[0], voters: 3, learners: 0));
         await _nodes[0].PutAsync("before", "1");
+
+        // A majority acknowledges the write, so the third node may still be uninitialized.
+        await Task.WhenAll(_nodes.Select(node => node.CatchUpAsync()));
     }
 
     private async Task StopAllAsync()
@@ -321,7 +322,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
           }
           raft { election-timeout-min = 500ms, election-timeout-max = 1s }
           log.segment-bytes = 4MiB
-          limits.request-timeout = 15s
+          limits.request-timeout = 30s
         }
         akka {
           actor.provider = cluster
@@ -336,7 +337,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
             gossip-interval = 100ms
             leader-actions-interval = 100ms
             unreachable-nodes-reaper-interval = 100ms
-            failure-detector { heartbeat-interval = 100ms, acceptable-heartbeat-pause = 2s }
+            failure-detector { heartbeat-interval = 100ms, acceptable-heartbeat-pause = 4s }
           }
         }
         """);

@@ -18,6 +18,7 @@ public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture
             await cluster["n1"].PutAsync($"k{i}", $"v{i}");
         }
 
+        await cluster["n3"].CatchUpAsync();
         ulong before = (await cluster["n3"].Database.StatusAsync()).Header.MemberId;
         await cluster.StopAsync("n3");
         byte[] bytes = await DamageLogAsync("n3");

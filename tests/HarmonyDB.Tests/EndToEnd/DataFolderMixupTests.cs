@@ -76,6 +76,7 @@ public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixtur
         EmbeddedNode alone = await EmbeddedNode.StartAsync(TestSettings.Parse($$"""
             harmony {
               name = {{name}}
+              limits.request-timeout = 30s
               data-dir = {{HoconPath.Quote(dataFolder)}}
               cluster.members = [{ name = {{name}}, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
             }

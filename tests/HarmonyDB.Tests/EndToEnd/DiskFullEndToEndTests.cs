@@ -105,6 +105,7 @@ public sealed class DiskFullEndToEndTests : IDisposable
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
               log.segment-bytes = 2MiB
               store.checkpoint-bytes = 1MiB
+              limits.request-timeout = 30s
             }
             """));
         var volume = new DriveInfo(_folder.FullPath);

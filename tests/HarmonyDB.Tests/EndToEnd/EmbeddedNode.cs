@@ -52,6 +52,10 @@ internal sealed record EmbeddedNode(TestNode Node)
         return result.Count == 0 ? null : Text(result.KeyValues[0].Value);
     }
 
+    /// <summary>Waits until its own store has every acknowledged write.</summary>
+    /// <remarks>An ordinary read does not: a member that is behind sends it to the others.</remarks>
+    public Task CatchUpAsync() => Database.WithoutSession.GetAsync(Bytes("any"));
+
     /// <summary>All that begins with a prefix.</summary>
     public Task<RangeResult> PrefixAsync(string prefix, bool serializable = false)
     {

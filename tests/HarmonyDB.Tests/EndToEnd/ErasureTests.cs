@@ -35,7 +35,7 @@ public sealed class ErasureTests : IAsyncLifetime
         Directory.CreateDirectory(_cluster.DataFolder("backups"));
         foreach (EmbeddedNode node in _cluster.Nodes)
         {
-            await node.GetAsync("erased");
+            await node.CatchUpAsync();
             await node.SaveAsync(Path.Combine(_cluster.DataFolder("backups"), node.Name));
         }
 
@@ -53,7 +53,7 @@ public sealed class ErasureTests : IAsyncLifetime
 
     private Task DefragmentAsync() => Task.WhenAll(_cluster.Nodes.Select(async node =>
     {
-        await node.GetAsync("erased");
+        await node.CatchUpAsync();
         await node.Database.DefragmentAsync();
     }));
 

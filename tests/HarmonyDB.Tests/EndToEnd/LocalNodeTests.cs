@@ -59,8 +59,15 @@ public sealed class LocalNodeTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task Stop_TakesTooLong_IsToldAsThatAndNotAsACancellation() =>
-        await Assert.ThrowsAsync<TimeoutException>(() => _node.StopAsync(TimeSpan.Zero));
+    public async Task Stop_TakesTooLong_IsToldAsThatAndNotAsACancellation()
+    {
+        var supervisor = (IInternalActorRef)await _system.ActorSelection("/user/harmony").ResolveOne(WaitLimit);
+        supervisor.Suspend();
+        Exception? failure = await Record.ExceptionAsync(() => _node.StopAsync(TimeSpan.Zero));
+        supervisor.Resume();
+
+        Assert.IsType<TimeoutException>(failure);
+    }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Stop_FolderIsBeingOpenedAnewForTooLong_IsToldToo()

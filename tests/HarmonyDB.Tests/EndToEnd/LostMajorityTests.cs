@@ -67,6 +67,7 @@ public sealed class LostMajorityTests : IAsyncLifetime
     {
         string file = _cluster.DataFolder("snapshot");
         await _cluster["n3"].PutAsync("k", "old");
+        await _cluster["n3"].CatchUpAsync();
         await _cluster["n3"].SaveAsync(file);
         await _cluster.StopAsync("n3");
         List<long> tokens = [await AcquireAsync(await _cluster.LeaderAsync())];

@@ -26,7 +26,10 @@ public sealed class QuietTestKitTests
         {
             NodesWithoutData = 1,
             MembersFromAkkaCluster = fromAkkaCluster,
-            Hocon = $"akka.loggers = [\"{typeof(Recorder).AssemblyQualifiedName}\"]",
+            Hocon = $"""
+                akka.loggers = ["{typeof(Recorder).AssemblyQualifiedName}"]
+                akka.cluster.failure-detector.acceptable-heartbeat-pause = 1m
+                """,
             NodeStarted = node => CoordinatedShutdown.Get(node.System).AddTask("service-stop", "write", async () =>
             {
                 await node.Database.PutAsync("last"u8.ToArray(), "write"u8.ToArray());

@@ -123,6 +123,7 @@ public sealed class RestoredClusterTests : IAsyncLifetime
 
     private static async Task EqualContentAsync(EmbeddedNode first, EmbeddedNode other)
     {
+        await first.CatchUpAsync();
         await Poll.UntilAsync("the other member has applied what the first has, and answers from it", async () =>
             (await other.Database.StatusAsync()).AppliedIndex == (await first.Database.StatusAsync()).AppliedIndex
             && await other.AnswersAsync());

@@ -121,7 +121,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         for (int i = 0; i < 300; i++)
         {
             await writer.PutAsync("status", Value);
-            await _cluster["n3"].GetAsync("none");
+            await _cluster["n3"].CatchUpAsync();
         }
 
         ulong before = (await _cluster["n3"].Database.StatusAsync()).Header.MemberId;
@@ -300,7 +300,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
 
     private Task DefragmentAsync() => Task.WhenAll(_cluster.Nodes.Select(async node =>
     {
-        await node.GetAsync("none");
+        await node.CatchUpAsync();
         await node.Database.DefragmentAsync();
     }));
 

@@ -83,6 +83,8 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
             return LogFiles()[0] != first;
         });
 
+        // A member that is behind would have another serve the backup and the watch.
+        await _cluster.EqualContentAsync();
         await using IAsyncEnumerator<SnapshotPart> backup = diverged.Database.SnapshotAsync().GetAsyncEnumerator();
         Assert.True(await backup.MoveNextAsync());
         await using IAsyncEnumerator<WatchResponse> watch = diverged.Database.WatchAsync(new WatchRequest(Bytes("a")))
