@@ -80,7 +80,7 @@ internal sealed class CommandRun
         LastTls = options.Tls;
         LastEndpoints = [.. options.Endpoints.Select(endpoint => new Uri(endpoint))];
         LastTimeout = options.RequestTimeout;
-        options = options with { RequestTimeout = TimeSpan.FromMinutes(1) };
+        options = options with { RequestTimeout = TimeSpan.FromMinutes(1), ConnectTimeout = TimeSpan.FromMinutes(1) };
         return UsesSockets ? new EtcdClient(options) : new EtcdClient(options, ClientFor(LastEndpoints[0]));
     }
 }

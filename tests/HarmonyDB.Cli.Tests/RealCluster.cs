@@ -57,6 +57,7 @@ public sealed class RealCluster : IAsyncLifetime
               name = n{{node + 1}}
               data-dir = {{HoconPath.Quote($"{Root.FullName}/n{node + 1}")}}
               cluster.members = [{{string.Join(',', members)}}]
+              limits.request-timeout = 30s
               log.segment-bytes = 16MiB
               raft { election-timeout-min = 1s, election-timeout-max = 1500ms }
             }

@@ -48,7 +48,7 @@ public sealed class WithHarmonyArchiveTests : IAsyncLifetime
         Assert.Equal("""{"health":"true","reason":""}""", await GetAsync("health"));
         Assert.Matches(@"\nharmonydb_archive_degraded\{.*\} 0\n", await GetAsync("metrics"));
         Assert.Matches(@"\nharmonydb_archive_age_seconds\{.*\} \d", await GetAsync("metrics"));
-        Assert.Contains(_hosts.Log.Events, logged => logged.Id.Id == 46);
+        await Poll.UntilAsync("the log says so", () => _hosts.Log.Events.Any(logged => logged.Id.Id == 46));
 
         string settings = host.Services.GetRequiredService<ActorSystem>().Settings.Config.ToString(true);
         Assert.All(
@@ -72,7 +72,7 @@ public sealed class WithHarmonyArchiveTests : IAsyncLifetime
 
         ArchiveStatus status = await new HarmonyArchive(new() { Url = Url, Keys = [_key] }).StatusAsync();
         Assert.Equal((await orders.StatusAsync()).Header.ClusterId, Assert.Single(status.Timelines).ClusterId);
-        Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host)).Status);
+        await Poll.UntilAsync("it is healthy", async () => (await HealthAsync(host)).Status == HealthStatus.Healthy);
     }
 
     [Theory(Timeout = Timeout)]

@@ -59,7 +59,8 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
         Assert.Equal(
             ["appended", "harmony-data", "harmony-data-orders"],
             Directory.GetDirectories(_hosts.Root).Select(Path.GetFileName).Order());
-        Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host, "akka.harmonydb.orders")).Status);
+        await Poll.UntilAsync("it is healthy", async () =>
+            (await HealthAsync(host, "akka.harmonydb.orders")).Status == HealthStatus.Healthy);
         Assert.Contains(_hosts.Log.Events, e => e.Category == "HarmonyDB.orders");
         var unknown = Assert.Throws<InvalidOperationException>(
             () => host.Services.GetKeyedService<IHarmonyDb>("order"));

@@ -40,7 +40,12 @@ public sealed class ZoneAndClusterIdTests : IAsyncLifetime
             await _hosts.StartAsync(akka => Node(akka, 3, "zone-d")),
         ];
         await Database(hosts[3]).PutAsync(Key, Key);
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [url] });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [url],
+            RequestTimeout = TimeSpan.FromMinutes(1),
+            ConnectTimeout = TimeSpan.FromMinutes(1),
+        });
         HashSet<(string, string?)> zones = [.. ports.Select(port => $"127.0.0.1:{port}").Zip(["a", "b", null])];
 
         foreach (IHarmonyDb database in hosts.Select(Database).Append(client))

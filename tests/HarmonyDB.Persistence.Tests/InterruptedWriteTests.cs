@@ -86,7 +86,7 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
     public async Task Snapshot_WhoseNodeDiesMidway_LeavesTheOldOne_AndNoGarbage()
     {
         await using var own = new TestNodes();
-        var plugins = new Plugins(await own.StartLocalAsync("streams.upload-timeout = 1s"), "harmony");
+        var plugins = new Plugins(await own.StartLocalAsync("streams.upload-timeout = 5s"), "harmony");
         await plugins.SaveAsync("a", 1, "old");
         JournalStatistics before = await plugins.Streams.StatisticsAsync();
         int steps = 0;

@@ -13,7 +13,7 @@ namespace HarmonyDB.Persistence.Tests;
 /// <summary>Hosts with the plugins, and a directory for their data.</summary>
 internal sealed class TestNodes : IAsyncDisposable
 {
-    public const string Settings = "log.segment-bytes = 4MiB";
+    public const string Settings = "log.segment-bytes = 4MiB, limits.request-timeout = 30s";
 
     public const string AkkaSettings = """
         akka { loglevel = OFF, stdout-loglevel = OFF }

@@ -54,6 +54,7 @@ public sealed class TwoDatabasesTests
     {
         akka.WithRemoting("127.0.0.1", ports[node])
             .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{ports[0]}"], Roles = [Names[node / 3]] })
+            .AddHocon("akka.cluster.failure-detector.acceptable-heartbeat-pause = 1m", HoconAddMode.Prepend)
             .AddHocon("akka.cluster { seed-node-timeout = 1s, gossip-interval = 200ms }", HoconAddMode.Prepend);
         foreach (string name in Names)
         {

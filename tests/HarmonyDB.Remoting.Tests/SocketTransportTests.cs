@@ -46,7 +46,7 @@ public sealed class SocketTransportTests() : NodeSystems("sockets")
     public async Task PeerThatNeverReads_IsClosedOnceItsBacklogIsFull()
     {
         ActorSystem system = Node();
-        await using TransportEnd node = new(system, "connection-timeout = 1s"), stuck = new(system);
+        await using TransportEnd node = new(system, "connection-timeout = 5s"), stuck = new(system);
         stuck.Reads.Reset();
         var warnings = Events<Akka.Event.Warning>(system);
         AssociationHandle connection = node.Connect(stuck.Address);

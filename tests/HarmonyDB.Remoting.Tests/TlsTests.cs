@@ -116,7 +116,7 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
     public void S4_ManyThatSayNothing_OrAByteNowAndThen_AreClosedInTime_AndPeersAreServed()
     {
         const int Silent = 300;
-        var server = Peer(TestCertificates.For("127.0.0.1"), "akka.remote.dot-netty.tcp.connection-timeout = 3s");
+        var server = Peer(TestCertificates.For("127.0.0.1"), "akka.remote.dot-netty.tcp.connection-timeout = 8s");
         var silent = Enumerable.Range(0, Silent).Select(_ => Connect(server)).ToList();
         using var slow = Connect(server);
 

@@ -73,8 +73,8 @@ public sealed class AuthNode : IAsyncLifetime
             """);
         ActorSystem system = HarmonyConfig.CreateActorSystem(config);
         var database = HarmonyDb.Get(system, Log);
-        _node = new HarmonyNode(
-            system, database, await HarmonyServer.StartAsync(database, HarmonyServerOptions.From(database)));
+        var options = HarmonyServerOptions.From(database) with { HealthTimeout = WaitLimit };
+        _node = new HarmonyNode(system, database, await HarmonyServer.StartAsync(database, options));
         Root = Connect("root");
     }
 

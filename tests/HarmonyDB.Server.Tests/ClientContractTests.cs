@@ -485,6 +485,7 @@ public sealed class RemoteClientTests : ClientContractTests
         using var client = new HarmonyDbClient(new EtcdClientOptions
         {
             Endpoints = [server.Endpoint.ToString()],
+            RequestTimeout = TimeSpan.FromSeconds(30),
             ConnectTimeout = TimeSpan.FromSeconds(30),
         });
         await Assert.ThrowsAsync<TooManyRequestsException>(
@@ -510,6 +511,7 @@ public sealed class RemoteClientTests : ClientContractTests
         {
             Endpoints = [server.Endpoint.ToString()],
             RequestTimeout = TimeSpan.FromSeconds(1),
+            ConnectTimeout = TimeSpan.FromSeconds(30),
         });
         for (var i = 0; i < 5; i++)
         {
@@ -537,6 +539,7 @@ public sealed class RemoteClientTests : ClientContractTests
         using var client = new HarmonyDbClient(new EtcdClientOptions
         {
             Endpoints = [server.Endpoint.ToString()],
+            RequestTimeout = TimeSpan.FromSeconds(30),
             ConnectTimeout = TimeSpan.FromSeconds(30),
         });
         var came = await Assert.ThrowsAnyAsync<HarmonyException>(() => client.PutAsync(Bytes("a"), Bytes("1")));

@@ -37,7 +37,12 @@ public sealed class EtcdClientTests : ServerFixture
     [Fact]
     public async Task Put_WithTlsToANodeWithout_SaysWhatToUse()
     {
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [$"https://{Server.Endpoint}"] });
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [$"https://{Server.Endpoint}"],
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
+        });
         var refused = await Assert.ThrowsAsync<EtcdException>(
             () => client.PutAsync(new Wire.PutRequest { Key = Text("fruit") }));
         Assert.Contains("speaks clear text there: use http://", refused.Message, StringComparison.Ordinal);
@@ -255,6 +260,7 @@ public sealed class EtcdClientTests : ServerFixture
         {
             Endpoints = [Server.Endpoint.ToString()],
             RequestTimeout = TimeSpan.FromMilliseconds(200),
+            ConnectTimeout = WaitLimit,
         });
         do
         {
@@ -407,6 +413,7 @@ public sealed class EtcdClientTests : ServerFixture
         {
             Endpoints = [relay.Endpoint, Server.Endpoint.ToString()],
             RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
             KeepAliveTimeout = TimeSpan.FromSeconds(1),
         });
         using var end = new CancellationTokenSource();

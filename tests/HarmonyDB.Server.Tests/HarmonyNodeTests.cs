@@ -34,6 +34,7 @@ public sealed class HarmonyNodeTests
               cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{ports[0]}}" }]
               server.client-urls = ["http://127.0.0.1:{{ports[1]}}"]
               store.quota-bytes = 3GiB
+              limits.request-timeout = 30s
             }
             """);
         await using (HarmonyNode node = await HarmonyNode.StartAsync(config))
@@ -60,6 +61,7 @@ public sealed class HarmonyNodeTests
         {
             Endpoints = [node.ClientEndpoint.ToString()],
             RequestTimeout = TimeSpan.FromMinutes(1),
+            ConnectTimeout = TimeSpan.FromMinutes(1),
         });
     }
 

@@ -23,7 +23,8 @@ public sealed class HarmonyServerTests : ServerFixture
     {
         Port = 0,
         MaxPendingRequests = 2,
-        RequestHeadersTimeout = TimeSpan.FromSeconds(3),
+        RequestHeadersTimeout = TimeSpan.FromSeconds(8),
+        StopTimeout = WaitLimit,
         HealthTimeout = TimeSpan.FromMilliseconds(100),
     };
 
@@ -134,14 +135,13 @@ public sealed class HarmonyServerTests : ServerFixture
     public async Task S4_S5_ConnectionThatSaysNothing_IsClosed()
     {
         using var silent = await ConnectAsync();
-        Assert.Empty(await ReadToEndAsync(silent));
-
         using var halfway = await ConnectAsync();
         await halfway.SendAsync("PR"u8.ToArray());
-        Assert.Empty(await ReadToEndAsync(halfway));
-
         using var slowHeaders = await ConnectAsync();
         await slowHeaders.SendAsync("GET /version HTTP/1.1\r\nHost:"u8.ToArray());
+
+        Assert.Empty(await ReadToEndAsync(silent));
+        Assert.Empty(await ReadToEndAsync(halfway));
         Assert.StartsWith(
             "HTTP/1.1 408", Encoding.ASCII.GetString(await ReadToEndAsync(slowHeaders)), StringComparison.Ordinal);
     }

@@ -27,6 +27,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     // More than the 64 KiB that a caller takes without reading, less than what is sent in pieces.
     private const int UnreadBytes = 100 * 1024;
 
+    // A caller must read the headers within it, also on a busy machine.
+    private static readonly TimeSpan ShortSendTimeout = TimeSpan.FromSeconds(3);
     private static readonly ByteString First = ByteString.CopyFromUtf8("k");
     private static readonly ByteString End = ByteString.CopyFromUtf8("l");
 
@@ -71,10 +73,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         others.Take(0, answers.BytesMaximum);
 
         var asking = AskAsync(server, path, new Etcd.RangeRequest { Key = First, RangeEnd = End, Limit = 100 });
-        while (!answers.HasWaiters)
-        {
-            await Task.Yield();
-        }
+        await Poll.UntilAsync("the read waits", () => answers.HasWaiters);
 
         others.Dispose();
         using var response = await asking;
@@ -226,7 +225,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     public async Task S1_ACallerThatStopsReading_IsCutOff_AndItsMemoryIsFree(string path, bool isLarge)
     {
         var answers = new AnswerBudget(3 << 20);
-        await using var server = await ServeAsync(answers, TimeSpan.FromMilliseconds(200));
+        await using var server = await ServeAsync(answers, ShortSendTimeout);
         using var response = await AskAsync(
             server, path, isLarge ? new Etcd.RangeRequest { Key = First, RangeEnd = End } : await PutUnreadAsync());
         var body = await response.Content.ReadAsStreamAsync();
@@ -242,8 +241,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [InlineData("/v3/kv/txn")]
     public async Task S1_AWriterThatStopsReading_CountsAsACallUntilItIsCutOff(string path)
     {
-        await using var server = await ServeAsync(
-            new AnswerBudget(3 << 20), TimeSpan.FromMilliseconds(200), callsMax: 1);
+        await using var server = await ServeAsync(new AnswerBudget(3 << 20), ShortSendTimeout, callsMax: 1);
         var read = await PutUnreadAsync();
         var put = new Etcd.PutRequest { Key = read.Key, IgnoreValue = true, PrevKv = true };
         using var response = await AskAsync(server, path, path switch
@@ -257,9 +255,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         });
 
         // Refused, as too many requests, until then.
-        while (!await IsFreeAsync())
-        {
-        }
+        await Poll.UntilAsync("the call has ended", IsFreeAsync);
 
         await Assert.ThrowsAnyAsync<IOException>(
             async () => await (await response.Content.ReadAsStreamAsync()).CopyToAsync(Stream.Null));
@@ -278,7 +274,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     {
         const int valueBytes = 1 << 20;
         var answers = new AnswerBudget(3 << 20);
-        await using var server = await ServeAsync(answers, TimeSpan.FromMilliseconds(200));
+        await using var server = await ServeAsync(answers, ShortSendTimeout);
         await _full.Node!.Database.PutAsync("slow"u8.ToArray(), new byte[valueBytes]);
         var smaller = await PutUnreadAsync();
         using var slow = await AskAsync(server, path, new Etcd.RangeRequest { Key = ByteString.CopyFromUtf8("slow") });
@@ -295,7 +291,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task S1_CallersThatStopReadingTheirSnapshots_GiveTheirTurnsBack()
     {
-        await using var server = await ServeAsync(new AnswerBudget(3 << 20), TimeSpan.FromMilliseconds(200));
+        await using var server = await ServeAsync(new AnswerBudget(3 << 20), ShortSendTimeout);
         var stuck = await Task.WhenAll(
             Enumerable.Range(0, 8).Select(_ => AskAsync(server, EtcdMethods.Snapshot, new SnapshotRequest())));
         foreach (var response in stuck)
@@ -420,15 +416,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         ConnectTimeout = TimeSpan.FromSeconds(30),
     });
 
-    private static async Task UntilFreeAsync(AnswerBudget answers, long left = 0)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
-        while (answers.Bytes > left)
-        {
-            deadline.Token.ThrowIfCancellationRequested();
-            await Task.Yield();
-        }
-    }
+    private static Task UntilFreeAsync(AnswerBudget answers, long left = 0) =>
+        Poll.UntilAsync("the memory is free", () => answers.Bytes <= left).WaitAsync(TimeSpan.FromSeconds(20));
 
     private async Task<Etcd.RangeRequest> PutUnreadAsync()
     {

@@ -228,11 +228,7 @@ public sealed class LockAndElectionTests : IAsyncLifetime
             : throw new InvalidOperationException(answer.GetProperty("message").GetString());
     }
 
-    private async Task UntilAsync(string key, bool isThere)
-    {
-        while (await Database.GetAsync(Encoding.UTF8.GetBytes(key)) is not null != isThere)
-        {
-            await Task.Yield();
-        }
-    }
+    private Task UntilAsync(string key, bool isThere) => Poll.UntilAsync(
+        $"{key} is {(isThere ? "there" : "gone")}",
+        async () => await Database.GetAsync(Encoding.UTF8.GetBytes(key)) is not null == isThere);
 }

@@ -46,6 +46,7 @@ public sealed class NodeLoggingTests : IDisposable
             using var client = new EtcdClient(new EtcdClientOptions
             {
                 Endpoints = [server.Endpoint.ToString()],
+                RequestTimeout = TimeSpan.FromSeconds(30),
                 ConnectTimeout = TimeSpan.FromSeconds(30),
             });
             var failed = await Assert.ThrowsAsync<EtcdException>(

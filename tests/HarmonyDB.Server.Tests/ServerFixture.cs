@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
@@ -129,13 +130,7 @@ public abstract class ServerFixture : IAsyncLifetime
         return [.. received];
     }
 
-    private protected static async Task UntilAsync(Func<bool> condition)
-    {
-        using var deadline = new CancellationTokenSource(WaitLimit);
-        while (!condition())
-        {
-            deadline.Token.ThrowIfCancellationRequested();
-            await Task.Yield();
-        }
-    }
+    // It gives up before the server's default send timeout could bring the condition about.
+    private protected static Task UntilAsync(Func<bool> condition) =>
+        Poll.UntilAsync("the condition holds", condition).WaitAsync(WaitLimit);
 }

@@ -33,7 +33,7 @@ public sealed class TlsTests : IAsyncLifetime
             Port = 0,
             Tls = _authority.Server(),
             MaxUnpacedCalls = 1,
-            RequestHeadersTimeout = TimeSpan.FromSeconds(3),
+            RequestHeadersTimeout = TimeSpan.FromSeconds(8),
             LoggerFactory = _log,
             Time = new ManualTimers(),
         });

@@ -50,10 +50,7 @@ public sealed class TraceTests : ServerFixture
         }
 
         // The response may be here before its activity has ended.
-        while (ended.Count < 2)
-        {
-            await Task.Yield();
-        }
+        await UntilAsync(() => ended.Count >= 2);
 
         var (served, failed) = (ended.ElementAt(0), ended.ElementAt(1));
         Assert.All([served, failed], activity =>

@@ -25,6 +25,7 @@ internal sealed class ArchivedNode : IDisposable
     public string Hocon(string directory, int node = 0, int members = 1) => $$"""
         harmony {
           name = n{{node}}, data-dir = {{HoconPath.Quote(PathOf(directory))}}, log.segment-bytes = 2MiB
+          limits.request-timeout = 30s
           server.listen = "127.0.0.1:{{_ports[2 + node]}}"
           cluster.members = [{{string.Join(',', Enumerable.Range(0, members).Select(Member))}}]
           archive { url = {{HoconPath.Quote(Url)}}, keys = ["{{Key}}"], upload-interval = 100ms }

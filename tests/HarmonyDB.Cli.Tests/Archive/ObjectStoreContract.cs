@@ -96,6 +96,7 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
         await File.WriteAllTextAsync(Node.PathOf("node.conf"), $$"""
             harmony {
               name = n0, data-dir = {{HoconPath.Quote(Node.PathOf("data"))}}, server.listen = "{{Node.Address(2)}}"
+              limits.request-timeout = 30s
               cluster.members = [{ name = n0, raft-address = "{{Node.Address(0)}}" }]
               archive { url = "{{UrlOf("shop").Replace(Origin, origin)}}", keys = ["{{Node.Key}}"] }
             }

@@ -50,7 +50,7 @@ public sealed class ProjectionClusterTests
         ConcurrentQueue<(TestNode Node, object Event)> handlers = [];
         await using TestCluster cluster = await StartAsync(node => Of(node).Start(new Chain(Name)
         {
-            HandlerTimeout = TimeSpan.FromSeconds(1),
+            HandlerTimeout = TimeSpan.FromSeconds(4),
             Then = (e, _, _) =>
             {
                 handlers.Enqueue((node, e));

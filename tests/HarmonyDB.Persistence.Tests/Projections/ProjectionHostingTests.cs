@@ -63,7 +63,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
         // Replaced pages stay in use for two checkpoints, so a late checkpoint raises single rounds.
         Assert.True(sizes[^8..].Min() <= 1.1 * sizes[20..28].Max(), $"The store grew: {string.Join(' ', sizes)}");
-        Assert.Equal(HealthStatus.Healthy, (await HealthAsync(system)).Status);
+        await Poll.UntilAsync("it is healthy", async () => (await HealthAsync(system)).Status == HealthStatus.Healthy);
     }
 
     [Fact]

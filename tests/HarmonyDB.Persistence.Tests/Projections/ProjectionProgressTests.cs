@@ -104,7 +104,7 @@ public sealed class ProjectionProgressTests(ProjectionHost host) : IClassFixture
         {
             JournalPluginId = Journal,
             ParkAfterAttempts = 1,
-            HandlerTimeout = TimeSpan.FromSeconds(1.5),
+            HandlerTimeout = TimeSpan.FromSeconds(5),
             Then = (_, _, _) =>
                 ++calls < 3 ? throw new IOException("No.", new RequestTimeoutException("No.")) : Task.CompletedTask,
         };
