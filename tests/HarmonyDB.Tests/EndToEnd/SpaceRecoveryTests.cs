@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Testing;
@@ -19,6 +20,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
     private readonly List<Task> _writers = [];
     private volatile bool _isDone;
     private int _written;
+    private long _writtenAt = Stopwatch.GetTimestamp();
     private int _rejectedInARow;
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -260,13 +262,14 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
             {
                 while (!_isDone)
                 {
-                    await Poll.UntilAsync("the test ends", async () => _isDone || await TryPutAsync(node, key()));
+                    await Task.Delay(await TryPutAsync(node, key()) ? 0 : 20);
                 }
             })));
         }
 
-        Volatile.Write(ref _rejectedInARow, 0);
-        await Poll.UntilAsync("writes stay rejected", () => Volatile.Read(ref _rejectedInARow) >= 1500);
+        // The count alone would measure the machine's speed, and the time alone could pass in a pause.
+        await Poll.UntilAsync("writes stay rejected", () => Volatile.Read(ref _rejectedInARow) >= 150
+            && Stopwatch.GetElapsedTime(Volatile.Read(ref _writtenAt)) >= TimeSpan.FromSeconds(6));
     }
 
     private async Task<bool> TryPutAsync(EmbeddedNode node, string key)
@@ -275,6 +278,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         {
             await node.PutAsync(key, Value);
             Interlocked.Increment(ref _written);
+            Volatile.Write(ref _writtenAt, Stopwatch.GetTimestamp());
             Volatile.Write(ref _rejectedInARow, 0);
             return true;
         }
