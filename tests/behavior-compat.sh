@@ -5,12 +5,13 @@
 #   dotnet build -c Release && tests/behavior-compat.sh
 #   tests/behavior-compat.sh compile     only compiles the programs against the releases
 #
-# CONFIGURATION=Debug checks a Debug build instead.
+# CONFIGURATION=Debug checks a Debug build instead, and RELEASES="0.2.0 0.3.0" only those releases.
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/.."
 
-releases=(0.1.0 0.2.0 0.3.0 0.4.0)
+all=$(bash tests/build-release.sh --list | xargs)
+read -ra releases <<<"${RELEASES:-$all}"
 name=HarmonyDB.Compatibility
 project=tests/$name
 configuration=${CONFIGURATION:-Release}
@@ -60,7 +61,7 @@ sdk=$(dotnet --list-sdks | sed -nE "s/^($(dotnet --version)) \[(.*)\]$/\2\/\1/p"
 runtime=$(framework Microsoft.NETCore.App)
 aspnet=$(framework Microsoft.AspNetCore.App)
 sources=("$project"/{Program.cs,Table/*.cs} "$project/obj/$configuration/net10.0/$name.GlobalUsings.g.cs")
-for release in "${releases[@]}"; do
+for release in $all; do
   sources+=("$project/Table/Since$release"/*.cs)
-  compile "$release" "${sources[@]}"
+  [[ " ${releases[*]} " != *" $release "* ]] || compile "$release" "${sources[@]}"
 done

@@ -3,20 +3,19 @@
 # The API check and the upgrade run share it. Exit code 77 means that the release is not in this clone's history.
 #
 #   tests/build-release.sh 0.2.0
+#   tests/build-release.sh --list     prints the releases of tests/releases.txt
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# The projects that bring in every assembly of the release. HarmonyDB.Faults has its sharded application.
-case ${1:-} in
-  0.1.0) commit=e4d80a2 projects=(src/HarmonyDB.Cli src/HarmonyDB.Hosting) ;;
-  0.2.0) commit=1d08a17b projects=(tests/HarmonyDB.Faults src/HarmonyDB.Server.Hosting src/HarmonyDB.TestKit) ;;
-  0.3.0) commit=79e4b6db projects=(tests/HarmonyDB.Faults src/HarmonyDB.Server.Hosting src/HarmonyDB.TestKit) ;;
-  0.4.0) commit=50fa1591 projects=(tests/HarmonyDB.Faults src/HarmonyDB.{Server.Hosting,TestKit,AspNetCore}) ;;
-  *)
-    echo "usage: $0 0.1.0|0.2.0|0.3.0|0.4.0" >&2
-    exit 2
-    ;;
-esac
+releases=$(awk '/^[0-9]/ { print $1 }' tests/releases.txt)
+if [ "${1:-}" = --list ]; then
+  echo "$releases"
+  exit
+elif ! grep -qxF -- "${1:-}" <<<"$releases"; then
+  echo "usage: $0 --list|${releases//$'\n'/|}" >&2
+  exit 2
+fi
+read -r _ commit _ projects < <(awk -v release="$1" '$1 == release' tests/releases.txt)
 
 build=$PWD/artifacts/releases/$1
 mkdir -p artifacts/releases
@@ -41,7 +40,7 @@ if [ ! -d "$build" ]; then
   # As one solution, so that the projects that they share are restored and visited once.
   {
     echo '<Solution>'
-    for project in "${projects[@]}"; do
+    for project in $projects; do
       echo "<Project Path=\"$project/${project##*/}.csproj\" />"
     done
     echo '</Solution>'

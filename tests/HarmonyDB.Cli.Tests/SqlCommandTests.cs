@@ -8,6 +8,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Persistence;
+using HarmonyDB.Testing;
 using Microsoft.Data.Sqlite;
 using Xunit;
 
@@ -215,11 +216,10 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         }
     }
 
+    public static TheoryData<string> Releases => new(Release.All.Select(release => release.Name));
+
     [Theory]
-    [InlineData("0.1.0")]
-    [InlineData("0.2.0")]
-    [InlineData("0.3.0")]
-    [InlineData("0.4.0")]
+    [MemberData(nameof(Releases))]
     public async Task BackupOfARelease_IsReadWhole_AndRejectedIfTruncated(string release)
     {
         string folder = cluster.Root.CreateSubdirectory(release).FullName;

@@ -92,7 +92,7 @@ const string Usage = """
                     --transport sockets|dotnetty (by the seed)  --seed N (random)
       upgrade       replaces servers of earlier releases one by one under clients, with leader kills and a rollback;
                     then the nodes of a sharded application, one of them without data
-                    --release 0.1.0|0.2.0|0.3.0|0.4.0|all (all)  --seed N (random)
+                    --release VERSION|all (all of tests/releases.txt)  --seed N (random)
       system-calls  compares the system calls of log and store with the simulated disk's record (needs strace)
       flush-order   proves from a trace of system calls that every acknowledged write was flushed first
                     --writers N (64)  --writes N (2000)

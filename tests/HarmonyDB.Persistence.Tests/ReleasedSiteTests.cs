@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Hosting;
@@ -16,11 +17,11 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>
-/// The application that release 0.4.0 ran by <c>tests/Fixtures/0.4.0/make.sh</c> finds all its data, and its archive
+/// The application that a release ran by <c>tests/Fixtures/RELEASE/make.sh</c> finds all its data, and its archive
 /// restores and continues. Timeline 1 has the events "abcx", timeline 2 "abcd", and the data directory "abcde".
 /// </summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
-public sealed class ReleasedSiteTests : IAsyncLifetime
+public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
@@ -35,7 +36,7 @@ public sealed class ReleasedSiteTests : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        ReleasedArchive.Extract("0.4.0", _nodes.Root);
+        ReleasedArchive.Extract(release, _nodes.Root);
         return Task.CompletedTask;
     }
 
@@ -185,4 +186,30 @@ public sealed class ReleasedSiteTests : IAsyncLifetime
     private string PathOf(string name) => Path.Combine(_nodes.Root, name);
 
     private string TextOf(string name) => File.ReadAllText(PathOf(name));
+
+    public sealed class Release040() : ReleasedSiteTests("0.4.0");
+
+    public sealed class Release050() : ReleasedSiteTests("0.5.0")
+    {
+        [Theory]
+        [InlineData(false)]
+        [InlineData(true)]
+        public async Task Jobs_ContinueTheirOccurrences(bool isRestored)
+        {
+            string directory = isRestored ? await RestoreAsync(new()) : PathOf("data");
+            var firstRuns = new ConcurrentDictionary<string, (DateTimeOffset Due, int Attempt)>();
+
+            await _nodes.StartAsync(
+                akka => akka.WithSite(directory),
+                added => added.AddJobs(run => firstRuns.TryAdd(run.Name, (run.Due, run.Attempt))));
+            await Poll.UntilAsync("every job has run", () => firstRuns.Count == 3);
+
+            Assert.Equal((new DateTimeOffset(2024, 2, 29, 2, 30, 0, TimeSpan.Zero), 1), firstRuns["waiting"]);
+            Assert.Equal((DueOf("failed"), 2), firstRuns["failed"]);
+            Assert.Equal((DueOf("crashed"), 2), firstRuns["crashed"]);
+        }
+
+        private DateTimeOffset DueOf(string job) =>
+            DateTimeOffset.Parse(TextOf($"due-{job}"), CultureInfo.InvariantCulture);
+    }
 }

@@ -19,6 +19,7 @@ internal sealed class ReleaseComparison(string scratch)
     public static async Task<bool> RunAsync(string list, string[] builds)
     {
         _ = TimeZoneInfo.FindSystemTimeZoneById(TimeZone);
+        string?[] releases = [.. builds.Select(Path.GetFileName)];
         Difference[] corrected = [.. Difference.ReadList(list)];
         DirectoryInfo scratch = Directory.CreateTempSubdirectory("harmony-compatibility-");
         var comparison = new ReleaseComparison(scratch.FullName);
@@ -32,11 +33,12 @@ internal sealed class ReleaseComparison(string scratch)
         string[] failures =
         [
             .. differences.Except(corrected).Select(difference => $"a result has changed: {difference}"),
-            .. corrected.Except(differences).Select(entry => $"a stale entry of the list: {entry}"),
+            .. corrected.Where(entry => releases.Contains(entry.Run.Split(' ')[0])).Except(differences)
+                .Select(entry => $"a stale entry of the list: {entry}"),
 
             // A row that throws in every release would pass, and check nothing.
             .. today.Where(row => Begins(row.Value, TableRun.Refused) || Begins(row.Value, TableRun.Failed))
-                .ExceptBy(differences.Select(difference => difference.Row), row => row.Key)
+                .ExceptBy(differences.Concat(corrected).Select(difference => difference.Row), row => row.Key)
                 .Select(row => $"a row always throws: {row.Key}, {row.Value}"),
         ];
         if (failures.Length > 0)

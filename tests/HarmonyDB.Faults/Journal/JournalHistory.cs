@@ -7,8 +7,8 @@ internal sealed class JournalHistory
 {
     private readonly List<string[]> _reports = [];
 
-    /// <summary>Whether the projection began without its outbox. Events before its first item then give none.</summary>
-    public bool GainsOutbox { get; set; }
+    /// <summary>A checkpoint from before any handler had the outbox; null if the projection began with it.</summary>
+    public long? CheckpointBeforeOutbox { get; set; }
 
     public void Record(string[] report)
     {
@@ -71,11 +71,24 @@ internal sealed class JournalHistory
             .. from final in Of("final-chain")
                where final[0] != last
                select "After WaitAsync the projection differed from the journal.",
-            .. from outbox in Of("outbox")
-               let expected = GainsOutbox ? Math.Max(1, (int)Number(outbox[0])) : tag.Length
-               where outbox[1] != HashChain.FoldSorted(tag.TakeLast(expected).Select(e => e[3]))
-               select $"The outbox's {outbox[0]} items are not one for each of the last {expected} events.",
+            .. OutboxViolations(tag),
         ];
+    }
+
+    // The outbox has every event since its first use, and no earlier one.
+    private IEnumerable<string> OutboxViolations(string[][] tag)
+    {
+        // A repeated dump reports on the rebuilt model, so only the first report counts.
+        long first = CheckpointBeforeOutbox is null ? 0 : Number(Of("first-enqueued")[0][0]);
+        if (first <= CheckpointBeforeOutbox)
+        {
+            return [$"The outbox was first used at offset {first}, and not after {CheckpointBeforeOutbox}."];
+        }
+
+        string[] expected = [.. tag.Where(e => Number(e[0]) >= first).Select(e => e[3])];
+        return from outbox in Of("outbox")
+               where outbox[1] != HashChain.FoldSorted(expected)
+               select $"The outbox's {outbox[0]} items are not one for each of the last {expected.Length} events.";
     }
 
     private static long Number(string text) => long.Parse(text, provider: null);

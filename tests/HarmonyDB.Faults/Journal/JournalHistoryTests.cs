@@ -33,4 +33,22 @@ public sealed class JournalHistoryTests
         Assert.True(
             expected is null ? found is null : found?.Contains(expected, StringComparison.Ordinal) == true, found);
     }
+
+    [Theory]
+    [InlineData(5, "c b", true)]
+    [InlineData(9, "b", true)]
+    [InlineData(5, "b", false)]
+    [InlineData(5, "c b b", false)]
+    [InlineData(5, "a c b", false)]
+    [InlineData(3, "a c b", false)]
+    [InlineData(0, "a c b", false)]
+    public void Outbox_AddedByAnUpgrade_MustHaveExactlyTheEventsSinceThen(int first, string items, bool isRight)
+    {
+        var history = new JournalHistory { CheckpointBeforeOutbox = 3 };
+        string[] names = items.Split(' ');
+        string reports = $"{Good}|first-enqueued {first}|outbox {names.Length} {HashChain.FoldSorted(names)}";
+        Array.ForEach(reports.Split('|'), report => history.Record(report.Split(' ')));
+
+        Assert.Equal(isRight, !history.Violations().Any());
+    }
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using HarmonyDB.Faults.Upgrade;
 using HarmonyDB.Messages;
 using HarmonyDB.Testing;
 
@@ -48,12 +47,12 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
 
     /// <summary>The same application and check, with an upgrade in place of the faults.</summary>
     public static async Task<int> UpgradeAsync(
-        ReleasedBuild release, string directory, int seed, CancellationToken cancellationToken)
+        Release release, string directory, int seed, CancellationToken cancellationToken)
     {
         Console.WriteLine($"upgrade: {JournalNode.Entities} sharded actors from {release.Name} to this build");
         using var run = new JournalRun(null, seed, cancellationToken);
-        run._history.GainsOutbox = release.Name == "0.3.0";
-        await run.UpgradeAsync(Path.Combine(directory, Path.GetFileName(CurrentProgram)));
+        string oldProgram = Path.Combine(directory, Path.GetFileName(CurrentProgram));
+        await (release.Name == "0.3.0" ? run.UpgradeToOutboxAsync(oldProgram) : run.UpgradeAsync(oldProgram));
         return await run.CheckAsync();
     }
 
@@ -86,12 +85,26 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
             () => _history.Of("version").Any(report => report[0] == $"{ClusterVersion.Newest}"));
         await ProgressAsync();
         _programs[^1] = CurrentProgram;
+    }
 
-        void Replace(int node, string program)
-        {
-            _programs[node] = program;
-            _nodes[node]!.Kill();
-        }
+    // The old projection has no outbox. Old nodes alone handle the first events, and new nodes alone the last.
+    private async Task UpgradeToOutboxAsync(string oldProgram)
+    {
+        Array.Fill(_programs, oldProgram);
+        await EveryEntityWritesAsync();
+        await ProjectingAsync();
+        _history.CheckpointBeforeOutbox = Checkpoint();
+        Replace(Nodes - 1, CurrentProgram);
+        await ProgressAsync();
+        await UpgradeAsync(oldProgram);
+        Replace(Nodes - 1, CurrentProgram);
+        await ProgressAsync();
+    }
+
+    private void Replace(int node, string program)
+    {
+        _programs[node] = program;
+        _nodes[node]!.Kill();
     }
 
     private Task EveryEntityWritesAsync() => UntilAsync(
@@ -146,10 +159,10 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
             return owner >= 0 && Checkpoint() > before;
         });
         return owner;
-
-        long Checkpoint() =>
-            _history.Of("chain").Select(sample => long.Parse(sample[0], provider: null)).Append(0).Max();
     }
+
+    private long Checkpoint() =>
+        _history.Of("chain").Select(sample => long.Parse(sample[0], provider: null)).Append(0).Max();
 
     private async Task<int> CheckAsync()
     {
@@ -179,6 +192,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         figures.Add("events-recovered", _history.Of("event").Length, "events");
         figures.Add("events-read-by-tag", _history.Of("read").Length, "events");
         figures.Add("projection-samples", _history.Of("chain").Length, "samples");
+        figures.Add("outbox-items", int.Parse(_history.Of("outbox")[0][0], provider: null), "items");
         figures.Add("writers-fenced", _history.Of("fenced").Length, "actors");
         figures.Add("node-starts", _starts, "starts");
         figures.Print(Console.Out);

@@ -1,4 +1,5 @@
 using HarmonyDB.Faults.Journal;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Upgrade;
 
@@ -10,15 +11,15 @@ internal static class UpgradeProgram
     /// <param name="cancellationToken">Ends the run.</param>
     public static async Task<int> RunAsync(string release, int seed, CancellationToken cancellationToken)
     {
-        ReleasedBuild[] chosen = [.. ReleasedBuild.All.Where(build => release == "all" || release == build.Name)];
+        Release[] chosen = [.. Release.All.Where(build => release == "all" || release == build.Name)];
         if (chosen is [])
         {
-            throw new FormatException($"'{release}' is not a release.");
+            throw new FormatException($"'{release}' is not a release. See tests/releases.txt.");
         }
 
-        foreach (ReleasedBuild build in chosen)
+        foreach (Release build in chosen)
         {
-            if (build.Find() is not { } directory)
+            if (build.FindBuild() is not { } directory)
             {
                 return Skip.Because($"release {build.Name} is not in this clone; run: git fetch --unshallow");
             }

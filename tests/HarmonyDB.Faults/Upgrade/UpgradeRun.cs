@@ -34,7 +34,7 @@ internal sealed class UpgradeRun(
     private readonly string _current = AppContext.BaseDirectory;
 
     public static async Task<int> RunAsync(
-        ReleasedBuild release, string released, int seed, CancellationToken cancellationToken)
+        Release release, string released, int seed, CancellationToken cancellationToken)
     {
         Console.WriteLine($"upgrade: three servers from {release.Name} to this build, seed {seed}");
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -55,7 +55,13 @@ internal sealed class UpgradeRun(
         var run = new UpgradeRun(cluster, history, released, release.ClusterVersion, deadline.Token);
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, Pause))
         await using (var clients = new RegisterClients(registers, cluster.Nodes, 1, Timeout, Pause, seed))
+        await using (UpgradeJob? job = release.HasJobs ? new UpgradeJob(cluster, released, deadline.Token) : null)
         {
+            if (job is not null)
+            {
+                await job.StartAsync();
+            }
+
             NodeProcess[] order = [.. cluster.Nodes];
             new Random(seed).Shuffle(order);
             await run.UpgradeTwoAsync(order[0], order[1]);
@@ -67,6 +73,11 @@ internal sealed class UpgradeRun(
             else
             {
                 await run.FinishAndGoBackAsync(order[1], order[2]);
+            }
+
+            if (job is not null)
+            {
+                await job.GoBackAndCheckAsync();
             }
         }
 

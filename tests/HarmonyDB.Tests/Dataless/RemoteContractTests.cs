@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HarmonyDB.Dataless;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.Dataless;
@@ -10,9 +11,8 @@ namespace HarmonyDB.Tests.Dataless;
 /// </summary>
 public sealed class RemoteContractTests
 {
-    public static TheoryData<string> Releases => new(typeof(RemoteContractTests).Assembly.GetManifestResourceNames()
-        .Where(name => Path.GetFileName(name) == "remote-calls.txt")
-        .Select(name => Path.GetDirectoryName(name)!));
+    public static TheoryData<string> Releases =>
+        new(Release.All.Where(release => release.HasJournal).Select(release => release.Name));
 
     [Theory]
     [MemberData(nameof(Releases))]

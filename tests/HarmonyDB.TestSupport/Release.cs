@@ -1,14 +1,12 @@
-using HarmonyDB.Testing;
-
-namespace HarmonyDB.Faults.Upgrade;
+namespace HarmonyDB.Testing;
 
 /// <summary>An earlier release, built from this repository's history by <c>tests/build-release.sh</c>.</summary>
 /// <param name="Name">Its version, such as 0.2.0.</param>
 /// <param name="ClusterVersion">The newest cluster version that it supports.</param>
-internal sealed record ReleasedBuild(string Name, int ClusterVersion)
+public sealed record Release(string Name, int ClusterVersion)
 {
-    public static IReadOnlyList<ReleasedBuild> All { get; } =
-        [new("0.1.0", 1), new("0.2.0", 2), new("0.3.0", 3), new("0.4.0", 4)];
+    /// <summary>The releases of <c>tests/releases.txt</c>, oldest first.</summary>
+    public static IReadOnlyList<Release> All { get; } = [.. Read()];
 
     /// <summary>Whether it has Akka.Persistence and nodes without data.</summary>
     public bool HasJournal => ClusterVersion >= 2;
@@ -16,9 +14,12 @@ internal sealed record ReleasedBuild(string Name, int ClusterVersion)
     /// <summary>Whether it has the continuous archive.</summary>
     public bool HasArchive => ClusterVersion >= 4;
 
+    /// <summary>Whether it has recurring jobs.</summary>
+    public bool HasJobs => Version.Parse(Name) >= new Version(0, 5, 0);
+
     /// <summary>The directory of the build, which is kept under <c>artifacts/</c>; null without the history.</summary>
     /// <exception cref="InvalidOperationException">The build failed.</exception>
-    public string? Find()
+    public string? FindBuild()
     {
         if (!SystemCommand.TryRun(
             "git", ["-C", AppContext.BaseDirectory, "rev-parse", "--show-toplevel"], out string root))
@@ -35,5 +36,18 @@ internal sealed record ReleasedBuild(string Name, int ClusterVersion)
         return output.StartsWith("skipped:", StringComparison.Ordinal)
             ? null
             : throw new InvalidOperationException($"Release {Name} could not be built:\n{output}");
+    }
+
+    private static IEnumerable<Release> Read()
+    {
+        using var reader = new StreamReader(typeof(Release).Assembly.GetManifestResourceStream("releases.txt")!);
+        while (reader.ReadLine() is { } line)
+        {
+            if (line is [not '#', ..])
+            {
+                string[] columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+                yield return new(columns[0], int.Parse(columns[2], provider: null));
+            }
+        }
     }
 }
