@@ -9,8 +9,14 @@ internal sealed class Audit
     // A crash can hold a job up for its claim of 30 s, and two faults can follow each other.
     private const int MaxJobGapSeconds = 120;
 
+    private const double MinAcknowledgedShare = 0.9;
+
     private readonly ConcurrentQueue<Deposit> _sent = [];
     private readonly ConcurrentQueue<Receipt> _receipts = [];
+
+    public int Sent => _sent.Count;
+
+    public int Acknowledged => _receipts.Count;
 
     public void Add(DepositSent sent) => _sent.Enqueue(new Deposit(sent.Account, sent.Amount));
 
@@ -21,18 +27,18 @@ internal sealed class Audit
     public string[] Violations(Books books, long closedAt)
     {
         Receipt[] stored = [.. books.Journal.GroupBy(deposit => deposit.Account).SelectMany(Replay)];
-        var sums = books.Journal.GroupBy(d => d.Account).ToDictionary(all => all.Key, all => all.Sum(d => d.Amount));
+        var posted = Sums(books.Journal.Where(deposit => deposit.NeedsPosting()));
         var reminders = books.Journal.Where(d => d.NeedsReminder())
             .Select(deposit => KeyValuePair.Create(deposit.Amount, deposit.Account));
         IEnumerable<long> jobGaps = books.JobRuns.Zip([.. books.JobRuns.Skip(1), closedAt], (run, next) => next - run);
         string?[] findings =
         [
-            _receipts.IsEmpty ? "No deposit was acknowledged." : null,
+            Acknowledged > MinAcknowledgedShare * Sent ? null : $"Only {Acknowledged} of {Sent} deposits succeeded.",
             Any("Acknowledged deposits are not in the journal", _receipts.Except(stored)),
             Any("Events were never sent", books.Journal.Except(_sent)),
             Any("Events are repeated", books.Journal.CountBy(deposit => deposit).Where(count => count.Value > 1)),
-            Any("The read model differs from the journal", Difference(books.Balances, sums)),
-            Any("The worker's sums differ from the journal", Difference(books.Posted, sums)),
+            Any("The read model differs from the journal", Difference(books.Balances, Sums(books.Journal))),
+            Any("The worker's sums differ from the journal", Difference(books.Posted, posted)),
             Any("The reminders differ from the journal", Difference(books.Reminded, reminders)),
             Any("The index differs from its dictionary", Difference(books.Indexed, books.Visits)),
             Any("The watch differs from its dictionary", Difference(books.Watched, books.Visits)),
@@ -42,6 +48,9 @@ internal sealed class Audit
         ];
         return [.. findings.OfType<string>()];
     }
+
+    private static Dictionary<string, long> Sums(IEnumerable<Deposit> events) =>
+        events.GroupBy(deposit => deposit.Account).ToDictionary(all => all.Key, all => all.Sum(d => d.Amount));
 
     private static IEnumerable<Receipt> Replay(IEnumerable<Deposit> events)
     {

@@ -9,10 +9,10 @@ public sealed class AuditTests
 
     private static readonly Books Right = new()
     {
-        Journal = [new("a", 3), new("a", 4)],
-        Balances = { ["a"] = 7 },
-        Posted = { ["a"] = 7 },
-        Reminded = { [4] = "a" },
+        Journal = [.. Enumerable.Range(1, 64).Select(amount => new Deposit("a", amount))],
+        Balances = { ["a"] = 64 * 65 / 2 },
+        Posted = { ["a"] = 16 + 32 + 48 + 64 },
+        Reminded = { [64] = "a" },
         Visits = { ["v"] = 2 },
         Indexed = { ["v"] = 2 },
         Watched = { ["v"] = 2 },
@@ -25,9 +25,9 @@ public sealed class AuditTests
     [Fact]
     public void Violations_EachKindOfWrongData_IsFound()
     {
-        Finds("not in the journal", Right with { Journal = [new("a", 3)] });
-        Finds("not in the journal", Right with { Journal = [new("a", 4), new("a", 3)] });
-        Finds("never sent", Right with { Journal = [.. Right.Journal, new("a", 9)] });
+        Finds("not in the journal", Right with { Journal = Right.Journal[..62] });
+        Finds("not in the journal", Right with { Journal = [new("a", 2), new("a", 1), .. Right.Journal[2..]] });
+        Finds("never sent", Right with { Journal = [.. Right.Journal, new("a", 99)] });
         Finds("repeated", Right with { Journal = [.. Right.Journal, new("a", 3)] });
         Finds("read model", Right with { Balances = [] });
         Finds("worker", Right with { Posted = new() { ["a"] = 10 } });
@@ -42,11 +42,25 @@ public sealed class AuditTests
             Assert.Contains(Violations(books), violation => violation.Contains(text, StringComparison.Ordinal));
     }
 
-    private static string[] Violations(Books books)
+    [Theory]
+    [InlineData(1000, 1)]
+    [InlineData(65, 58)]
+    public void Violations_TooFewDepositsAcknowledged_IsFound(int sent, int acknowledged) => Assert.Equal(
+        $"Only {acknowledged} of {sent} deposits succeeded.", Assert.Single(Violations(Right, sent, acknowledged)));
+
+    private static string[] Violations(Books books, int sent = 65, int acknowledged = 63)
     {
         var audit = new Audit();
-        Array.ForEach([3, 4, 5], amount => audit.Add(new DepositSent("a", amount)));
-        audit.Add(new Receipt("a", SequenceNr: 2, Amount: 4, Balance: 7));
+        for (int n = 1; n <= sent; n++)
+        {
+            audit.Add(new DepositSent("a", n));
+        }
+
+        for (int n = 1; n <= acknowledged; n++)
+        {
+            audit.Add(new Receipt("a", SequenceNr: n, Amount: n, Balance: n * (n + 1) / 2));
+        }
+
         return audit.Violations(books, ClosedAt);
     }
 }

@@ -5,7 +5,7 @@ namespace HarmonyDB.Faults.Day;
 /// <summary>Prints the calls of each operation, and the figures with their targets.</summary>
 internal static class DayFigures
 {
-    public static void Print(Phase[] phases, int? downLogLines, double? memoryGrowth)
+    public static void Print(Phase[] phases, Audit audit, int? downLogLines, double? memoryGrowth)
     {
         Console.WriteLine();
         foreach (IGrouping<string, Phase> same in phases.GroupBy(phase => phase.Name))
@@ -19,6 +19,7 @@ internal static class DayFigures
         Tally planned = Tally.Sum(byKind[PhaseKind.Planned].Select(phase => phase.Calls));
         Tally requests = Tally.Sum(byKind[PhaseKind.Planned].Select(phase => phase.Requests));
         Tally crashes = Tally.Sum(byKind[PhaseKind.Crash].Select(phase => phase.Calls));
+        Tally crashRequests = Tally.Sum(byKind[PhaseKind.Crash].Select(phase => phase.Requests));
         var figures = new Figures();
         Add("day-planned-failed", planned.Failed, "calls", 0);
         Add("day-planned-longest-s", planned.LongestSeconds, "s", Timeline.PlannedTargetSeconds);
@@ -26,8 +27,13 @@ internal static class DayFigures
         Add("day-down-log-lines", downLogLines, "lines/min", 10);
         Add("day-memory-growth", memoryGrowth, "ratio", 1.1);
         figures.Add("day-planned-calls", planned.Count, "calls");
+        figures.Add("day-planned-requests", requests.Count, "requests");
         figures.Add("day-planned-requests-failed", requests.Failed, "requests");
         figures.Add("day-crash-failed", crashes.Failed, "calls");
+        figures.Add("day-crash-requests", crashRequests.Count, "requests");
+        figures.Add("day-crash-requests-failed", crashRequests.Failed, "requests");
+        figures.Add("day-deposits", audit.Sent, "deposits");
+        figures.Add("day-deposits-acknowledged", audit.Acknowledged, "deposits");
         figures.Print(Console.Out);
 
         void Add(string name, double? value, string unit, double target)

@@ -16,7 +16,6 @@ internal sealed class DayNode(
 
     private volatile ShopStatus? _status;
     private int _logLines;
-    private int _calls;
 
     public int Index => index;
 
@@ -39,11 +38,9 @@ internal sealed class DayNode(
 
     public int LogLines => _logLines;
 
-    /// <summary>How many of its database calls have succeeded.</summary>
-    public int Calls => _calls;
-
     public void Start(int seed, bool isAlone)
     {
+        Kill();
         Process?.Dispose();
         (_status, IsAdmitted) = (null, false);
         Log("---- start");
@@ -58,6 +55,13 @@ internal sealed class DayNode(
             // Five nodes share the CPUs of one machine.
             Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "0" },
         });
+    }
+
+    /// <summary>Kills the process if it still runs, and accounts for its open calls.</summary>
+    public void Kill()
+    {
+        Process?.Kill();
+        timeline.NodeEnded(Name);
     }
 
     public void Admit()
@@ -94,9 +98,11 @@ internal sealed class DayNode(
     {
         switch (line is ['{', '"', '$', .., '}'] ? JsonSerializer.Deserialize<ShopReport>(line) : null)
         {
-            case CallEnded call:
+            case CallBegan call:
                 timeline.Add(Name, call);
-                _calls += call is { IsRequest: false, Error: null } ? 1 : 0;
+                break;
+            case CallEnded end:
+                timeline.Add(Name, end);
                 break;
             case DepositSent sent:
                 audit.Add(sent);

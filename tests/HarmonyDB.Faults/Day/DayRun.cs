@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using HarmonyDB.Archive;
 using HarmonyDB.Faults.Day.Shop;
@@ -40,7 +41,7 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
 
         string root = Directory.CreateTempSubdirectory("harmony-day-").FullName;
         Console.WriteLine($"  the nodes' logs are in {root}");
-        var timeline = new Timeline(Console.Out);
+        var timeline = new Timeline(Console.Out, Stopwatch.GetTimestamp);
         var audit = new Audit();
         DayNode[] nodes =
         [
@@ -53,7 +54,7 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
             using var memory = new MemoryMeter(nodes, timeline);
             var operations = new Operations(site, fleet, timeline, options);
             await new DayRun(fleet, operations, timeline, audit, options).RunAsync();
-            DayFigures.Print(timeline.Phases, operations.DownLogLines, memory.Growth(options.Length));
+            DayFigures.Print(timeline.Phases, audit, operations.DownLogLines, memory.Growth(options.Length));
         }
         finally
         {
@@ -63,7 +64,7 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
 
         string[] problems = timeline.Problems;
         Console.WriteLine(problems is []
-            ? "ok: no call failed in a planned operation, and the data and its archive are right"
+            ? "ok: calls and requests kept their limits, and the data and its archive are right"
             : $"{string.Join('\n', problems.Take(30))}\nFAILED: {problems.Length} problems, seed {options.Seed}");
         return problems is [] ? 0 : 1;
     }
@@ -182,6 +183,10 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
             timeline.Say($"{node.Name} has {books.Journal.Count} events, {books.Reminded.Count} reminders, "
                 + $"{books.Visits.Values.Sum()} visits and {books.JobRuns.Count} runs of the job");
         }
+
+        // The nodes are killed next, which would hide a call that hangs.
+        CallBegan[] open = timeline.OpenCalls;
+        await fleet.UntilAsync("the calls have ended or are overdue", () => !timeline.OpenCalls.Intersect(open).Any());
     }
 
     private async Task<Books> ReadBooksAsync(DayNode node) =>

@@ -42,7 +42,7 @@ internal sealed class Fleet(DayNode[] nodes, Timeline timeline, int seed, Cancel
         node.Process!.Signal("TERM");
         var waited = Stopwatch.StartNew();
         await UntilAsync($"{node.Name} stops", () => !node.IsRunning || waited.Elapsed > GracePeriod);
-        node.Process.Kill();
+        node.Kill();
         if (node.Process.ExitCode != 0)
         {
             timeline.Fail(
@@ -53,7 +53,7 @@ internal sealed class Fleet(DayNode[] nodes, Timeline timeline, int seed, Cancel
     public void Kill(DayNode node)
     {
         Release(node);
-        node.Process?.Kill();
+        node.Kill();
     }
 
     /// <summary>Lets a node end without a complaint or a restart.</summary>
@@ -75,12 +75,12 @@ internal sealed class Fleet(DayNode[] nodes, Timeline timeline, int seed, Cancel
     public Task SettleAsync()
     {
         long since = Stopwatch.GetTimestamp();
-        int[] calls = [.. nodes.Select(node => node.Calls)];
+        int[] calls = [.. nodes.Select(node => timeline.Succeeded(node.Name))];
         return UntilAsync("all nodes are healthy and serve", () => _wanted.All(node =>
             node.Status is { Health: HealthStatus.Healthy } status
             && status.At > since
             && status.NodesUp == _wanted.Count
-            && (!IsOpen || node.Calls > calls[node.Index] + 5)));
+            && (!IsOpen || timeline.Succeeded(node.Name) > calls[node.Index] + 5)));
     }
 
     public Task WaitAsync(TimeSpan duration)
@@ -107,6 +107,7 @@ internal sealed class Fleet(DayNode[] nodes, Timeline timeline, int seed, Cancel
 
     private void Supervise()
     {
+        timeline.FailOverdueCalls();
         foreach (DayNode node in Wanted)
         {
             if (!node.IsRunning)

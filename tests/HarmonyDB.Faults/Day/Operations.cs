@@ -10,7 +10,7 @@ namespace HarmonyDB.Faults.Day;
 /// </summary>
 internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayOptions options)
 {
-    /// <summary>The short round. The kill is early, since claims and shards take 30 s to come back after it.</summary>
+    /// <summary>The short round. The kill is early, since claims take 30 s to come back after it.</summary>
     public static readonly string[] Short =
         ["restart", "scale", "volume", "defragment", "certificates", "kill", "bucket", "slow-disks", "freeze", "cut"];
 
@@ -24,6 +24,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
 
     private readonly TestCertificate _authority = TestCertificate.Root("shop");
     private readonly Random _random = new(options.Seed);
+    private readonly Rush _rush = new(fleet, timeline);
     private int _certificates;
     private bool _sparesFirstNode;
 
@@ -63,7 +64,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
             "volume" => BeginAsync(name, PhaseKind.Planned, ReplaceVolumeAsync),
             "defragment" => BeginAsync(name, PhaseKind.Planned, DefragmentAsync),
             "certificates" => BeginAsync(name, PhaseKind.Planned, RenewCertificatesAsync),
-            "bucket" => BeginAsync(name, PhaseKind.Fault, TakeBucketDownAsync),
+            "bucket" => BeginAsync(name, PhaseKind.ArchiveOutage, TakeBucketDownAsync),
             "slow-disks" => BeginAsync(name, PhaseKind.Fault, SlowDisksAsync),
             "kill" => HitLeaderAsync(name, KillAsync),
             "freeze" => HitLeaderAsync(name, node => node.Process!.PauseAsync(() => fleet.WaitAsync(FaultTime))),
@@ -74,15 +75,15 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
         });
         await fleet.SettleAsync();
 
-        // Requests for the victim's shards would otherwise fail in the rest that follows.
-        if (options.IsLong && name is "kill" or "partition")
+        // Requests for shards or a projection that are still moving would otherwise fail in the next operation.
+        foreach (DayNode node in Usual)
         {
-            await fleet.WaitAsync(RemovalMargin);
+            await fleet.AskAsync(node, "reach-all");
         }
     }
 
     /// <summary>Ends all faults and returns to three nodes, as after an operation that did not finish.</summary>
-    public Task RepairAsync()
+    public async Task RepairAsync()
     {
         site.Network.Heal();
         site.Disks.SetFlushTime(options.FlushTime);
@@ -93,7 +94,8 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
             fleet.Start(node);
         }
 
-        return fleet.SettleAsync();
+        await _rush.EndAsync();
+        await fleet.SettleAsync();
     }
 
     private Task BeginAsync(string name, PhaseKind kind, Func<Task> operation)
@@ -104,18 +106,31 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
 
     private async Task HitLeaderAsync(string name, Func<DayNode, Task> fault)
     {
+        timeline.Begin("prepare", PhaseKind.Planned);
         if (Usual[0].Status is { Leads: true })
         {
-            timeline.Begin("move-leader", PhaseKind.Planned);
-            await fleet.AskAsync(Usual[0], $"move-leader {AnyButFirst().Status?.MemberId}");
+            await _rush.DuringAsync(
+                Usual[0], () => fleet.AskAsync(Usual[0], $"move-leader {AnyButFirst().Status?.MemberId}"));
             await fleet.SettleAsync();
         }
 
         DayNode victim = Leader is { Index: > 0 } leader ? leader : AnyButFirst();
+        await _rush.BeginAsync(victim);
         timeline.Begin(name, PhaseKind.Crash, victim.Name);
         timeline.Say($"hit {victim.Name}{(victim.Status is { Leads: true } ? ", the leader" : "")}");
         await fault(victim);
+        await _rush.EndAsync();
     }
+
+    private async Task EndRushAfterFailoverAsync(DayNode leader)
+    {
+        await fleet.UntilAsync(
+            $"a member other than {leader.Name} leads",
+            () => Usual.Any(node => node != leader && node.Status is { Leads: true }));
+        await _rush.EndAsync();
+    }
+
+    private Task StopAsync(DayNode node) => _rush.DuringAsync(node, () => fleet.StopAsync(node));
 
     private async Task RestartAsync()
     {
@@ -124,7 +139,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
         _random.Shuffle(nodes);
         foreach (DayNode node in nodes)
         {
-            await fleet.StopAsync(node);
+            await StopAsync(node);
             fleet.Start(node);
             await fleet.ReadyAsync();
         }
@@ -141,10 +156,14 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
         await fleet.SettleAsync();
 
         // Sharding rebalances every 10 s.
-        await fleet.WaitAsync(TimeSpan.FromSeconds(options.IsLong ? 25 : 0));
+        if (options.IsLong)
+        {
+            await _rush.DuringAsync(leaving: null, () => fleet.WaitAsync(TimeSpan.FromSeconds(25)));
+        }
+
         foreach (DayNode node in Extra)
         {
-            await fleet.StopAsync(node);
+            await StopAsync(node);
             await fleet.ReadyAsync();
         }
     }
@@ -152,7 +171,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
     private async Task ReplaceVolumeAsync()
     {
         DayNode node = AnyButFirst();
-        await fleet.StopAsync(node);
+        await StopAsync(node);
         node.Wipe();
         fleet.Start(node);
     }
@@ -202,9 +221,9 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
     private async Task SlowDisksAsync()
     {
         DayNode slow = Leader;
+        await _rush.BeginAsync(slow);
         site.Disks.SetFlushTime(slow.Index, SlowFlush);
-        await fleet.UntilAsync(
-            "a member with a fast disk leads", () => Usual.Any(node => node != slow && node.Status is { Leads: true }));
+        await EndRushAfterFailoverAsync(slow);
         site.Disks.SetFlushTime(SlowFlush);
         await fleet.WaitAsync(FaultTime);
         site.Disks.SetFlushTime(options.FlushTime);
@@ -215,6 +234,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
     {
         fleet.Kill(node);
         await fleet.WaitAsync(TimeSpan.FromSeconds(1));
+        await EndRushAfterFailoverAsync(node);
         fleet.Start(node);
     }
 
@@ -229,6 +249,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
     {
         fleet.Release(node);
         site.Network.Isolate(node.Index);
+        await EndRushAfterFailoverAsync(node);
         await fleet.UntilAsync($"{node.Name} is downed and exits", () => !node.IsRunning);
         site.Network.Heal();
         fleet.Start(node);
@@ -239,6 +260,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
         fleet.Kill(node);
         int untilRemoved = await CountLogLinesAsync(async () =>
         {
+            await EndRushAfterFailoverAsync(node);
             await fleet.UntilAsync(
                 $"Akka.Cluster has removed {node.Name}",
                 () => fleet.Wanted.All(other => other.Status?.NodesUp == Fleet.UsualSize - 1));

@@ -3,60 +3,53 @@ using HarmonyDB.Faults.Day.Shop;
 
 namespace HarmonyDB.Faults.Day;
 
-internal enum PhaseKind
-{
-    /// <summary>A planned operation, or the time between two operations. No call may fail.</summary>
-    Planned,
-
-    /// <summary>One node is killed, frozen or cut off.</summary>
-    Crash,
-
-    /// <summary>Any other fault.</summary>
-    Fault,
-}
-
-/// <summary>Counts calls.</summary>
-internal readonly record struct Tally(int Count, int Failed, double LongestSeconds)
-{
-    public static Tally Sum(IEnumerable<Tally> tallies) => tallies.Aggregate(default(Tally), (a, b) => a.Plus(b));
-
-    public Tally Plus(Tally other) =>
-        new(Count + other.Count, Failed + other.Failed, Math.Max(LongestSeconds, other.LongestSeconds));
-
-    public override string ToString() => $"{Count,6}, {Failed,3} failed, longest {LongestSeconds,5:F2} s";
-}
-
-/// <summary>One operation, until the next begins. Its tallies leave out the victim.</summary>
-internal sealed record Phase(string Name, PhaseKind Kind, string? Victim, long Began)
-{
-    public Tally Calls { get; init; }
-
-    public Tally Requests { get; init; }
-}
-
-/// <summary>Assigns calls and problems to the operations, and prints them as they happen. Thread-safe.</summary>
-internal sealed class Timeline(TextWriter output)
+/// <summary>Assigns calls to the operations, checks their <see cref="Limits"/>, and prints problems.</summary>
+/// <remarks>Thread-safe.</remarks>
+/// <param name="output">Where it prints.</param>
+/// <param name="now">The nodes' clock: <see cref="Stopwatch.GetTimestamp"/>.</param>
+internal sealed class Timeline(TextWriter output, Func<long> now)
 {
     public const double PlannedTargetSeconds = 2;
     public const double CrashTargetSeconds = 3;
 
     private readonly Lock _lock = new();
-    private readonly List<Phase> _phases = [new("start", PhaseKind.Planned, null, Stopwatch.GetTimestamp())];
+    private readonly List<Phase> _phases = [new("start", PhaseKind.Planned, null, now())];
+    private readonly Dictionary<(string Node, long Id), CallBegan> _open = [];
+    private readonly Dictionary<string, int> _succeeded = [];
     private readonly List<string> _problems = [];
-    private readonly Stopwatch _time = Stopwatch.StartNew();
 
-    public TimeSpan Elapsed => _time.Elapsed;
+    public TimeSpan Elapsed => Stopwatch.GetElapsedTime(Phases[0].Began, now());
 
     public Phase[] Phases => Copy(_phases);
 
     /// <summary>What fails the run.</summary>
     public string[] Problems => Copy(_problems);
 
+    /// <summary>The calls and requests in flight.</summary>
+    public CallBegan[] OpenCalls => Copy(_open.Values);
+
+    /// <summary>How many of a node's database calls have succeeded.</summary>
+    public int Succeeded(string node)
+    {
+        lock (_lock)
+        {
+            return _succeeded.GetValueOrDefault(node);
+        }
+    }
+
     public void Begin(string name, PhaseKind kind, string? victim = null)
     {
         lock (_lock)
         {
-            _phases.Add(new Phase(name, kind, victim, Stopwatch.GetTimestamp()));
+            _phases.Add(new Phase(name, kind, victim, now()));
+        }
+    }
+
+    public void CountHandover()
+    {
+        lock (_lock)
+        {
+            _phases[^1] = _phases[^1] with { Handovers = _phases[^1].Handovers + 1 };
         }
     }
 
@@ -71,51 +64,91 @@ internal sealed class Timeline(TextWriter output)
         }
     }
 
-    public void Add(string node, CallEnded call)
+    public void Add(string node, CallBegan call)
     {
-        double seconds = Stopwatch.GetElapsedTime(call.Began, call.Ended).TotalSeconds;
-        var tally = new Tally(1, call.Error is null ? 0 : 1, seconds);
         lock (_lock)
         {
-            int index = PhaseOf(call);
-            Phase phase = _phases[index];
-            if (phase.Victim == node)
-            {
-                return;
-            }
+            _open[(node, call.Id)] = call;
+        }
+    }
 
-            _phases[index] = call.IsRequest
-                ? phase with { Requests = phase.Requests.Plus(tally) }
-                : phase with { Calls = phase.Calls.Plus(tally) };
-            string text = $"{node}: '{call.Name}' in {phase.Name} took {seconds:F2} s. {call.Error}";
-            bool isNotable = call.Error is not null || seconds > PlannedTargetSeconds;
-            if (phase.Kind == PhaseKind.Planned && call is { IsRequest: false, Error: not null })
+    public void Add(string node, CallEnded end)
+    {
+        lock (_lock)
+        {
+            // An overdue call has been counted already.
+            if (_open.Remove((node, end.Id), out CallBegan? call))
             {
-                Fail(text);
-            }
-            else if (isNotable && (phase.Kind, call.IsRequest) is (PhaseKind.Planned, _) or (PhaseKind.Crash, false))
-            {
-                Say(text);
+                _succeeded[node] = Succeeded(node) + (!call.IsRequest && end.Error is null ? 1 : 0);
+                Check(node, call, end);
             }
         }
     }
 
-    // A call belongs to the first fault that it overlaps, and otherwise to the operation in which it began.
-    private int PhaseOf(CallEnded call)
+    /// <summary>Counts the calls that a process left open as failed.</summary>
+    public void NodeEnded(string node) => FailOpenCalls((owner, _) => owner == node, "Its process ended first.");
+
+    public void FailOverdueCalls() => FailOpenCalls(
+        (_, call) => Stopwatch.GetElapsedTime(call.At, now()).TotalSeconds > Limits.AnyCallSeconds,
+        "It has not ended.");
+
+    private void FailOpenCalls(Func<string, CallBegan, bool> condition, string error)
     {
-        int first = _phases.FindLastIndex(phase => phase.Began <= call.Began);
-        int fault = _phases.FindIndex(first, phase => phase.Kind != PhaseKind.Planned && phase.Began <= call.Ended);
-        return fault < 0 ? first : fault;
+        lock (_lock)
+        {
+            foreach ((string node, long id) in _open.Keys.Where(key => condition(key.Node, _open[key])).ToArray())
+            {
+                Add(node, new CallEnded(id, now(), error));
+            }
+        }
+    }
+
+    private void Check(string node, CallBegan call, CallEnded end)
+    {
+        double seconds = Stopwatch.GetElapsedTime(call.At, end.At).TotalSeconds;
+        int index = PhaseOf(call.At, end.At);
+        Phase phase = _phases[index];
+        bool isVictim = phase.Victim == node;
+        Tally added = isVictim ? default : new Tally(1, end.Error is null ? 0 : 1, seconds);
+        Tally tally = (call.IsRequest ? phase.Requests : phase.Calls).Plus(added);
+        _phases[index] = call.IsRequest ? phase with { Requests = tally } : phase with { Calls = tally };
+
+        Limits limits = Limits.Of(phase);
+        int maxSeconds = isVictim ? Limits.AnyCallSeconds : limits.CallSeconds;
+        int maxFailed = call.IsRequest ? limits.FailedRequests : limits.FailedCalls;
+        string text = $"{node}: '{call.Name}' in {phase.Name} took {seconds:F2} s. {end.Error}";
+        if (seconds > maxSeconds)
+        {
+            Fail($"A call took over {maxSeconds} s. {text}");
+        }
+        else if (added.Failed > 0 && tally.Failed == maxFailed + 1)
+        {
+            Fail($"More than {maxFailed} {(call.IsRequest ? "requests" : "calls")} failed. {text}");
+        }
+        else if (call.IsRequest
+            ? added.Failed > 0 && phase.Kind < PhaseKind.Crash
+            : added.Failed > 0 || (added.LongestSeconds > PlannedTargetSeconds && phase.Kind < PhaseKind.Fault))
+        {
+            Say(text);
+        }
+    }
+
+    // A call belongs to the most disturbing operation that it overlaps, and to the first of several such.
+    private int PhaseOf(long began, long ended)
+    {
+        int first = _phases.FindLastIndex(phase => phase.Began <= began);
+        int last = _phases.FindLastIndex(phase => phase.Began <= ended);
+        return Enumerable.Range(first, last - first + 1).MaxBy(index => _phases[index].Kind);
     }
 
     private string Stamped(string text) =>
         $"  [{DateTime.Now:HH:mm:ss.f}] {Elapsed.TotalSeconds,4:F0} s, {Phases[^1].Name}: {text}";
 
-    private T[] Copy<T>(List<T> list)
+    private T[] Copy<T>(IEnumerable<T> items)
     {
         lock (_lock)
         {
-            return [.. list];
+            return [.. items];
         }
     }
 }

@@ -6,33 +6,151 @@ namespace HarmonyDB.Faults.Day;
 
 public sealed class TimelineTests
 {
-    private readonly Timeline _timeline = new(TextWriter.Null);
+    private readonly Timeline _timeline;
+    private long _now;
+    private long _calls;
 
-    [Fact]
-    public void Add_FailedCallAfterAFault_FailsTheRun()
+    public TimelineTests() => _timeline = new Timeline(TextWriter.Null, () => ++_now);
+
+    public static TheoryData<string> Kinds => [.. Enum.GetNames<PhaseKind>()];
+
+    [Theory]
+    [InlineData(nameof(PhaseKind.Planned))]
+    [InlineData(nameof(PhaseKind.ArchiveOutage))]
+    public void Add_OneFailedCallWhileAllNodesWork_FailsTheRun(string kind)
     {
         _timeline.Begin("kill", PhaseKind.Crash, "n2");
-        _timeline.Begin("restart", PhaseKind.Planned);
+        _timeline.Begin("next", Enum.Parse<PhaseKind>(kind));
 
-        _timeline.Add("n2", FailedSince(Stopwatch.GetTimestamp()));
+        End("n2", Begin("n2"), "timed out");
 
-        Assert.Matches("n2: 'put' in restart .* timed out", Assert.Single(_timeline.Problems));
+        Assert.Matches("n2: 'put' in next .* timed out", Assert.Single(_timeline.Problems));
         Assert.Equal([0, 0, 1], _timeline.Phases.Select(phase => phase.Calls.Failed));
     }
 
     [Fact]
     public void Add_CallsThatOverlapACrash_CountThereForSurvivorsOnly()
     {
-        long began = Stopwatch.GetTimestamp();
+        _timeline.Begin("bucket", PhaseKind.ArchiveOutage);
+        (long survivor, long victim) = (Begin("n1"), Begin("n2"));
         _timeline.Begin("kill", PhaseKind.Crash, "n2");
+        _timeline.Begin("rest", PhaseKind.Planned);
 
-        _timeline.Add("n1", FailedSince(began));
-        _timeline.Add("n2", FailedSince(began));
+        End("n1", survivor, "timed out");
+        End("n2", victim, "timed out");
 
         Assert.Empty(_timeline.Problems);
-        Assert.Equal([0, 1], _timeline.Phases.Select(phase => phase.Calls.Failed));
+        Assert.Equal([0, 0, 1, 0], _timeline.Phases.Select(phase => phase.Calls.Failed));
     }
 
-    private static CallEnded FailedSince(long began) =>
-        new("put", IsRequest: false, began, Stopwatch.GetTimestamp(), "timed out");
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void Add_AThousandFailedCalls_FailTheRun(string kind)
+    {
+        _timeline.Begin("any", Enum.Parse<PhaseKind>(kind));
+
+        Fail(1000, areRequests: false);
+
+        Assert.Matches("calls failed", Assert.Single(_timeline.Problems));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void Add_AThousandFailedRequests_FailTheRun_ButOneDoesNot(string kind)
+    {
+        _timeline.Begin("any", Enum.Parse<PhaseKind>(kind));
+
+        Fail(1, areRequests: true);
+        Assert.Empty(_timeline.Problems);
+        Fail(999, areRequests: true);
+
+        Assert.Matches("requests failed", Assert.Single(_timeline.Problems));
+        Assert.Equal(1000, _timeline.Phases[^1].Requests.Failed);
+    }
+
+    [Theory]
+    [InlineData(0, 10)]
+    [InlineData(3, 130)]
+    public void Add_FailedRequestsInAPlannedOperation_AreLimitedByItsHandovers(int handovers, int allowed)
+    {
+        for (int i = 0; i < handovers; i++)
+        {
+            _timeline.CountHandover();
+        }
+
+        Fail(allowed, areRequests: true);
+        Assert.Empty(_timeline.Problems);
+        Fail(1, areRequests: true);
+
+        Assert.Single(_timeline.Problems);
+    }
+
+    [Theory]
+    [InlineData(nameof(PhaseKind.Planned), null, 16)]
+    [InlineData(nameof(PhaseKind.ArchiveOutage), null, 16)]
+    [InlineData(nameof(PhaseKind.Crash), "n2", 16)]
+    [InlineData(nameof(PhaseKind.Crash), "n1", 50)]
+    [InlineData(nameof(PhaseKind.Fault), null, 50)]
+    public void Add_SlowCallThatSucceeds_FailsTheRun(string kind, string? victim, int seconds)
+    {
+        _timeline.Begin("any", Enum.Parse<PhaseKind>(kind), victim);
+        long call = Begin("n1");
+        Pass(seconds);
+
+        End("n1", call);
+
+        Assert.Matches($"took {seconds}", Assert.Single(_timeline.Problems));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void FailOverdueCalls_CallThatNeverEnds_FailsTheRunAndIsCountedOnce(string kind)
+    {
+        _timeline.Begin("any", Enum.Parse<PhaseKind>(kind));
+        Begin("n1");
+        Pass(50);
+        long recent = Begin("n1");
+
+        _timeline.FailOverdueCalls();
+        _timeline.FailOverdueCalls();
+
+        Assert.Matches("has not ended", Assert.Single(_timeline.Problems));
+        Assert.Equal(1, _timeline.Phases[^1].Calls.Failed);
+        Assert.Equal(recent, Assert.Single(_timeline.OpenCalls).Id);
+    }
+
+    [Fact]
+    public void NodeEnded_WithAnOpenCall_FailsTheRunUnlessItCrashed()
+    {
+        Begin("n2");
+        _timeline.Begin("kill", PhaseKind.Crash, "n2");
+        _timeline.NodeEnded("n2");
+        _timeline.Begin("restart", PhaseKind.Planned);
+        Begin("n1");
+        long other = Begin("n3");
+
+        _timeline.NodeEnded("n1");
+
+        Assert.Matches("n1: .* process ended", Assert.Single(_timeline.Problems));
+        Assert.Equal(other, Assert.Single(_timeline.OpenCalls).Id);
+    }
+
+    private long Begin(string node, bool isRequest = false)
+    {
+        _timeline.Add(node, new CallBegan(++_calls, "put", isRequest, ++_now));
+        return _calls;
+    }
+
+    private void End(string node, long id, string? error = null) =>
+        _timeline.Add(node, new CallEnded(id, ++_now, error));
+
+    private void Fail(int count, bool areRequests)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            End("n1", Begin("n1", areRequests), "timed out");
+        }
+    }
+
+    private void Pass(int seconds) => _now += seconds * Stopwatch.Frequency;
 }

@@ -9,10 +9,17 @@ namespace HarmonyDB.Faults.Day.Shop;
 /// <summary>A command and its event. The amount is random, and identifies the deposit.</summary>
 internal sealed record Deposit(string Account, long Amount)
 {
-    public bool NeedsReminder() => Amount % 4 == 0;
+    /// <summary>Only multiples of this go to the outbox, so that its worker keeps up with a rush.</summary>
+    public const int PostedUnit = 16;
+
+    public bool NeedsPosting() => Amount % PostedUnit == 0;
+
+    public bool NeedsReminder() => Amount % (4 * PostedUnit) == 0;
 }
 
 internal sealed record Remind(long Amount);
+
+internal sealed record GetBalance;
 
 /// <summary>Stops an entity after its pending write, which a <see cref="PoisonPill"/> would not wait for.</summary>
 internal sealed record Close;
@@ -23,7 +30,8 @@ internal sealed record AccountState(long Balance);
 internal sealed class Account : ReceivePersistentActor
 {
     public const string Tag = "deposit";
-    public const int Count = 30;
+    public const string PersistCall = "persist";
+    public const int Count = 40;
 
     private const int EventsPerSnapshot = 10;
 
@@ -39,7 +47,7 @@ internal sealed class Account : ReceivePersistentActor
         Recover<RecoveryCompleted>(_ => _call.End());
         Command<Deposit>(deposit =>
         {
-            _call = new Call("persist");
+            _call = new Call(PersistCall);
             Persist(new Tagged(deposit, [Tag]), _ => Persisted(deposit));
         });
         Command<Remind>(remind =>
@@ -50,10 +58,24 @@ internal sealed class Account : ReceivePersistentActor
         });
         Command<SaveSnapshotSuccess>(saved => SnapshotEnded(saved.Metadata, null));
         Command<SaveSnapshotFailure>(failed => SnapshotEnded(failed.Metadata, failed.Cause));
+        Command<GetBalance>(_ => Sender.Tell(_balance));
         Command<Close>(_ => Context.Stop(Self));
     }
 
     public override string PersistenceId { get; }
+
+    public static string Id(int number) => $"a{number}";
+
+    // A stop does not wait for snapshots, so their replies are lost. An open write or recovery stays open.
+    protected override void PostStop()
+    {
+        foreach (Call snapshot in _snapshots.Values)
+        {
+            snapshot.End();
+        }
+
+        base.PostStop();
+    }
 
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {

@@ -2,15 +2,20 @@ using System.Diagnostics;
 
 namespace HarmonyDB.Faults.Day.Shop;
 
-/// <summary>Times one call, from its construction, and reports the outcome. Nothing is retried.</summary>
-internal sealed class Call(string name, bool isRequest = false)
+/// <summary>Reports the start of one call, at its construction, and its outcome. Nothing is retried.</summary>
+internal sealed class Call
 {
-    private readonly long _began = Stopwatch.GetTimestamp();
+    private static long _lastId;
+
+    private readonly long _id = Interlocked.Increment(ref _lastId);
+
+    public Call(string name, bool isRequest = false) =>
+        new CallBegan(_id, name, isRequest, Stopwatch.GetTimestamp()).Print();
 
     public void End(Exception? error = null)
     {
         string? text = error is null ? null : $"{error.GetType().Name}: {error.Message}";
-        new CallEnded(name, isRequest, _began, Stopwatch.GetTimestamp(), text).Print();
+        new CallEnded(_id, Stopwatch.GetTimestamp(), text).Print();
     }
 
     /// <summary>Runs the call, and passes its exception on. A cancellation by the token is no failure.</summary>

@@ -13,24 +13,53 @@ namespace HarmonyDB.Faults.Day.Shop;
 /// <summary>A node's load. Like a web server, it finishes its requests when the host stops.</summary>
 internal sealed class Customers(IServiceProvider services, ShopSettings settings) : BackgroundService
 {
+    private const long MaxAmount = 1L << 46;
+
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly DistributedCacheEntryOptions Expiry = new() { SlidingExpiration = TimeSpan.FromMinutes(2) };
 
     private readonly TaskCompletionSource _admitted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Random _deposits = new(settings.Seed);
     private readonly string _visitor = $"{settings.Seed}";
+    private volatile string[] _rushed = [];
     private long _visitsTried;
     private long _visitsDone;
     private long _cacheEntries;
 
+    private IActorRef Region => services.GetRequiredService<ActorRegistry>().Get<Account>();
+
     /// <summary>Starts the load, as a load balancer does once the node is ready.</summary>
     public void Admit() => _admitted.TrySetResult();
+
+    /// <summary>Keeps a deposit in flight for each of these accounts, until the next call.</summary>
+    public void Rush(string[] accounts) => _rushed = accounts;
+
+    /// <summary>Waits until every account and the projection respond.</summary>
+    public async Task ReachAllAsync()
+    {
+        await Task.WhenAll(Enumerable.Range(0, Account.Count).Select(Account.Id).Select(ReachAsync));
+        await services.GetRequiredService<HarmonyProjections>().WaitAsync(BalanceProjection.Id, CancellationToken.None);
+
+        async Task ReachAsync(string account)
+        {
+            Task asked;
+            do
+            {
+                asked = Region.Ask<long>(new ShardingEnvelope(account, new GetBalance()), RequestTimeout);
+                await asked.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            while (!asked.IsCompletedSuccessfully);
+        }
+    }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await _admitted.Task.WaitAsync(stoppingToken);
         await Task.WhenAll(
-            RepeatAsync(DepositAsync, 1500), RepeatAsync(VisitAsync, 500), RepeatAsync(CacheAsync, 2000));
+            RepeatAsync(DepositAndReadAsync, 1500),
+            RepeatAsync(() => RushAsync(_rushed, stoppingToken), 100),
+            RepeatAsync(VisitAsync, 500),
+            RepeatAsync(CacheAsync, 2000));
 
         async Task RepeatAsync(Func<Task> request, int pauseMilliseconds)
         {
@@ -50,19 +79,40 @@ internal sealed class Customers(IServiceProvider services, ShopSettings settings
         }
     }
 
-    private async Task DepositAsync()
+    private long Draw(long limit)
     {
-        var deposit = new Deposit($"a{_deposits.Next(Account.Count)}", _deposits.NextInt64(1, 1L << 46));
-        IActorRef region = services.GetRequiredService<ActorRegistry>().Get<Account>();
+        lock (_deposits)
+        {
+            return _deposits.NextInt64(limit);
+        }
+    }
+
+    private Task RushAsync(string[] accounts, CancellationToken stoppingToken) =>
+        Task.WhenAll(accounts.Select(async account =>
+        {
+            while (_rushed == accounts && !stoppingToken.IsCancellationRequested)
+            {
+                await DepositAsync(account, unit: 1);
+            }
+        }));
+
+    private async Task DepositAndReadAsync()
+    {
+        if (await DepositAsync(Account.Id((int)Draw(Account.Count)), Deposit.PostedUnit) is { } receipt)
+        {
+            await ReadBalanceAsync(receipt);
+        }
+    }
+
+    private async Task<Receipt?> DepositAsync(string account, int unit)
+    {
+        var deposit = new Deposit(account, unit * (1 + Draw(MaxAmount / unit)));
         new DepositSent(deposit.Account, deposit.Amount).Print();
         Receipt? receipt = null;
         await new Call("ask an entity", isRequest: true).TryAsync(async () =>
-            receipt = await region.Ask<Receipt>(new ShardingEnvelope(deposit.Account, deposit), RequestTimeout));
-        if (receipt is not null)
-        {
-            receipt.Print();
-            await ReadBalanceAsync(receipt);
-        }
+            receipt = await Region.Ask<Receipt>(new ShardingEnvelope(deposit.Account, deposit), RequestTimeout));
+        receipt?.Print();
+        return receipt;
     }
 
     private async Task ReadBalanceAsync(Receipt receipt)

@@ -5,7 +5,7 @@ using HarmonyDB.Persistence;
 
 namespace HarmonyDB.Faults.Day.Shop;
 
-/// <summary>Sums the deposits, and passes them on to a queue and to reminders.</summary>
+/// <summary>Sums the deposits, and passes some on to a queue and to reminders.</summary>
 internal sealed class BalanceProjection : ReadModelProjection
 {
     public const string Id = "balances";
@@ -24,7 +24,11 @@ internal sealed class BalanceProjection : ReadModelProjection
         var deposit = (Deposit)envelope.Event;
         await model.Open(Schema.Balances).AddOrUpdateAsync(
             deposit.Account, deposit.Amount, (_, sum) => sum + deposit.Amount, cancellationToken: token);
-        await model.Open(Schema.Postings).EnqueueAsync(deposit, cancellationToken: token);
+        if (deposit.NeedsPosting())
+        {
+            await model.Open(Schema.Postings).EnqueueAsync(deposit, cancellationToken: token);
+        }
+
         if (deposit.NeedsReminder())
         {
             await _reminders.ForEntity<Account>(deposit.Account).In(model).ScheduleAsync(

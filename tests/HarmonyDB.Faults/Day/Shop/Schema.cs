@@ -8,10 +8,10 @@ internal static class Schema
     /// <summary>The read model: the sum of each account's deposits.</summary>
     public static readonly DictionaryDefinition<string, long> Balances = new("balances");
 
-    /// <summary>The outbox, with an item for each deposit.</summary>
+    /// <summary>The outbox, with an item for each deposit that needs posting.</summary>
     public static readonly QueueDefinition<Deposit> Postings = new("postings");
 
-    /// <summary>The same sums as in the read model, kept by the outbox's worker.</summary>
+    /// <summary>The sum of each account's items in the outbox, kept by its worker.</summary>
     public static readonly DictionaryDefinition<string, long> Posted = new("posted");
 
     /// <summary>The account of each amount whose reminder has fired.</summary>

@@ -34,6 +34,12 @@ internal sealed class ShopCommands(IServiceProvider services, ShopSettings setti
             case ["admit"]:
                 services.GetRequiredService<Customers>().Admit();
                 return "";
+            case ["rush", .. string[] accounts]:
+                services.GetRequiredService<Customers>().Rush(accounts);
+                return "";
+            case ["reach-all"]:
+                await services.GetRequiredService<Customers>().ReachAllAsync();
+                return "";
             case ["close"]:
                 await services.GetRequiredService<Customers>().StopAsync(CancellationToken.None);
                 return "";

@@ -5,7 +5,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace HarmonyDB.Faults.Day.Shop;
 
 /// <summary>A line that a node prints for the run. Times are timestamps of the machine's monotonic clock.</summary>
-[JsonDerivedType(typeof(CallEnded), "call")]
+[JsonDerivedType(typeof(CallBegan), "began")]
+[JsonDerivedType(typeof(CallEnded), "ended")]
 [JsonDerivedType(typeof(DepositSent), "sent")]
 [JsonDerivedType(typeof(Receipt), "receipt")]
 [JsonDerivedType(typeof(WrongData), "wrong")]
@@ -17,7 +18,9 @@ internal abstract record ShopReport
 }
 
 /// <summary>A database call, or a request, which also waits for Cluster Sharding or a projection.</summary>
-internal sealed record CallEnded(string Name, bool IsRequest, long Began, long Ended, string? Error) : ShopReport;
+internal sealed record CallBegan(long Id, string Name, bool IsRequest, long At) : ShopReport;
+
+internal sealed record CallEnded(long Id, long At, string? Error) : ShopReport;
 
 internal sealed record DepositSent(string Account, long Amount) : ShopReport;
 
