@@ -13,6 +13,12 @@ public sealed record Deposit(string Account, long Number, long Amount);
 /// <summary>Asks for an account's balance.</summary>
 public sealed record GetBalance(string Account);
 
+/// <summary>
+/// Stops an account when its shard moves. Unlike the default, <see cref="PoisonPill"/>, it waits for a pending write
+/// and the commands behind it, so their senders get replies.
+/// </summary>
+public sealed record StopEntity;
+
 /// <summary>The event of a deposit.</summary>
 public sealed record Deposited(string Account, long Number, long Amount);
 
@@ -50,6 +56,7 @@ public sealed class Account : ReceivePersistentActor
         Command<SaveSnapshotSuccess>(
             saved => DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1)));
         Command<DeleteSnapshotsSuccess>(_ => { });
+        Command<StopEntity>(_ => Context.Stop(Self));
     }
 
     /// <inheritdoc/>

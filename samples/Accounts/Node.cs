@@ -52,7 +52,7 @@ internal static class Node
                 id => Props.Create(() => new Account(id)),
                 HashCodeMessageExtractor.Create(
                     10, message => (message as Deposit)?.Account ?? (message as GetBalance)?.Account),
-                new ShardOptions()));
+                new ShardOptions { HandOffStopMessage = new StopEntity() }));
 
         using IHost host = builder.Build();
         await host.StartAsync();
