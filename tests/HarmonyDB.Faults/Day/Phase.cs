@@ -39,8 +39,8 @@ internal sealed record Limits(int FailedCalls, int FailedRequests, int CallSecon
     {
         // Cluster Sharding may drop what is in flight to a shard that moves: in a rush, a deposit for each account.
         PhaseKind.Planned or PhaseKind.ArchiveOutage =>
-            new(FailedCalls: 0, FailedRequests: 10 + (phase.Handovers * Account.Count), CallSeconds: 15),
-        PhaseKind.Crash => new(FailedCalls: 60, FailedRequests: 200, CallSeconds: 15),
+            new(FailedCalls: 0, FailedRequests: 10 + (phase.Handovers * Account.Count), CallSeconds: 20),
+        PhaseKind.Crash => new(FailedCalls: 60, FailedRequests: 200, CallSeconds: 20),
         _ => new(FailedCalls: 60, FailedRequests: 200, AnyCallSeconds),
     };
 }

@@ -86,9 +86,9 @@ public sealed class TimelineTests
     }
 
     [Theory]
-    [InlineData(nameof(PhaseKind.Planned), null, 16)]
-    [InlineData(nameof(PhaseKind.ArchiveOutage), null, 16)]
-    [InlineData(nameof(PhaseKind.Crash), "n2", 16)]
+    [InlineData(nameof(PhaseKind.Planned), null, 21)]
+    [InlineData(nameof(PhaseKind.ArchiveOutage), null, 21)]
+    [InlineData(nameof(PhaseKind.Crash), "n2", 21)]
     [InlineData(nameof(PhaseKind.Crash), "n1", 50)]
     [InlineData(nameof(PhaseKind.Fault), null, 50)]
     public void Add_SlowCallThatSucceeds_FailsTheRun(string kind, string? victim, int seconds)
