@@ -140,11 +140,28 @@ internal sealed class TimelineScan(TimelineReader reader, List<ListedChunk> chun
             else
             {
                 RestorePoint point = end.Points.LastOrDefault() ?? manifest.Point;
-                return new BaseRange(manifest, createdAt, last, end.LastIndex, point) { EndsUndated = end.EndsUndated };
+                return new BaseRange(manifest, createdAt, last, end.LastIndex, point)
+                {
+                    EndsUndated = await EndsUndatedAsync(manifest.FirstChunk, last).ConfigureAwait(false),
+                };
             }
         }
 
         return null;
+    }
+
+    // The last chunks may log no point, as when a follower uploads its last entries before it stops.
+    private async Task<bool> EndsUndatedAsync(ulong first, ulong last)
+    {
+        for (ulong after = last + 1; after > first; after--)
+        {
+            if (await SummarizeAsync(after - 1).ConfigureAwait(false) is { LastLogged: { } point })
+            {
+                return !point.IsDated;
+            }
+        }
+
+        return false;
     }
 
     // Each chunk has the size of those before it, so a bisection finds where the listing begins to differ.
@@ -185,12 +202,12 @@ internal sealed class TimelineScan(TimelineReader reader, List<ListedChunk> chun
                 chunk.LastIndex,
                 chunk.Points,
                 chunk.SizeBefore,
-                EndsUndated: LoggedPoint.AllIn(chunk) is [.., { IsDated: false }]);
+                LoggedPoint.AllIn(chunk).LastOrDefault());
         }
 
         return summary;
     }
 
     private sealed record ChunkSummary(
-        ulong FirstIndex, ulong LastIndex, IList<RestorePoint> Points, LogSize? SizeBefore, bool EndsUndated);
+        ulong FirstIndex, ulong LastIndex, IList<RestorePoint> Points, LogSize? SizeBefore, LoggedPoint? LastLogged);
 }

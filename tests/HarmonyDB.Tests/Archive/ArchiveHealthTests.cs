@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
 using HarmonyDB.Archive;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Node;
 using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.Archive.ArchiveScenario;
@@ -25,6 +27,14 @@ public sealed class ArchiveHealthTests : IDisposable
         await DegradedAsync(cluster["n1"], "the leader has no archive");
         await Poll.UntilAsync("status reports it", async () => !(await _scenario.Archive.StatusAsync()).IsHealthy);
         Assert.Equal(1, await _scenario.CountAsync());
+
+        // A follower that stops uploads one more chunk, which has no restore point.
+        await Poll.UntilAsync("the upload is recorded", () => ((HarmonyDb)bare.Database).LocalNode
+            .Read(ArchiveRecords.Read) is var record && record.Progress.Point.Index == record.Point.Index);
+        await cluster.ConvergeAsync();
+        await cluster.StopAsync("n2");
+        Assert.Contains(ArchiveContent.UndatedProblem, (await _scenario.Archive.StatusAsync()).Problems);
+
         await cluster.MoveLeaderAsync(1);
         await HealthyAsync(cluster);
     }
