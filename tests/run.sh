@@ -5,11 +5,14 @@
 #   tests/run.sh --no-build           the tests of an earlier build
 #   tests/run.sh --filter Lease       other options go to `dotnet test`
 #
-# CONFIGURATION=Debug uses a Debug build. JOBS is the number of test projects that run at once: by default three,
-# because the tests of clusters mostly wait.
+# CONFIGURATION=Debug uses a Debug build. JOBS is the number of tests that run at once, in all projects together: by
+# default one for each CPU, because the tests of clusters have real deadlines.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 configuration=${CONFIGURATION:-Release}
+jobs=${JOBS:-$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)}
+projects_at_once=$((jobs < 4 ? jobs : 4))
+classes_at_once=$((jobs / projects_at_once))
 
 # The build tools, the test runner and the programs that tests start all end before profiling pays off.
 export DOTNET_TieredPGO=0
@@ -61,17 +64,19 @@ exclusively() {
 
 # test_project DIRECTORY OPTIONS...
 test_project() {
-  local name=${1##*/}
+  local name=${1##*/} separator=--
+  [[ " $* " != *" -- "* ]] || separator=''
   touch "$logs/running/$name"
   exclusively echo "Starting $name"
   dotnet test "$1/bin/$configuration/net10.0/$name.dll" --nologo --logger "trx;LogFileName=$logs/$name.trx" \
-    "${@:2}" </dev/null >"$logs/$name" 2>&1 || echo "$name" >>"$logs/failed"
+    "${@:2}" $separator "xUnit.MaxParallelThreads=$classes_at_once" </dev/null >"$logs/$name" 2>&1 ||
+    echo "$name" >>"$logs/failed"
   rm "$logs/running/$name"
   echo "$name" >>"$logs/done"
   exclusively sed "\|$logs/$name.trx|d" "$logs/$name"
 }
 export -f exclusively test_project
-export configuration logs
+export configuration logs classes_at_once
 
 report_progress() {
   # The last sleep outlives the script, and must not keep its output open.
@@ -91,7 +96,7 @@ echo "Running $total test projects."
 report_progress &
 progress_job=$!
 
-projects | xargs -P "${JOBS:-3}" -I PROJECT bash -c 'test_project "$@"' - PROJECT "$@"
+projects | xargs -P "$projects_at_once" -I PROJECT bash -c 'test_project "$@"' - PROJECT "$@"
 
 if [ -e "$logs/failed" ]; then
   echo "FAILED after $SECONDS s: $(xargs <"$logs/failed")"

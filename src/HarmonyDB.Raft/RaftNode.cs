@@ -188,6 +188,13 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
+    /// Reports that the host knows by other means that the leader runs and reaches a quorum. For one more election
+    /// timeout, a follower does not campaign and a leader does not step down for silence or a slow disk.
+    /// </summary>
+    /// <remarks>It extends no lease and confirms no read, so a wrong report only delays a failover.</remarks>
+    public void KeepLeader() => _behavior.KeepLeader();
+
+    /// <summary>
     /// Campaigns without waiting for the election timeout, if this follower is the only voter of an applied
     /// configuration. It leads once its vote is durable.
     /// </summary>

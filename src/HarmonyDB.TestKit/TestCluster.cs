@@ -25,7 +25,11 @@ public sealed class TestCluster : IAsyncDisposable
     private readonly ConcurrentDictionary<string, TestNode> _nodes = new(StringComparer.Ordinal);
     private int _isDisposed;
 
-    internal TestCluster(TestClusterOptions options) => (_options, Layout) = (options, new ClusterLayout(options));
+    internal TestCluster(TestClusterOptions options)
+    {
+        (_options, Layout) = (options, new ClusterLayout(options));
+        LeaderKeeper = new LeaderKeeper(_network) { IsOn = options.StableLeader };
+    }
 
     /// <summary>The nodes that the test has not stopped or crashed, ordered by name.</summary>
     public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(node => node.Name, StringComparer.Ordinal)];
@@ -34,6 +38,8 @@ public sealed class TestCluster : IAsyncDisposable
     public IReadOnlyList<TestNode> Members => [.. Nodes.Where(node => node.Database is HarmonyDb)];
 
     internal ClusterLayout Layout { get; }
+
+    internal LeaderKeeper LeaderKeeper { get; }
 
     /// <summary>One of <see cref="Nodes"/>.</summary>
     /// <exception cref="InvalidOperationException">The node is stopped.</exception>
@@ -349,9 +355,9 @@ public sealed class TestCluster : IAsyncDisposable
 
     private void StartApplication(TestNode node, Address[] seeds)
     {
-        foreach (string database in _options.Databases)
+        foreach (string? database in _options.Databases.Prepend<string?>(null))
         {
-            _ = HarmonyDb.Connect(node.System, database);
+            LeaderKeeper.Add(HarmonyDb.Connect(node.System, database), Layout.PortOf(node.Name));
         }
 
         if (_options.HasAkkaCluster)

@@ -34,6 +34,12 @@ public sealed record TestClusterOptions
     /// </summary>
     public IReadOnlyList<string> Zones { get; init; } = [];
 
+    /// <summary>
+    /// Whether a leader stays until it is stopped, crashed, cut off or moved, however slow the machine is. Failovers
+    /// take as long as without it. Leave it off to test that a load causes no election. Default: false.
+    /// </summary>
+    public bool StableLeader { get; init; }
+
     /// <summary>The name of the ActorSystems. Default: <c>harmony</c>.</summary>
     public string SystemName { get; init; } = "harmony";
 

@@ -94,6 +94,9 @@ public sealed class HarmonyDb
     /// <inheritdoc/>
     bool IMemberDatabase.IsAuthEnabled => _node.ServingIncarnation.Files.Keyspace.VisibleAuth.IsEnabled;
 
+    /// <summary>The node behind this handle.</summary>
+    internal LocalNode LocalNode => _node;
+
     /// <summary>Users, roles and logins.</summary>
     internal NodeAuth Auth => _node.Auth;
 

@@ -13,6 +13,7 @@ public sealed class RealCluster : IAsyncLifetime
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(6);
+    private readonly LeaderKeeper _keeper = new();
 
     public DirectoryInfo Root { get; } = Directory.CreateTempSubdirectory("harmony-cli-");
 
@@ -62,6 +63,7 @@ public sealed class RealCluster : IAsyncLifetime
               raft { election-timeout-min = 1s, election-timeout-max = 1500ms }
             }
             """));
+        _keeper.Add(Nodes[node].Database);
     }
 
     public async Task InitializeAsync()

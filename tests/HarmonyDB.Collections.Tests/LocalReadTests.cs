@@ -28,6 +28,7 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
     public Task DisposeAsync()
     {
         ResumeStores();
+        shared.Cluster.LeaderKeeper.IsOn = true;
         return Task.CompletedTask;
     }
 
@@ -207,6 +208,7 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
         HarmonyDictionary<int, int> local = Numbers(_follower.Database);
         await _follower.Database.GetAsync(_key);
         await local.TryGetAsync(1);
+        shared.Cluster.LeaderKeeper.IsOn = false;
         ulong term = (await _leader.Database.StatusAsync()).Header.RaftTerm;
         int[] reads = new int[count];
         using var stop = new CancellationTokenSource();
@@ -237,8 +239,11 @@ public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
     [Fact]
     public async Task DeposedRestartedOrStalledMember_ServesNothingBeyondTheBound()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(
-            new() { Hocon = "harmony { raft.max-read-staleness = 200ms, limits.request-timeout = 30s }" });
+        await using TestCluster cluster = await TestCluster.StartAsync(new()
+        {
+            StableLeader = true,
+            Hocon = "harmony { raft.max-read-staleness = 200ms, limits.request-timeout = 30s }",
+        });
         TestNode old = await cluster.LeaderAsync();
         await Numbers(old.Database).SetAsync(1, 1);
         Assert.Equal((true, 1), await Numbers(old.Database).TryGetAsync(1));

@@ -41,6 +41,7 @@ public sealed class SharedCluster : IAsyncLifetime
 
     public async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(new TestClusterOptions
     {
+        StableLeader = true,
         NodesWithoutData = 1,
         Hocon = "harmony { limits.request-timeout = 30s, raft.max-read-staleness = 1h }",
     });

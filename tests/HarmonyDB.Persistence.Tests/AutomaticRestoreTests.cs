@@ -139,6 +139,7 @@ public sealed class AutomaticRestoreTests : IDisposable
 
     private Task<TestCluster> StartAsync(TestClusterOptions options) => TestCluster.StartAsync(options with
     {
+        StableLeader = true,
         Hocon = $$"""
             akka.cluster.failure-detector.acceptable-heartbeat-pause = 1m
             harmony.archive {

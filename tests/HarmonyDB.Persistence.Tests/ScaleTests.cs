@@ -52,9 +52,11 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
         await plugins.SaveAsync("a", 1, "small");
         ulong term = (await HarmonyDb.Connect(plugins.System).StatusAsync()).Header.RaftTerm;
 
+        nodes.LeaderKeeper.IsOn = !TestNodes.IsFullSize;
         await plugins.SaveAsync("a", 1, state);
 
         Assert.True(((byte[])(await plugins.LoadAsync("a"))!.Snapshot).SequenceEqual(state));
+        nodes.LeaderKeeper.IsOn = true;
         Assert.Equal(term, (await HarmonyDb.Connect(plugins.System).StatusAsync()).Header.RaftTerm);
     }
 

@@ -37,6 +37,8 @@ internal sealed class TestNodes : IAsyncDisposable
 
     public string Root { get; } = Directory.CreateTempSubdirectory("harmony-persistence-").FullName;
 
+    public LeaderKeeper LeaderKeeper { get; } = new();
+
     /// <summary>How many warnings about a changed Akka.NET the test provokes. Any other number fails it.</summary>
     public int ExpectedAkkaChanges { get; init; }
 
@@ -88,14 +90,16 @@ internal sealed class TestNodes : IAsyncDisposable
         StartAsync(akka => akka.WithHarmonyDb(In("local", hocon)).WithHarmonyPersistence());
 
     /// <summary>Starts a node of a cluster whose members are 0 to 2. Node 3 holds no data.</summary>
-    public Task<ActorSystem> StartNodeAsync(int node, string hocon = "")
+    public async Task<ActorSystem> StartNodeAsync(int node, string hocon = "")
     {
         IReadOnlyList<int> ports = _ports ??= FreePorts.Take(4);
-        return Task.Run(() => StartAsync(akka => akka
+        ActorSystem system = await Task.Run(() => StartAsync(akka => akka
             .WithRemoting("127.0.0.1", ports[node])
             .WithHarmonyDb(
                 In($"{node}", hocon) + (db => db.Members = [.. ports.Take(3).Select(port => $"127.0.0.1:{port}")]))
             .WithHarmonyPersistence()));
+        LeaderKeeper.Add(HarmonyDb.Connect(system));
+        return system;
     }
 
     public Task<ActorSystem[]> StartClusterAsync(string hocon = "") =>
@@ -128,6 +132,8 @@ public sealed class SharedNodes : IAsyncLifetime
     public ActorSystem Follower { get; private set; } = null!;
 
     public ActorSystem Dataless => Cluster[3];
+
+    internal LeaderKeeper LeaderKeeper => _nodes.LeaderKeeper;
 
     public async Task InitializeAsync()
     {

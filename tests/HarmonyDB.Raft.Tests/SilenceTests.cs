@@ -31,6 +31,26 @@ public sealed class SilenceTests
             $"It waits until {follower.NextDeadline} only.");
     }
 
+    [Theory]
+    [InlineData(1, Role.Leader, Role.Follower)]
+    [InlineData(2, Role.Follower, Role.PreCandidate)]
+    public void KeepLeader_AfterALongSilence_KeepsTheRoleForOneTimeout(int member, Role kept, Role afterwards)
+    {
+        var cluster = Cluster();
+        cluster.Elect(1);
+        var host = member == 1 ? cluster[1] : cluster[2];
+        var now = host.Now + Pause;
+
+        host.Node.SetTime(now);
+        host.Node.KeepLeader();
+        host.Node.Tick(now);
+
+        Assert.Equal(kept, host.Node.Role);
+        Assert.True(host.Node.NextDeadline > now);
+        host.Node.Tick(now + Pause);
+        Assert.Equal(afterwards, host.Node.Role);
+    }
+
     [Fact]
     public void R37_TimeSetPastTheDeadline_NothingHappensBeforeTheTick()
     {

@@ -18,6 +18,7 @@ public sealed class AuthNode : IAsyncLifetime
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("harmony-auth-");
     private readonly List<EtcdClient> _clients = [];
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(2);
+    private readonly LeaderKeeper _keeper = new();
     private HarmonyNode? _node;
     private int _users;
 
@@ -73,6 +74,7 @@ public sealed class AuthNode : IAsyncLifetime
             """);
         ActorSystem system = HarmonyConfig.CreateActorSystem(config);
         var database = HarmonyDb.Get(system, Log);
+        (Joins ?? this)._keeper.Add(database);
         var options = HarmonyServerOptions.From(database) with { HealthTimeout = WaitLimit };
         _node = new HarmonyNode(system, database, await HarmonyServer.StartAsync(database, options));
         Root = Connect("root");

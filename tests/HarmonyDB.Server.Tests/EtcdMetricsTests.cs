@@ -50,6 +50,8 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
             }
             akka { loglevel = ERROR, stdout-loglevel = OFF }
             """))));
+        var keeper = new LeaderKeeper();
+        Array.ForEach(_nodes, node => keeper.Add(node.Database));
         await _nodes[0].Database.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
         if ((await _nodes[1].Database.StatusAsync()).Role == "Leader")
         {

@@ -11,6 +11,7 @@ public sealed class TillTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new()
         {
+            StableLeader = true,
             Members = 3,
             Hocon = """
                 akka.extensions = ["HarmonyDB.Persistence.HarmonyPersistenceProvider, HarmonyDB.Persistence"]

@@ -28,6 +28,9 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     public override void Leave() => _reads.FailAll(Node.Outbox);
 
     /// <inheritdoc/>
+    public override void KeepLeader() => _electionTimer.Restart();
+
+    /// <inheritdoc/>
     public override void Tick(bool isLate)
     {
         if (_electionTimer.HasElapsed(isLate))

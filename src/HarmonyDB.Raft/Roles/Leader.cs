@@ -15,6 +15,7 @@ internal sealed class Leader : RoleBehavior
     private readonly ReadIndexQueue _reads;
     private readonly OutstandingEntries _uncommitted = new();
     private TimeSpan _heartbeatDeadline;
+    private TimeSpan _keptUntil = TimeSpan.MinValue;
     private bool _hasLostVote;
 
     // The round whose quorum is marked as the fastest; 0 for none.
@@ -40,7 +41,7 @@ internal sealed class Leader : RoleBehavior
         get
         {
             var deadline = Earlier(_heartbeatDeadline, Earlier(_transfer.Deadline, StepDownAt));
-            return Node.Options.CheckQuorum ? Earlier(deadline, _lease.LostAt) : deadline;
+            return Node.Options.CheckQuorum ? Earlier(deadline, Later(_lease.LostAt, _keptUntil)) : deadline;
         }
     }
 
@@ -76,7 +77,7 @@ internal sealed class Leader : RoleBehavior
             }
             // A long stall needs no comparison: the others may wait for entries that this disk cannot deliver.
             var patience = (2 * Log.Durability.FastestPeerTook) ?? (LongStall * Node.Options.ElectionTimeoutMaximum);
-            return Later(Node.DiskStallsAt, since + patience);
+            return Later(_keptUntil, Later(Node.DiskStallsAt, since + patience));
         }
     }
 
@@ -105,6 +106,9 @@ internal sealed class Leader : RoleBehavior
     public override void Leave() => _reads.FailAll(Node.Outbox);
 
     /// <inheritdoc/>
+    public override void KeepLeader() => _keptUntil = Node.Now + Node.Options.ElectionTimeoutMaximum;
+
+    /// <inheritdoc/>
     public override void Tick(bool isLate)
     {
         if (Node.Now >= StepDownAt)
@@ -112,7 +116,7 @@ internal sealed class Leader : RoleBehavior
             StepDown();
             return;
         }
-        if (Node.Options.CheckQuorum && _lease.IsLost(isLate))
+        if (Node.Options.CheckQuorum && _lease.IsLost(isLate) && Node.Now >= _keptUntil)
         {
             // Another leader may exist already. Clients must not wait here for entries that cannot be committed (R16,
             // R35).

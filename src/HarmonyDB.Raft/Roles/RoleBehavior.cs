@@ -50,6 +50,11 @@ internal abstract class RoleBehavior(RaftNode node)
     /// </param>
     public abstract void Tick(bool isLate);
 
+    /// <inheritdoc cref="RaftNode.KeepLeader"/>
+    public virtual void KeepLeader()
+    {
+    }
+
     /// <summary>
     /// Whether this member campaigns in the same election and has priority over the sender. When two pre-vote requests
     /// cross, one member must have it.

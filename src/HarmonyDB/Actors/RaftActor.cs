@@ -226,6 +226,11 @@ internal sealed class RaftActor : ReceiveActor
         TimeSpan now = _settings.Clock();
         _meter.RecordTick(_firesAt, now);
         _firesAt = _tickAt = TimeSpan.MaxValue;
+        if (_settings.IsLeaderKnownAlive())
+        {
+            _replica.KeepLeader();
+        }
+
         _replica.Tick(now);
     }
 
@@ -370,4 +375,7 @@ internal sealed record RaftActorSettings(
 
     /// <summary>How long a commit notice may wait for the next entries; null for no delay.</summary>
     public TimeSpan? CommitNoticeDelay { get; init; }
+
+    /// <summary>Whether the leader is known to run and reach a quorum. Only the test kit can know that.</summary>
+    public Func<bool> IsLeaderKnownAlive { get; init; } = () => false;
 }

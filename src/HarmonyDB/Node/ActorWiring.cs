@@ -107,6 +107,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         {
             LateTickThreshold = Settings.Raft.ElectionTimeoutMinimum / 2,
             CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
+            IsLeaderKnownAlive = () => node.IsLeaderKnownAlive(),
         });
     }
 

@@ -132,6 +132,9 @@ internal sealed class LocalNode
     /// <summary>Whether all other members stop too.</summary>
     public bool StopsWithCluster { get; set; }
 
+    /// <inheritdoc cref="RaftActorSettings.IsLeaderKnownAlive"/>
+    public Func<bool> IsLeaderKnownAlive { get; set; } = () => false;
+
     /// <summary>
     /// Whether requests may be waiting for an automatic restore: for the archive, for this member's copy of the data,
     /// or for a majority's.

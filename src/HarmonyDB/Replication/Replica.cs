@@ -204,6 +204,9 @@ internal sealed partial class Replica
         _node?.SetTime(now);
     }
 
+    /// <inheritdoc cref="RaftNode.KeepLeader"/>
+    public void KeepLeader() => _node?.KeepLeader();
+
     /// <summary>Event: the timer for <see cref="NextDeadline"/> fired, at this time on the monotonic clock.</summary>
     public void Tick(TimeSpan now)
     {

@@ -192,6 +192,7 @@ public sealed class ProjectionClusterTests
 
     private static Task<TestCluster> StartAsync(Action<TestNode> started) => TestCluster.StartAsync(new()
     {
+        StableLeader = true,
         NodesWithoutData = 1,
         Hocon = $"""
             akka.loglevel = OFF

@@ -67,7 +67,8 @@ internal sealed class ArchiveScenario : IDisposable
 
     public async Task<TestCluster> StartAsync(TestClusterOptions options)
     {
-        TestCluster cluster = await TestCluster.StartAsync(options with { Hocon = Hocon(options.Hocon) });
+        TestCluster cluster =
+            await TestCluster.StartAsync(options with { Hocon = Hocon(options.Hocon), StableLeader = true });
         await HealthyAsync(cluster);
         return cluster;
     }

@@ -229,6 +229,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
 
         public async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(new()
         {
+            StableLeader = true,
             NodesWithoutData = 1,
             Hocon = $$"""
                 {{HarmonyLease.ConfigPath}} { heartbeat-timeout = 5m, lease-operation-timeout = 50s }

@@ -16,6 +16,7 @@ public sealed class QuorumLeaseTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new()
         {
+            StableLeader = true,
             UsesAkkaCluster = true,
             Hocon = $$"""
                 {{DowningDefaults.Strategy}}

@@ -17,7 +17,7 @@ public sealed class SplitBrainResolverTests
 
     private const string StableAfter = "akka.cluster.split-brain-resolver.stable-after";
 
-    private static readonly TestClusterOptions Three = new() { MembersFromAkkaCluster = true };
+    private static readonly TestClusterOptions Three = new() { MembersFromAkkaCluster = true, StableLeader = true };
     private static readonly byte[] Key = [1];
 
     [Fact]

@@ -17,6 +17,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     private const int TestTimeoutMilliseconds = 180_000;
     private const int FirstRecordOffset = 4096 + 24;
 
+    private readonly LeaderKeeper _keeper = new();
     private readonly TemporaryFolder _folder = new();
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(7);
     private readonly List<EmbeddedNode> _nodes = [];
@@ -307,7 +308,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     }
 
     private Task<EmbeddedNode> StartAsync(int position, int seed = 0) =>
-        EmbeddedNode.StartAsync(Configuration(position, seed));
+        EmbeddedNode.StartAsync(Configuration(position, seed), _keeper);
 
     private Config Configuration(int position, int seed = 0) => ConfigurationFactory.ParseString($$"""
         harmony {

@@ -19,7 +19,7 @@ public sealed class EmbeddedCluster : IAsyncLifetime
     /// <param name="settings">HOCON laid over what all nodes share.</param>
     internal EmbeddedCluster(string settings)
     {
-        _kit = new TestCluster(new() { Hocon = settings });
+        _kit = new TestCluster(new() { Hocon = settings, StableLeader = true });
         _joining = _kit.Layout.ReserveMember();
     }
 

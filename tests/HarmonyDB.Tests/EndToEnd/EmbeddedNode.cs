@@ -18,11 +18,13 @@ internal sealed record EmbeddedNode(TestNode Node)
 
     /// <summary>Starts a node outside any <see cref="TestCluster"/>, at its raft-address.</summary>
     /// <exception cref="Exception">What <see cref="HarmonyDb.Get"/> throws; the system has ended then.</exception>
-    public static async Task<EmbeddedNode> StartAsync(Config config)
+    public static async Task<EmbeddedNode> StartAsync(Config config, LeaderKeeper? keeper = null)
     {
         var settings = HarmonySettings.From(config);
-        return new(await TestNode.StartAsync(
-            settings.Name, settings.ActorSystemName, settings.Self.RaftAddress, config, new()));
+        TestNode node = await TestNode.StartAsync(
+            settings.Name, settings.ActorSystemName, settings.Self.RaftAddress, config, new());
+        keeper?.Add(node.Database);
+        return new(node);
     }
 
     /// <summary>Ends the ActorSystem, as its application would; the node goes with it.</summary>

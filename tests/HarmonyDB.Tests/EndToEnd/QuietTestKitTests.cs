@@ -24,6 +24,7 @@ public sealed class QuietTestKitTests
         ConcurrentBag<string> shutDown = [];
         TestCluster cluster = await TestCluster.StartAsync(new()
         {
+            StableLeader = true,
             NodesWithoutData = 1,
             MembersFromAkkaCluster = fromAkkaCluster,
             Hocon = $"""

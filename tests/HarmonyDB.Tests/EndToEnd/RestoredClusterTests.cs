@@ -14,6 +14,7 @@ public sealed class RestoredClusterTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;
 
+    private readonly LeaderKeeper _keeper = new();
     private readonly TemporaryFolder _folder = new();
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(3);
     private readonly Dictionary<string, EmbeddedNode> _nodes = [];
@@ -151,5 +152,5 @@ public sealed class RestoredClusterTests : IAsyncLifetime
           log { segment-bytes = 256KiB, retain-bytes = 1MiB, retain-for-followers-bytes = 1MiB }
           store { checkpoint-bytes = 1MiB, checkpoint-interval = 1s }
         }
-        """));
+        """), _keeper);
 }

@@ -16,10 +16,31 @@ public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
     private static readonly byte[] Key = Bytes("key");
 
     [Fact]
+    public async Task StableLeader_WhoseThreadStallsForThreeElectionTimeouts_StillLeads()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(new() { StableLeader = true });
+        var leader = (HarmonyDb)(await cluster.LeaderAsync()).Database;
+        ulong term = (await leader.PutAsync(Key, Key)).Header.RaftTerm;
+        Func<bool> keeper = leader.LocalNode.IsLeaderKnownAlive;
+        var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        leader.LocalNode.IsLeaderKnownAlive = () =>
+        {
+            SpinWait.SpinUntil(() => resumed.Task.IsCompleted, 3 * leader.Settings.Raft.ElectionTimeoutMaximum);
+            resumed.TrySetResult();
+            return keeper();
+        };
+        await resumed.Task;
+
+        Assert.Equal(term, (await leader.PutAsync(Key, Key)).Header.RaftTerm);
+    }
+
+    [Fact]
     public async Task Partition_LeaderIsIsolated_TheMajorityContinues_AndItCatchesUpAfterHealing()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new()
         {
+            StableLeader = true,
             NodesWithoutData = 1,
             NodeStarted = node => node.System.ActorOf(SimpleEchoActor.Props(), "echo"),
         });
@@ -53,6 +74,7 @@ public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
         var starts = 0;
         await using TestCluster cluster = await TestCluster.StartAsync(new()
         {
+            StableLeader = true,
             Members = 1,
             SystemName = "shop",
             Databases = ["orders"],
