@@ -337,8 +337,8 @@ public interface IHarmonyDb
     /// </summary>
     /// <remarks>
     /// Chunks are produced on demand, at most a few hundred KiB ahead, while the store pins that state's pages. The
-    /// stream fails if it is not read for <c>harmony.snapshot.pin-timeout</c>. A follower's state may lag behind the
-    /// leader's.
+    /// stream fails if it is not read for <c>harmony.snapshot.pin-timeout</c>. It has every acknowledged write,
+    /// unless the node has no quorum or its store is stalled; the header then says which revision it has.
     /// </remarks>
     /// <param name="cancellationToken">Ends it; what came by then is no snapshot.</param>
     /// <exception cref="TooManyRequestsException">
@@ -364,11 +364,11 @@ public interface IHarmonyDb
     Task<StateHashResult> HashAsync(CancellationToken cancellationToken = default);
 
     /// <summary>The hash of what this node can read at a revision: keys and events. It reads all of them.</summary>
-    /// <param name="revision">The revision; 0 for the newest that this node has applied.</param>
+    /// <param name="revision">The revision; 0 for the newest. The node waits for it as for a snapshot.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="CompactedRevisionException">That revision is compacted.</exception>
     /// <exception cref="FutureRevisionException">
-    /// That revision is still to come, or this node has not applied it yet.
+    /// That revision is still to come, or this node could not catch up with it.
     /// </exception>
     /// <exception cref="TooManyRequestsException">
     /// Too many snapshots or hashes are in progress on this node.

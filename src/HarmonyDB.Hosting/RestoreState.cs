@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Dataless;
+using HarmonyDB.Requests;
 
 namespace HarmonyDB.Hosting;
 
@@ -8,5 +9,5 @@ internal static class RestoreState
 {
     /// <summary>Whether this node's requests wait for an automatic restore.</summary>
     public static bool IsAwaitedBy(IHarmonyDb database) =>
-        database is HarmonyDb { AwaitsRestore: true } or DatalessDatabase { AwaitsRestore: true };
+        database is HarmonyDb { Serving.Restore: not RestoreWait.None } or DatalessDatabase { AwaitsRestore: true };
 }

@@ -35,7 +35,7 @@ public sealed class HarmonyDb
     private readonly LeaseAdministration _leases;
     private readonly NodeMaintenance _maintenance;
     private readonly NodeWatches _watches;
-    private readonly NodeReads _reads;
+    private readonly ReadRouter _reads;
     private readonly RequestOptions _options;
     private readonly AlarmAdministration _alarms;
     private readonly DatabaseWrites _writes;
@@ -66,8 +66,8 @@ public sealed class HarmonyDb
         _alarms = new AlarmAdministration(node, options);
         _members = new MemberAdministration(node, options.Timeout);
         _guard = options.Caller is { } caller ? new ReadGuard(node, caller) : null;
-        _leases = new LeaseAdministration(node, options, _guard);
-        _reads = new NodeReads(node, options.Timeout, options.IsApplication);
+        _reads = new ReadRouter(node, options, _guard);
+        _leases = new LeaseAdministration(node, options, _guard, _reads);
         _maintenance = other?._maintenance ?? new NodeMaintenance(node, node.Header);
     }
 
@@ -103,8 +103,8 @@ public sealed class HarmonyDb
     /// <summary>What the node's health check reports.</summary>
     internal Readiness Readiness => _node.Readiness;
 
-    /// <inheritdoc cref="LocalNode.AwaitsRestore"/>
-    internal bool AwaitsRestore => _node.AwaitsRestore;
+    /// <inheritdoc cref="LocalNode.Serving"/>
+    internal ServingState Serving => _node.Serving;
 
     /// <inheritdoc cref="LocalNode.Archive"/>
     internal NodeArchive? Archive => _node.Archive;
@@ -121,7 +121,7 @@ public sealed class HarmonyDb
         _writes.WriteAsync,
         (query, cancellationToken) =>
         {
-            IAsyncEnumerable<StreamPage> pages = NodeStreams.ReadAsync(_node, query, _options, cancellationToken);
+            IAsyncEnumerable<StreamPage> pages = _reads.QueryAsync(query, cancellationToken);
             return _guard?.Guard(pages) ?? pages;
         },
         _options.IsApplication ? _endless : null);
@@ -200,8 +200,8 @@ public sealed class HarmonyDb
             request,
             (txn, consistency) => NodeActivities.TraceAsync(
                 "Txn",
-                (Node: this, txn, request.Share, consistency, cancellationToken),
-                static call => call.Node.ReadAsync(call.txn, call.Share, call.consistency, call.cancellationToken)),
+                (Reads: _reads, txn, request.Share, consistency, cancellationToken),
+                static call => call.Reads.TxnAsync(call.txn, call.Share, call.consistency, call.cancellationToken)),
             cancellationToken);
 
     /// <inheritdoc/>
@@ -229,7 +229,15 @@ public sealed class HarmonyDb
         {
             ThrowIfStopped();
             _guard?.CheckRead(key, default);
-            return _reads.ReadAsync(key, state, read, consistency, cancellationToken);
+            ThrowIfEmpty(key);
+            return !NodeActivities.HasListeners
+                ? _reads.ReadAsync(key, state, read, consistency, cancellationToken)
+                : new(NodeActivities.TraceAsync(
+                    "Range",
+                    (Reads: _reads, key, state, read, consistency, cancellationToken),
+                    static call => call.Reads
+                        .ReadAsync(call.key, call.state, call.read, call.consistency, call.cancellationToken)
+                        .AsTask()));
         }
         catch (Exception failure)
         {
@@ -251,7 +259,12 @@ public sealed class HarmonyDb
         {
             ThrowIfStopped();
             _guard?.CheckRead(key, rangeEnd);
-            return _reads.ReadRangeAsync(key, rangeEnd, state, read, consistency, cancellationToken);
+            ThrowIfEmpty(key);
+            var range = new RangeCall<TState>(key, rangeEnd, state, read, consistency, cancellationToken);
+            return !NodeActivities.HasListeners
+                ? _reads.ReadAsync(range)
+                : new(NodeActivities.TraceAsync(
+                    "Range", (Reads: _reads, range), static call => call.Reads.ReadAsync(call.range).AsTask()));
         }
         catch (Exception failure)
         {
@@ -293,14 +306,7 @@ public sealed class HarmonyDb
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
         request.ThrowIfInvalid();
-        if (_options.IsApplication)
-        {
-            request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-            return DivertedWatch.WatchAsync(_node, _watches, request, _options.Timeout, cancellationToken);
-        }
-
-        return _guard?.WatchAsync(request, _watches, cancellationToken)
-            ?? _watches.WatchAsync(request, cancellationToken);
+        return _reads.WatchAsync(_watches, request, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -421,9 +427,7 @@ public sealed class HarmonyDb
     public IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return _options.IsApplication
-            ? DivertedSnapshot.ReadAsync(_node, _maintenance, _options.Timeout, cancellationToken)
-            : _maintenance.SnapshotAsync(cancellationToken);
+        return _reads.SnapshotAsync(_maintenance, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -445,7 +449,7 @@ public sealed class HarmonyDb
         long revision, CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return await _maintenance.HashKeyspaceAsync(revision, cancellationToken).ConfigureAwait(false);
+        return await _reads.HashAsync(_maintenance, revision, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -467,7 +471,7 @@ public sealed class HarmonyDb
     KeyEntry IInPlaceDatabase.ReadBeside(scoped in KeyEntry entry, ReadOnlySpan<byte> key)
     {
         _guard?.CheckRead(key.ToArray(), default);
-        return _reads.ReadBeside(entry, key);
+        return _reads.Local.ReadBeside(entry, key);
     }
 
     /// <inheritdoc/>
@@ -475,7 +479,7 @@ public sealed class HarmonyDb
         TxnCommand txn, ReadConsistency consistency, CancellationToken cancellationToken) =>
         CommandLimits.Problem(new Command { Txn = txn }, _limits) is { } problem ? throw problem
         : TxnRules.Writes(txn) ? throw new InvalidRequestException(InvalidRequestReason.Malformed, "The read writes.")
-        : ReadAsync(txn, share: null, consistency, cancellationToken);
+        : _reads.TxnAsync(txn, share: null, consistency, cancellationToken);
 
     /// <inheritdoc/>
     Task IMemberDatabase.RequireVersionAsync(int version, CancellationToken cancellationToken) =>
@@ -484,8 +488,7 @@ public sealed class HarmonyDb
     /// <inheritdoc/>
     async Task<VoterSets> IMemberDatabase.ConfirmVotersAsync(CancellationToken cancellationToken)
     {
-        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
-            .ConfigureAwait(false);
+        await _node.Barrier.ConfirmAsync(_options.Timeout, cancellationToken).ConfigureAwait(false);
         return VoterSets.Of(View, isConfirmed: true) ?? throw WriteOutcomes.NotServing();
     }
 
@@ -498,56 +501,30 @@ public sealed class HarmonyDb
             static call => call.Members.ChangeAsync(call.change, call.cancellationToken)).ConfigureAwait(false);
     }
 
-    private async Task<RangeResult> ReadAsync(RangeRequest request, CancellationToken cancellationToken)
+    private Task<RangeResult> ReadAsync(RangeRequest request, CancellationToken cancellationToken)
     {
-        ThrowIfStopped();
-        if (request.Key.IsEmpty)
+        try
+        {
+            ThrowIfStopped();
+            ThrowIfEmpty(request.Key);
+            return request.Limit >= 0
+                ? _reads.RangeAsync(request, cancellationToken)
+                : throw new InvalidRequestException(
+                    InvalidRequestReason.Malformed, $"The limit is {request.Limit}; it must be 0, for none, or more.");
+        }
+        catch (Exception failure)
+        {
+            return Task.FromException<RangeResult>(failure);
+        }
+    }
+
+    private static void ThrowIfEmpty(ReadOnlyMemory<byte> key)
+    {
+        if (key.IsEmpty)
         {
             throw new InvalidRequestException(
                 InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
         }
-
-        if (request.Limit < 0)
-        {
-            throw new InvalidRequestException(
-                InvalidRequestReason.Malformed, $"The limit is {request.Limit}; it must be 0, for none, or more.");
-        }
-
-        Task<DivertedRead?> confirmed = _reads.ConfirmAsync(request.Consistency, cancellationToken);
-        if (confirmed is not { IsCompletedSuccessfully: true, Result: null })
-        {
-            // The caller may reuse its memory as soon as it has the task.
-            request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-        }
-
-        if (await confirmed.ConfigureAwait(false) is { } diverted
-            && await diverted.RangeAsync(request, cancellationToken).ConfigureAwait(false) is { } elsewhere)
-        {
-            return elsewhere;
-        }
-
-        _guard?.CheckRead(request.Key, request.RangeEnd);
-        RangeResult result = _reads.Range(request);
-        _guard?.CheckRead(request.Key, request.RangeEnd);
-        return result;
-    }
-
-    private async Task<CommandResult> ReadAsync(
-        TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken)
-    {
-        if (await _reads.ConfirmAsync(consistency, cancellationToken).ConfigureAwait(false) is { } diverted)
-        {
-            var read = new TxnRead { Txn = txn, Consistency = (int)ReadConsistency.Linearizable };
-            if (await diverted.CallAsync(RemoteMethods.Txn, read, cancellationToken).ConfigureAwait(false) is { } other)
-            {
-                return other;
-            }
-        }
-
-        _guard?.CheckRead(txn);
-        CommandResult result = _reads.Txn(txn, share);
-        _guard?.CheckRead(txn);
-        return result;
     }
 
     Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>

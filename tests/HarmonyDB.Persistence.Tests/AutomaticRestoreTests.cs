@@ -4,6 +4,7 @@ using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -83,7 +84,8 @@ public sealed class AutomaticRestoreTests : IDisposable
         await Poll.UntilAsync(
             "all nodes know of the restore",
             () => cluster.Nodes.All(node => node.Database
-                is HarmonyDb { AwaitsRestore: true } or Dataless.DatalessDatabase { AwaitsRestore: true }));
+                is HarmonyDb { Serving.Restore: not RestoreWait.None }
+            or Dataless.DatalessDatabase { AwaitsRestore: true }));
 
         Task[] waiting = [.. cluster.Nodes.Select(node => AppendAsync(node.System, Brief, isDefault: true))];
         await Task.WhenAll(cluster.Nodes.Select(node =>
@@ -166,7 +168,8 @@ public sealed class AutomaticRestoreTests : IDisposable
 
         var first = (HarmonyDb)cluster["n1"].Database;
         await Poll.UntilAsync("n1 waits for the archive", () => first.View.AwaitsArchive);
-        Assert.All(cluster.Members, node => Assert.True(((HarmonyDb)node.Database).AwaitsRestore));
+        Assert.All(
+            cluster.Members, node => Assert.NotEqual(RestoreWait.None, ((HarmonyDb)node.Database).Serving.Restore));
         await Task.WhenAll(names[1..].Select(cluster.CrashAsync));
         Directory.Move(_folder.File("away"), _folder.File("archive"));
         await Poll.UntilAsync("n1 has restored the archive", () => !first.View.Identity.IsBlank);

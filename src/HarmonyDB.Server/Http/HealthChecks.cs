@@ -86,7 +86,7 @@ internal sealed class HealthChecks
                 new RangeRequest(HealthKey) { Limit = 1, KeysOnly = true, Serializable = isLocal }, deadline.Token);
 
             // The only copy of a restored database is readable, but takes no writes.
-            return isLocal ? null : (_database as HarmonyDb)?.View.MissingMajority;
+            return isLocal ? null : (_database as HarmonyDb)?.Serving.WhyWritesWait;
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {

@@ -15,6 +15,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     : IHarmonyDb, IMarkWriter, IEmbeddedDatabase
 {
     private readonly RemoteCaller _caller = node.Caller(requestTimeout, isAnonymous);
+    private readonly RemoteReader _reader = new(node.Caller(requestTimeout, isAnonymous));
 
     private readonly DatabaseWrites _writes = new(
         node.Gateway,
@@ -47,12 +48,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     /// <inheritdoc/>
     public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
         _writes.TxnAsync(
-            request,
-            (txn, consistency) => _caller.CallAsync(
-                RemoteMethods.Txn,
-                new TxnRead { Txn = txn, Consistency = (int)OnMember(consistency) },
-                cancellationToken),
-            cancellationToken);
+            request, (txn, consistency) => _reader.TxnAsync(txn, consistency, cancellationToken), cancellationToken);
 
     /// <inheritdoc/>
     public Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default) =>
@@ -62,7 +58,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _caller.RangeAsync(request with { Consistency = OnMember(request.Consistency) }, cancellationToken);
+        return _reader.RangeAsync(request, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -90,7 +86,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     {
         ArgumentNullException.ThrowIfNull(request);
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-        return _caller.ScanAsync(request with { Consistency = OnMember(request.Consistency) }, cancellationToken);
+        return _reader.ScanAsync(request, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -108,7 +104,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
         ArgumentNullException.ThrowIfNull(request);
         request.ThrowIfInvalid();
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-        IAsyncEnumerable<WatchResponse> watch = _caller.WatchAsync(request, cancellationToken);
+        IAsyncEnumerable<WatchResponse> watch = _reader.WatchAsync(request, cancellationToken);
 
         // A network client gets the failure, and tries another node.
         return _caller.IsAnonymous ? watch : watch.AsLiveRead(EndlessCalls, cancellationToken);
@@ -198,7 +194,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
 
     /// <inheritdoc/>
     public IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default) =>
-        _caller.SnapshotAsync(cancellationToken);
+        _reader.SnapshotAsync(cancellationToken);
 
     /// <inheritdoc/>
     public Task<StateHashResult> HashAsync(CancellationToken cancellationToken = default) =>
@@ -218,12 +214,8 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
 
     /// <inheritdoc/>
     public IEventStreams Streams(string journal = "") => new EventStreams(
-        new(node.Settings.Limits.RequestBytesMaximum, _writes.WriteAsync, _caller.ReadAsync, EndlessCalls), journal);
+        new(node.Settings.Limits.RequestBytesMaximum, _writes.WriteAsync, _reader.ReadAsync, EndlessCalls), journal);
 
     Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
         _writes.MarkAsync(mark, cancellationToken);
-
-    // A member knows neither this node's writes nor what it has read from other members.
-    private static ReadConsistency OnMember(ReadConsistency consistency) =>
-        consistency == ReadConsistency.Local ? ReadConsistency.Linearizable : consistency;
 }

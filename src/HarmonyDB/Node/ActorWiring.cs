@@ -10,16 +10,20 @@ using HarmonyDB.Leases;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Node;
 
 /// <summary>Connects the actors of one incarnation to its files, its settings and its node.</summary>
-internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeIncarnation incarnation)
+internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeIncarnation incarnation) : IClientHost
 {
     private static readonly TimeSpan RaftTick = TimeSpan.FromMilliseconds(1);
 
     private readonly NodeFiles _files = incarnation.Files;
+    private readonly Func<string, ICanTell> _clients = node.Paths.Part("client");
+
+    HeldReads IClientHost.HeldReads => node.Gateway.HeldReads;
 
     private HarmonySettings Settings => node.Settings;
 
@@ -33,7 +37,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             Storage: () => StorageActor.Props(_files, Settings.Store, Settings.LogStallThreshold),
             Snapshots: () => SnapshotActor.Props(_files, incarnation.Stopping),
             Members: () => MembershipActor.Props(ClusterId, node.Clock, node.Paths.Part("members")),
-            Client: ClientProps,
+            Client: () => ClientActor.Props(Settings, this),
             Leases: LeaseProps,
             Housekeeping: HousekeepingProps,
             Raft: parts => RaftProps(parts, restore),
@@ -49,16 +53,24 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         };
     }
 
-    private Props ClientProps() => ClientActor.Props(
-        Settings,
-        ClusterId,
-        node.Clock,
-        node.Paths.Part("client"),
-        WasFoundCorrupt,
-        () => node.View.Configuration?.Version ?? ClusterVersion.V1,
-        batch => DeleteAdmission.FitsAsync(node, batch),
-        () => node.View.MissingMajority is not null,
-        Committer);
+    TimeSpan IClientHost.Clock() => node.Clock();
+
+    ICanTell IClientHost.Locate(string address) => _clients(address);
+
+    Task<bool> IClientHost.FitsAsync(ReadOnlyMemory<byte> batch) => DeleteAdmission.FitsAsync(node, batch);
+
+    NodeFacts IClientHost.Describe(TimeSpan now)
+    {
+        // A delegated commit suspends the leader's lease.
+        bool delegates = Settings.Raft.DelegatesCommits && !node.LeaseReads.AreInUse(now);
+        ReplicaView view = node.View;
+        return new NodeFacts(
+            view.Identity.ClusterId,
+            incarnation.Serving,
+            view.Configuration?.Version ?? ClusterVersion.V1,
+            delegates ? new MemberId(view.Identity.MemberId) : MemberId.None,
+            IsSpaceShort: view.IsDiskFull || view.QuorumRoomBytes is not null);
+    }
 
     private Props LeaseProps(IActorRef client)
     {
@@ -122,12 +134,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
 
     private ulong ClusterId() => node.View.Identity.ClusterId;
 
-    // A delegated commit suspends the leader's lease, and a store that is behind would not apply the batch in time.
-    private MemberId Committer() => Settings.Raft.DelegatesCommits && !node.UsesLeaseReads && !node.Diversion.IsOn
-        ? new MemberId(node.View.Identity.MemberId)
-        : MemberId.None;
-
-    private bool WasFoundCorrupt() => incarnation.FoundCorrupt.IsCancellationRequested;
+    private bool WasFoundCorrupt() => incarnation.Serving.Mode == ServingMode.Corrupt;
 
     private long UsedBytes()
     {

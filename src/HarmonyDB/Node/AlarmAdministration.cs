@@ -37,15 +37,13 @@ internal sealed class AlarmAdministration
     public async Task<AlarmsResult> ListAsync(CancellationToken cancellationToken)
     {
         _node.ThrowIfStopped();
-        if (!Own(_node.Incarnation, _node.View).Any()
-            && await _node.ConfirmOrCallAsync(RemoteMethods.Alarms, default, _options, cancellationToken)
-                .ConfigureAwait(false) is { } elsewhere)
-        {
-            return elsewhere;
-        }
+        return Own(_node.Incarnation, _node.View).Any()
+            ? ListHere()
+            : await new ReadRouter(_node, _options)
+                .CallAsync(RemoteMethods.Alarms, default, ListHere, cancellationToken).ConfigureAwait(false);
 
-        NodeIncarnation incarnation = _node.Incarnation;
-        return new AlarmsResult(_node.Header(incarnation.Files.Keyspace.Revision), KnownTo(incarnation, _node.View));
+        AlarmsResult ListHere() =>
+            new(_node.Header(_node.Files.Keyspace.Revision), KnownTo(_node.Incarnation, _node.View));
     }
 
     /// <summary>Raises an alarm, or clears it.</summary>

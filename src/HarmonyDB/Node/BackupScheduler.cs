@@ -53,7 +53,7 @@ internal sealed class BackupScheduler(LocalNode node, BackupSettings settings, N
         var directory = new BackupDirectory(
             settings.Directory, node.Settings.Name, node.View.Identity.ClusterId, settings.Compress);
         bool hasBackup = FindLast(directory);
-        await UntilAsync(() => !node.View.Leader.IsNone && node.Incarnation.IsServing, stopping).ConfigureAwait(false);
+        await UntilAsync(() => !node.View.Leader.IsNone && node.Serving.IsReadable, stopping).ConfigureAwait(false);
         TimeSpan wait = hasBackup ? settings.Interval - Age : TimeSpan.Zero;
         while (true)
         {
@@ -82,8 +82,7 @@ internal sealed class BackupScheduler(LocalNode node, BackupSettings settings, N
         (TimeSpan started, DateTimeOffset time) = (Now, _time.GetUtcNow());
 
         // A partitioned node must not replace good backups with copies of its stale state.
-        await node.ConfirmReadAsync(ReadConsistency.Linearizable, node.Settings.Limits.RequestTimeout, stopping)
-            .ConfigureAwait(false);
+        await node.Barrier.ConfirmAsync(node.Settings.Limits.RequestTimeout, stopping).ConfigureAwait(false);
         SnapshotContent content =
             await directory.WriteAsync(time, _maintenance.SnapshotAsync(stopping), stopping).ConfigureAwait(false);
         Volatile.Write(ref _lastGood, started.Ticks);

@@ -110,7 +110,7 @@ internal sealed class Defragmentation(LocalNode node)
     {
         try
         {
-            await node.ConfirmReadAsync(ReadConsistency.Linearizable, CatchUpTimeout, token).ConfigureAwait(false);
+            await node.Barrier.ConfirmAsync(CatchUpTimeout, token).ConfigureAwait(false);
             return node.Read(RetainedHistory);
         }
         catch (HarmonyException e) when (e.IsTransient)

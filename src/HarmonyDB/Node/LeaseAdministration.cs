@@ -16,13 +16,16 @@ internal sealed class LeaseAdministration
     private readonly LocalNode _node;
     private readonly RequestOptions _options;
     private readonly ReadGuard? _guard;
+    private readonly ReadRouter _reads;
 
     /// <summary>Creates the lease API of a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="options">How its requests are submitted.</param>
     /// <param name="guard">Checks permissions; null for trusted code.</param>
-    public LeaseAdministration(LocalNode node, RequestOptions options, ReadGuard? guard)
+    /// <param name="reads">Routes its reads.</param>
+    public LeaseAdministration(LocalNode node, RequestOptions options, ReadGuard? guard, ReadRouter reads)
     {
+        _reads = reads;
         _guard = guard;
         _node = node;
         _options = options;
@@ -41,39 +44,33 @@ internal sealed class LeaseAdministration
     public async Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken)
     {
         LeaseResponse response = await AskAsync(request.Id, renews: false, cancellationToken).ConfigureAwait(false);
-        IReadOnlyList<ReadOnlyMemory<byte>> keys = [];
-        if (request.Keys)
+
+        // The keys are read once the store is as new as the leader's response.
+        return request.Keys
+            ? await _reads.CallAsync(RemoteMethods.TimeToLive, request, WithKeys, cancellationToken)
+                .ConfigureAwait(false)
+            : Result([]);
+
+        TimeToLiveResult WithKeys() => Result(_node.Read(read =>
         {
-            // The keys are read locally, once this node's store is as new as the leader's response.
-            if (await _node.ConfirmOrCallAsync(RemoteMethods.TimeToLive, request, _options, cancellationToken)
-                .ConfigureAwait(false) is { } result)
-            {
-                return result;
-            }
+            _guard?.CheckLeases(read, [request.Id]);
+            return LeaseReader.Keys(read, request.Id, request.Share);
+        }));
 
-            keys = _node.Read(read =>
-            {
-                _guard?.CheckLeases(read, [request.Id]);
-                return LeaseReader.Keys(read, request.Id, request.Share);
-            });
-        }
-
-        return new TimeToLiveResult(
-            Here(), request.Id, response.Remaining, TimeSpan.FromSeconds(response.TimeToLive), keys);
+        TimeToLiveResult Result(IReadOnlyList<ReadOnlyMemory<byte>> keys) =>
+            new(Here(), request.Id, response.Remaining, TimeSpan.FromSeconds(response.TimeToLive), keys);
     }
 
     /// <summary>All leases.</summary>
-    public async Task<LeasesResult> ListAsync(CancellationToken cancellationToken)
+    public Task<LeasesResult> ListAsync(CancellationToken cancellationToken) =>
+        _reads.CallAsync(RemoteMethods.Leases, default, ListHere, cancellationToken);
+
+    private LeasesResult ListHere() => _node.Read(read =>
     {
-        LeasesResult? result = await _node
-            .ConfirmOrCallAsync(RemoteMethods.Leases, default, _options, cancellationToken).ConfigureAwait(false);
-        return result ?? _node.Read(read =>
-        {
-            long[] ids = [.. LeaseReader.All(read).Select(lease => lease.Id)];
-            _guard?.CheckLeases(read, ids);
-            return new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), ids);
-        });
-    }
+        long[] ids = [.. LeaseReader.All(read).Select(lease => lease.Id)];
+        _guard?.CheckLeases(read, ids);
+        return new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), ids);
+    });
 
     private ResponseHeader Here() => _node.Header(_node.Files.Keyspace.Revision);
 

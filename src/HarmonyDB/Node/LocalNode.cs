@@ -14,15 +14,10 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Node;
 
 /// <summary>A node in this process: starts and stops it, and holds what its callers and actors share.</summary>
-/// <remarks><see cref="ReadBarrier"/> and <see cref="StoreReads"/> have the two steps of a read.</remarks>
+/// <remarks><see cref="ReadRouter"/> has the steps of a read.</remarks>
 internal sealed class LocalNode
 {
     private static readonly TimeSpan BackupStopTimeout = TimeSpan.FromSeconds(2);
-
-    private static readonly HealthVerdict Receiving = new(
-        HealthLevel.Unhealthy,
-        "This node is catching up with the database. After a restore it also waits until a majority has the data: "
-        + "see the leader's health.");
 
     private readonly long _started = TimeProvider.System.GetTimestamp();
     private readonly NodeLifecycle _lifecycle;
@@ -40,16 +35,14 @@ internal sealed class LocalNode
     {
         Paths = new ActorPaths(system, settings.DatabaseName);
         Settings = settings;
-        UsesLeaseReads = settings.Raft.LeaseReads == LeaseReadMode.On;
         Loggers = loggers;
         Log = log;
         Versions = new LocalVersionGate(this);
         Auth = new NodeAuth(this);
         Diversion = new ReadDiversion(this, system);
-        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions)
-        {
-            IsDiverting = () => Diversion.IsOn,
-        };
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions);
+        Barrier = new ReadBarrier(this);
+        LeaseReads = new LeaseReads(this);
         Freshness = new StoreFreshness(this, TimeProvider.System);
         _leave = new GracefulLeave(this);
         _lifecycle = new NodeLifecycle(this, files, restore, log);
@@ -80,7 +73,16 @@ internal sealed class LocalNode
     /// <summary>Says whether the store may serve a local read.</summary>
     public StoreFreshness Freshness { get; }
 
-    /// <summary>Says where the application reads.</summary>
+    /// <summary>How it serves now.</summary>
+    public ServingState Serving => Incarnation.Serving;
+
+    /// <summary>Says when the store is recent enough for a read.</summary>
+    public ReadBarrier Barrier { get; }
+
+    /// <summary>Says whether the leader lease allows a read.</summary>
+    public LeaseReads LeaseReads { get; }
+
+    /// <summary>The way to the other members while the store is behind.</summary>
     public ReadDiversion Diversion { get; }
 
     /// <summary>Says whether the cluster version allows a request.</summary>
@@ -135,31 +137,13 @@ internal sealed class LocalNode
     /// <inheritdoc cref="RaftActorSettings.IsLeaderKnownAlive"/>
     public Func<bool> IsLeaderKnownAlive { get; set; } = () => false;
 
-    /// <summary>
-    /// Whether requests may be waiting for an automatic restore: for the archive, for this member's copy of the data,
-    /// or for a majority's.
-    /// </summary>
-    public bool AwaitsRestore => Settings.Archive is { RestoreIfEmpty: true }
-        && (Incarnation is { OpenFiles: null } or { LacksData: true } || View.MissingMajority is not null);
-
-    /// <summary>Whether all reads are lease reads, or a caller has asked this node for one.</summary>
-    public bool UsesLeaseReads { get; set; }
-
     /// <summary>What its health check reports.</summary>
     public Readiness Readiness
     {
         get
         {
             ReplicaView view = View;
-            Readiness readiness = Archive?.Judge(view) ?? view.Readiness;
-            if (view.MissingMajority is { } reason)
-            {
-                var waiting = new HealthVerdict(HealthLevel.Unhealthy, reason);
-                return readiness with { IfReadable = waiting, IfNotReadable = waiting };
-            }
-
-            // Without a leader, it may be waiting for nodes that an ordered rollout starts only after it is ready.
-            return AwaitsRestore && !view.Leader.IsNone ? readiness with { IfNotReadable = Receiving } : readiness;
+            return Serving.Judge(Archive?.Judge(view) ?? view.Readiness, knowsLeader: !view.Leader.IsNone);
         }
     }
 
@@ -219,7 +203,7 @@ internal sealed class LocalNode
             node.Archive = objects is null ? null : new(new ArchiveSource(node, settings.Archive!, objects, log));
             Props supervisor = Props.Create(() => new HarmonySupervisor(node._lifecycle.Parts(restore)));
             node._supervisor = system.ActorOf(supervisor.WithMailbox(NodeDispatchers.Mailbox), node.Paths.RootName);
-            node.CatchUp(node.Incarnation);
+            node.Barrier.CatchUp(node.Incarnation);
             if (settings.Discovery.IsOn)
             {
                 node._leave.Follow(system, node._supervisor);
@@ -286,6 +270,10 @@ internal sealed class LocalNode
     public MemberState Describe()
     {
         (ReplicaView view, NodeIncarnation incarnation) = (View, Incarnation);
+        ServingState serving = incarnation.Serving;
+
+        // Without a leader, a store that is behind is as good as any for a serializable read.
+        bool takesCalls = view.Leader.IsNone ? serving.IsReadable : serving.Mode == ServingMode.Current;
         return new MemberState
         {
             ClusterId = view.Identity.ClusterId,
@@ -293,9 +281,8 @@ internal sealed class LocalNode
             Term = view.Term.Value,
             Leader = view.Leader.Value,
             LeaderAddress = view.LeaderAddress ?? "",
-            IsServing = !view.Identity.IsBlank && incarnation.IsServing && !(Diversion.IsOn && !view.Leader.IsNone)
-                && !incarnation.Stopping.IsCancellationRequested,
-            AwaitsRestore = AwaitsRestore,
+            IsServing = takesCalls && !view.Identity.IsBlank && !incarnation.Stopping.IsCancellationRequested,
+            AwaitsRestore = serving.Restore != RestoreWait.None,
             MemberAddresses = { view.Configuration?.Members.Select(m => view.AddressOf(m.Id)).OfType<string>() ?? [] },
         };
     }

@@ -37,16 +37,14 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
 
         // This node may lag behind the entry that raised the version. A store that is being rebuilt says nothing.
         var claim = new Confirmation(node.Incarnation, version);
-        DivertedRead? diverted = await node
-            .ConfirmOrDivertAsync(ReadConsistency.Linearizable, timeout, mayDivert: true, cancellationToken)
+        await new ReadRouter(node, new RequestOptions(timeout, UsesSession: true))
+            .CallAsync(RemoteMethods.RequireVersion, version, () => RequireHere(version), cancellationToken)
             .ConfigureAwait(false);
-        if (diverted is not null
-            && await diverted.CallAsync(claim.CheckAsync, cancellationToken).ConfigureAwait(false) is not null)
-        {
-            _confirmed = version > KnownVersion ? claim : _confirmed;
-            return;
-        }
+        _confirmed = version > KnownVersion ? claim : _confirmed;
+    }
 
+    private RemoteMethods.Nothing RequireHere(int version)
+    {
         int current = node.ServingIncarnation.Files.Keyspace.ClusterVersion;
         if (current < version)
         {
@@ -56,15 +54,10 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
             throw new ClusterVersionException(
                 $"The request needs cluster version {version}, and the cluster is at version {current}. {remedy}");
         }
+
+        return default;
     }
 
     /// <summary>A version that another member confirms while this member's store is behind.</summary>
-    private sealed record Confirmation(NodeIncarnation Incarnation, int Version)
-    {
-        public async Task<Confirmation> CheckAsync(RemoteCaller caller, CancellationToken cancellationToken)
-        {
-            await caller.CallAsync(RemoteMethods.RequireVersion, Version, cancellationToken).ConfigureAwait(false);
-            return this;
-        }
-    }
+    private sealed record Confirmation(NodeIncarnation Incarnation, int Version);
 }

@@ -83,7 +83,7 @@ internal sealed class MemberAdministration
     /// <inheritdoc cref="IHarmonyDb.FinalizeUpgradeAsync"/>
     public async Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken)
     {
-        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _timeout, cancellationToken).ConfigureAwait(false);
+        await _node.Barrier.ConfirmAsync(_timeout, cancellationToken).ConfigureAwait(false);
         int version = _node.Versions.KnownVersion;
         if (version == ClusterVersion.Newest)
         {

@@ -24,7 +24,7 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
         get
         {
             NodeIncarnation incarnation = node.Incarnation;
-            bool isServing = incarnation.IsServing;
+            bool isServing = incarnation.Serving.IsReadable;
             AuthState applied = incarnation.OpenFiles?.Keyspace.VisibleAuth ?? AuthState.Empty;
             if (isServing && !ReferenceEquals(applied, _served))
             {
@@ -48,7 +48,7 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     /// <summary>
     /// Whether the member has its data, so that <see cref="State"/> says something about the cluster.
     /// </summary>
-    public bool IsKnown => node.Incarnation.IsServing;
+    public bool IsKnown => node.Serving.IsReadable;
 
     /// <summary>The last entry whose logins are in <see cref="Logins"/>.</summary>
     public ulong AppliedIndex => node.Incarnation.OpenFiles?.Keyspace.AppliedIndex ?? 0;
@@ -63,9 +63,7 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     /// <exception cref="HarmonyException">No leader confirmed the read in time.</exception>
     public async Task<AuthState> ReadAsync(CancellationToken cancellationToken)
     {
-        await node.ConfirmReadAsync(
-            ReadConsistency.Linearizable, node.Settings.Limits.RequestTimeout, cancellationToken)
-            .ConfigureAwait(false);
+        await node.Barrier.ConfirmAsync(node.Settings.Limits.RequestTimeout, cancellationToken).ConfigureAwait(false);
         return node.ServingIncarnation.Files.Keyspace.VisibleAuth;
     }
 
@@ -77,8 +75,7 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
         {
             try
             {
-                await node.ConfirmReadAsync(
-                    ReadConsistency.Linearizable, node.Settings.Raft.ElectionTimeoutMaximum, cancellationToken)
+                await node.Barrier.ConfirmAsync(node.Settings.Raft.ElectionTimeoutMaximum, cancellationToken)
                     .ConfigureAwait(false);
             }
             catch (RequestTimeoutException)
@@ -100,8 +97,7 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
         {
             if (!node.View.Leader.IsNone)
             {
-                await node.ConfirmReadAsync(ReadConsistency.Linearizable, CatchUpTimeout, cancellationToken)
-                    .ConfigureAwait(false);
+                await node.Barrier.ConfirmAsync(CatchUpTimeout, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (HarmonyException)

@@ -3,6 +3,7 @@ using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 
@@ -27,14 +28,23 @@ internal sealed class NodeIncarnation
     private readonly Queue<object> _queuedForWatch = new();
     private IActorRef? _watch;
     private NodeFiles? _files;
-    private bool _lacksData;
-    private volatile bool _isHeld;
     private bool _hasSuccessor;
+
+    // The serving state and its inputs are written under this lock.
+    private readonly Lock _servingGate = new();
+    private readonly bool _restoresIfEmpty;
+    private volatile ServingState _serving = new(ServingMode.Empty);
+    private ReplicaView? _view;
+    private volatile bool _lacksData;
+    private bool _isCorrupt;
 
     /// <summary>Creates it without actors.</summary>
     /// <param name="maxWaiting">The most callers that may wait for the actors.</param>
-    public NodeIncarnation(int maxWaiting)
+    /// <param name="restoresIfEmpty">Whether an empty cluster is restored from its archive.</param>
+    public NodeIncarnation(int maxWaiting, bool restoresIfEmpty = false)
     {
+        _restoresIfEmpty = restoresIfEmpty;
+        _serving = _serving.Next(StoreCondition.Incomplete, null, restoresIfEmpty);
         _endOfScans = CancellationTokenSource.CreateLinkedTokenSource(FoundCorrupt, Stopping);
         _waiting = new AdmissionLimit(maxWaiting);
     }
@@ -85,33 +95,25 @@ internal sealed class NodeIncarnation
         _foundCorrupt.IsCancellationRequested || OpenFiles is not { } files
         || (ServesFrom > 0 && files.Keyspace.AppliedIndex < ServesFrom);
 
-    /// <summary>
-    /// Whether its store has yet to catch up from the log or the other members. A read would wrongly find no data.
-    /// </summary>
-    public bool LacksData => Volatile.Read(ref _lacksData);
+    /// <summary>How it serves now.</summary>
+    public ServingState Serving => _serving;
 
-    /// <summary>Whether it has yet to compare its cluster id with other nodes'.</summary>
-    public bool IsHeld => _isHeld;
-
-    /// <summary>Whether callers may read what it has applied.</summary>
-    public bool IsServing => !HasCorruptState && !LacksData && !IsHeld;
-
-    /// <summary>The comparison has passed.</summary>
-    public void Release()
+    /// <summary>Takes the replica's latest view.</summary>
+    public void Follow(ReplicaView view)
     {
-        if (_isHeld)
+        lock (_servingGate)
         {
-            _isHeld = false;
-            _released.TrySetResult();
+            _view = view;
+            PublishServing();
         }
     }
 
-    /// <summary>Waits while it <see cref="IsHeld"/>.</summary>
+    /// <summary>Waits while it is <see cref="ServingMode.Held"/> after its start.</summary>
     /// <exception cref="TooManyRequestsException">Too many callers are waiting.</exception>
     /// <exception cref="RequestTimeoutException">It was not released in time.</exception>
     public async Task ReleasedAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (!IsHeld)
+        if (Serving.Mode != ServingMode.Held)
         {
             return;
         }
@@ -123,7 +125,7 @@ internal sealed class NodeIncarnation
         }
         catch (TimeoutException)
         {
-            throw Held();
+            throw Serving.Refusal();
         }
         finally
         {
@@ -132,7 +134,16 @@ internal sealed class NodeIncarnation
     }
 
     /// <summary>Its state was found corrupt, so it stops serving callers.</summary>
-    public void StopServing() => _foundCorrupt.Cancel();
+    public void StopServing()
+    {
+        lock (_servingGate)
+        {
+            _isCorrupt = true;
+            PublishServing();
+        }
+
+        _foundCorrupt.Cancel();
+    }
 
     /// <summary>Its actors are asked to stop next.</summary>
     public void Stop() => _stopping.Cancel();
@@ -140,33 +151,32 @@ internal sealed class NodeIncarnation
     /// <summary>The data directory is open.</summary>
     /// <param name="files">The directory.</param>
     /// <param name="lacksData">Whether callers may read only after <see cref="CaughtUp"/>.</param>
-    /// <param name="isHeld">Whether callers may read only after <see cref="Release"/>.</param>
+    /// <param name="view">The replica as the directory has it.</param>
     /// <param name="servesFrom">
     /// The entry that must be applied before callers may read, so that nothing they saw in an earlier incarnation is
     /// missing. 0 in the first.
     /// </param>
-    public void Opened(NodeFiles files, bool lacksData, bool isHeld = false, ulong servesFrom = 0)
+    public void Opened(NodeFiles files, bool lacksData, ReplicaView view, ulong servesFrom = 0)
     {
-        _isHeld = isHeld;
         ServesFrom = servesFrom;
-        Volatile.Write(ref _lacksData, lacksData);
+        _lacksData = lacksData;
         Volatile.Write(ref _files, files);
+        Follow(view);
     }
 
     /// <summary>
     /// Its directory has joined a cluster that already has data. Callers may read only after <see cref="CaughtUp"/>.
     /// </summary>
-    public void HasJoined() => Volatile.Write(ref _lacksData, true);
+    public void HasJoined() => SetLacksData(true);
 
     /// <summary>Everything that was committed when it requested a read index is applied.</summary>
     public void CaughtUp()
     {
-        if (OpenFiles is { } files)
+        if (_lacksData)
         {
-            files.CatchUp.CaughtUp(files.Keyspace.AppliedIndex);
+            Files.CatchUp.CaughtUp(Files.Keyspace.AppliedIndex);
+            SetLacksData(false);
         }
-
-        Volatile.Write(ref _lacksData, false);
     }
 
     /// <summary>The actors are made.</summary>
@@ -287,9 +297,9 @@ internal sealed class NodeIncarnation
     /// <exception cref="RequestTimeoutException">Nothing is served yet.</exception>
     public void ThrowUnlessServing()
     {
-        if (!IsServing)
+        if (Serving is { IsReadable: false } serving)
         {
-            throw !IsHeld ? WriteOutcomes.NotServing() : Ended.IsCancellationRequested ? IsOver() : Held();
+            throw serving.Mode == ServingMode.Held && Ended.IsCancellationRequested ? IsOver() : serving.Refusal();
         }
     }
 
@@ -299,9 +309,31 @@ internal sealed class NodeIncarnation
             ? WriteOutcomes.NotServing()
             : new NodeStoppedException("The node has stopped.", cause);
 
-    private static RequestTimeoutException Held() => new(
-        "This node has not compared its database with the other nodes' yet, and cannot serve requests before. "
-        + "Retry later or use another node.");
+    private void SetLacksData(bool lacksData)
+    {
+        lock (_servingGate)
+        {
+            _lacksData = lacksData;
+            PublishServing();
+        }
+    }
+
+    private void PublishServing()
+    {
+        StoreCondition store = _isCorrupt ? StoreCondition.Corrupt
+            : _lacksData || HasCorruptState ? StoreCondition.Incomplete
+            : StoreCondition.Complete;
+        ServingState before = _serving;
+        ServingState next = before.Next(store, _view, _restoresIfEmpty);
+        if (!ReferenceEquals(next, before))
+        {
+            _serving = next;
+            if (before.Mode == ServingMode.Held && next.Mode != ServingMode.Held)
+            {
+                _released.TrySetResult();
+            }
+        }
+    }
 }
 
 /// <summary>The actors that callers talk to.</summary>

@@ -34,9 +34,9 @@ internal sealed class NodeLifecycle
     {
         _node = node;
         _log = log;
-        _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
+        _incarnation = NewIncarnation();
         _view = ViewOf(restore);
-        _incarnation.Opened(files, LacksData(files, restore), _view.IsHeld);
+        _incarnation.Opened(files, LacksData(files, restore), _view);
         _gauges = new NodeGauges(
             Settings.Name, () => View, () => Incarnation.OpenFiles, () => node.Gateway.FailedWrites, log.Metrics);
         _gauges.ReportQuota(Settings.Store.QuotaBytes);
@@ -94,20 +94,16 @@ internal sealed class NodeLifecycle
     {
         ReplicaView before = View;
         _gauges.Changed(before, view);
-        if (before.Identity.IsBlank && !view.Identity.IsBlank && view.Configuration is null && !incarnation.LacksData)
+        if (before.Identity.IsBlank && !view.Identity.IsBlank && view.Configuration is null)
         {
             // A founder knows the configuration, so this node joined an existing cluster, whatever its settings say.
             incarnation.HasJoined();
-            _node.CatchUp(incarnation);
+            _node.Barrier.CatchUp(incarnation);
         }
 
         Volatile.Write(ref _view, view);
-        if (!view.IsHeld)
-        {
-            incarnation.Release();
-        }
-
-        _node.Diversion.Follow(view, incarnation);
+        incarnation.Follow(view);
+        _node.Diversion.Follow(incarnation);
         if (view.Leader != before.Leader || (view.Term != before.Term && !view.Leader.IsNone))
         {
             LeaderChanged?.Invoke();
@@ -143,7 +139,8 @@ internal sealed class NodeLifecycle
         _node.Gateway.Suspend();
         _ending = _incarnation;
         _ending.Succeed();
-        Volatile.Write(ref _incarnation, new NodeIncarnation(Settings.Limits.PendingRequestsMaximum));
+        _node.Diversion.End();
+        Volatile.Write(ref _incarnation, NewIncarnation());
         return null;
     }
 
@@ -193,8 +190,8 @@ internal sealed class NodeLifecycle
             ? StoreEviction.Run(new SystemDisk(), Settings.DataDirectory, () => Open(Settings, _log, _node.PeerProblem))
             : Open(Settings, _log, _node.PeerProblem);
         Volatile.Write(ref _view, ViewOf(restore));
-        _incarnation.Opened(files, LacksData(files, restore), View.IsHeld, servesFrom);
-        _node.CatchUp(_incarnation);
+        _incarnation.Opened(files, LacksData(files, restore), View, servesFrom);
+        _node.Barrier.CatchUp(_incarnation);
         return Parts(restore);
     }
 
@@ -241,6 +238,9 @@ internal sealed class NodeLifecycle
             _node.Diversion.End();
         }
     }
+
+    private NodeIncarnation NewIncarnation() =>
+        new(Settings.Limits.PendingRequestsMaximum, Settings.Archive is { RestoreIfEmpty: true });
 
     private ReplicaView ViewOf(ReplicaRestore restore) => new(
         restore.Identity, null, restore.HardState.Term, MemberId.None, restore.LastIndex, restore.HardState.Commit,

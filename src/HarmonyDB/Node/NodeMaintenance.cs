@@ -11,8 +11,6 @@ internal sealed class NodeMaintenance
 {
     // Each holds a state of the store, and a thread while it reads.
     private const int ScansMax = 8;
-    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
-
     private readonly LocalNode _node;
     private readonly Func<long, ResponseHeader> _header;
     private readonly TimeProvider _time;
@@ -34,7 +32,6 @@ internal sealed class NodeMaintenance
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using IDisposable turn = TakeTurn();
-        await CatchUpIfLeaderAsync(cancellationToken).ConfigureAwait(false);
         NodeIncarnation incarnation = _node.Incarnation;
         (SnapshotSource source, ResponseHeader header, long expectedBytes) = OpenSource(incarnation);
         using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
@@ -120,23 +117,6 @@ internal sealed class NodeMaintenance
     /// <inheritdoc cref="IHarmonyDb.DefragmentAsync"/>
     public Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken) =>
         new Defragmentation(_node).RunAsync(_header, cancellationToken);
-
-    // A leader's snapshot has every acknowledged write, and a follower may acknowledge one before the leader has it.
-    private async Task CatchUpIfLeaderAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            if (_node.View.IsLeader)
-            {
-                await _node.ConfirmReadAsync(ReadConsistency.Linearizable, CatchUpTimeout, cancellationToken)
-                    .ConfigureAwait(false);
-            }
-        }
-        catch (HarmonyException e) when (e.IsTransient)
-        {
-            // A snapshot needs no quorum.
-        }
-    }
 
     private async Task<(byte[] Data, bool IsEnd)> ReadAsync(
         SnapshotSource source,

@@ -8,7 +8,11 @@ namespace HarmonyDB.Requests;
 /// <summary>A request to <c>ClientActor</c>.</summary>
 /// <param name="Timeout">How long it may take from its arrival.</param>
 /// <param name="Bytes">The size of its command; 0 for a read.</param>
-internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : ILocalMessage;
+internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : ILocalMessage
+{
+    /// <summary>Its place in the gateway's bound on the mailbox; null if it comes from an actor of the node.</summary>
+    public WaitingCall? Call { get; set; }
+}
 
 /// <summary>Commit and apply a command. The response is a <see cref="CommandResponse"/>.</summary>
 internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
@@ -32,7 +36,26 @@ internal sealed record SubmitRead(TimeSpan Timeout) : ClientRequest(Timeout, 0)
 }
 
 /// <summary>The read may proceed, unless there is a failure.</summary>
-internal sealed record ReadResponse(HarmonyException? Failure) : ILocalMessage;
+internal sealed record ReadResponse(HarmonyException? Failure, ReadOutcome Outcome = ReadOutcome.Passed)
+    : ILocalMessage
+{
+    public static ReadResponse Passed { get; } = new(Failure: null);
+
+    public static ReadResponse Diverted { get; } = new(null, ReadOutcome.Diverted);
+}
+
+/// <summary>How a read's wait for the store has ended.</summary>
+internal enum ReadOutcome
+{
+    /// <summary>The store is recent enough.</summary>
+    Passed,
+
+    /// <summary>The store is behind, and the caller reads on another member.</summary>
+    Diverted,
+
+    /// <summary>No quorum has confirmed the store, and the caller takes it as it is.</summary>
+    Unconfirmed,
+}
 
 /// <summary>From <c>RaftActor</c>: the leader, or the lack of one, has changed.</summary>
 internal sealed record LeaderKnown(bool IsSelf, string? Address, Term Term) : ILocalMessage;

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using HarmonyDB.Actors;
 
 namespace HarmonyDB.Requests;
@@ -16,7 +15,7 @@ namespace HarmonyDB.Requests;
 /// <param name="SentAt">When that was.</param>
 internal sealed record InflightBatch(
     IReadOnlyList<PendingCommand> Commands,
-    IActorRef? Proposer,
+    object? Proposer,
     ulong ProposerBatchId,
     TimeSpan Deadline,
     LeaderKnown SentTo,

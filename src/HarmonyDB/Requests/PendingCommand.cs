@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using Akka.Actor;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
@@ -10,7 +9,7 @@ namespace HarmonyDB.Requests;
 /// <param name="CommandBytes">Its size, without a session.</param>
 /// <param name="Requester">The receiver of the result; null for the registration of this node's own session.</param>
 /// <param name="Deadline">When it times out.</param>
-internal sealed record PendingCommand(Command Command, int CommandBytes, IActorRef? Requester, TimeSpan Deadline)
+internal sealed record PendingCommand(Command Command, int CommandBytes, object? Requester, TimeSpan Deadline)
 {
     // What a session's id, a sequence and the protobuf around them add at most.
     private const int SessionBytesMaximum = 40;

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Requests;
@@ -15,17 +14,18 @@ internal sealed class PendingReads
 
     private readonly int _requestsMaximum;
     private readonly TimeSpan _retryAfter;
-    private readonly Queue<(ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline)> _waiting =
-        new();
-    private readonly Queue<(ulong RequestId, ulong Through, TimeSpan At)> _asked = new();
+    private readonly Action<object, object> _reply;
+    private readonly Queue<Read> _waiting = new();
+    private readonly Queue<Round> _asked = new();
     private ulong _lastSequence;
     private ulong _lastRequestId;
     private TimeSpan _askedAt;
     private bool _refused;
 
     /// <summary>Creates an empty set.</summary>
-    public PendingReads(int requestsMaximum, TimeSpan retryAfter)
+    public PendingReads(int requestsMaximum, TimeSpan retryAfter, Action<object, object> reply)
     {
+        _reply = reply;
         _requestsMaximum = requestsMaximum;
         _retryAfter = retryAfter;
     }
@@ -37,16 +37,16 @@ internal sealed class PendingReads
     public int Count => _waiting.Count;
 
     /// <summary>Queues a read, or rejects it if there are too many.</summary>
-    public void Add(IActorRef requester, TimeSpan now, TimeSpan timeout)
+    public void Add(object requester, SubmitRead read, TimeSpan now)
     {
         if (_waiting.Count >= _requestsMaximum)
         {
-            requester.Tell(new ReadResponse(new TooManyRequestsException(
+            _reply(requester, new ReadResponse(new TooManyRequestsException(
                 $"{_requestsMaximum} reads are waiting on this node already (harmony.limits.max-pending-requests).")));
         }
         else
         {
-            _waiting.Enqueue((++_lastSequence, requester, now, now + timeout));
+            _waiting.Enqueue(new Read(++_lastSequence, requester, now, now + read.Timeout, read.MayDivert));
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class PendingReads
         _refused = false;
         _askedAt = now;
         requestId = ++_lastRequestId;
-        _asked.Enqueue((requestId, _lastSequence, now));
+        _asked.Enqueue(new Round(requestId, _lastSequence, now));
         return true;
     }
 
@@ -81,8 +81,7 @@ internal sealed class PendingReads
         bool known = false;
         ulong through = 0;
         TimeSpan askedAt = default;
-        while (_asked.TryPeek(out (ulong RequestId, ulong Through, TimeSpan At) request)
-            && request.RequestId <= requestId)
+        while (_asked.TryPeek(out Round request) && request.RequestId <= requestId)
         {
             // Earlier requests cover only reads that this one covers too.
             _asked.Dequeue();
@@ -97,13 +96,11 @@ internal sealed class PendingReads
 
         _refused = !confirmed;
         (TimeSpan, TimeSpan)? oldest = null;
-        while (confirmed
-            && _waiting.TryPeek(out (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read)
-            && read.Sequence <= through)
+        while (confirmed && _waiting.TryPeek(out Read read) && read.Sequence <= through)
         {
             _waiting.Dequeue();
             oldest ??= (read.ArrivedAt, askedAt);
-            read.Requester.Tell(new ReadResponse(null));
+            _reply(read.Requester, ReadResponse.Passed);
         }
 
         return oldest;
@@ -112,21 +109,25 @@ internal sealed class PendingReads
     /// <summary>A leader is known, so a rejected request is retried at once.</summary>
     public void LeaderChanged() => _refused = false;
 
-    /// <summary>Fails the reads that are past their deadline.</summary>
-    /// <returns>When the oldest of them arrived; null if there were none.</returns>
-    public TimeSpan? Expire(TimeSpan now)
+    /// <summary>Fails the reads that are past their deadline, and releases those that go elsewhere.</summary>
+    /// <returns>When the oldest failed one arrived; null if there were none.</returns>
+    public TimeSpan? Expire(TimeSpan now, bool diverts)
     {
         TimeSpan? oldest = null;
 
         // Deadlines are not in queue order, so rotate the whole queue once to keep the order of the rest.
         for (int i = _waiting.Count; i > 0; i--)
         {
-            (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read = _waiting.Dequeue();
+            Read read = _waiting.Dequeue();
             if (read.Deadline <= now)
             {
                 oldest ??= read.ArrivedAt;
-                read.Requester.Tell(new ReadResponse(
+                _reply(read.Requester, new ReadResponse(
                     new RequestTimeoutException("No leader could confirm the read before its deadline.")));
+            }
+            else if (diverts && read.MayDivert)
+            {
+                _reply(read.Requester, ReadResponse.Diverted);
             }
             else
             {
@@ -140,10 +141,15 @@ internal sealed class PendingReads
     /// <summary>Fails all waiting reads when the node stops.</summary>
     public void Stop()
     {
-        while (_waiting.TryDequeue(
-            out (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read))
+        while (_waiting.TryDequeue(out Read read))
         {
-            read.Requester.Tell(new ReadResponse(new NodeStoppedException("The node is stopping.")));
+            _reply(read.Requester, new ReadResponse(new NodeStoppedException("The node is stopping.")));
         }
     }
+
+    private readonly record struct Read(
+        ulong Sequence, object Requester, TimeSpan ArrivedAt, TimeSpan Deadline, bool MayDivert);
+
+    // A request for a read index, which covers the reads up to a sequence number.
+    private readonly record struct Round(ulong RequestId, ulong Through, TimeSpan At);
 }

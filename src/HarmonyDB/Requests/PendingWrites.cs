@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
@@ -16,6 +15,7 @@ internal sealed class PendingWrites
     private const int CommandOverheadBytes = 8;
 
     private readonly PendingWriteLimits _limits;
+    private readonly Action<object, object> _reply;
     private readonly ClientSession _session = new();
     private readonly LinkedList<PendingCommand> _waiting = new();
     private readonly LinkedList<PendingCommand> _waitingForSession = new();
@@ -30,9 +30,10 @@ internal sealed class PendingWrites
     private TimeSpan _lastBatchAt;
 
     /// <summary>Creates an empty set.</summary>
-    public PendingWrites(PendingWriteLimits limits)
+    public PendingWrites(PendingWriteLimits limits, Action<object, object> reply)
     {
         _limits = limits;
+        _reply = reply;
     }
 
     /// <summary>Called for each command of a client that fails.</summary>
@@ -140,7 +141,7 @@ internal sealed class PendingWrites
 
     /// <summary>Tracks a batch that was received whole. False if there are too many.</summary>
     public bool TryTrack(
-        IActorRef proposer,
+        object proposer,
         ulong proposerBatchId,
         long bytes,
         TimeSpan now,
@@ -273,7 +274,7 @@ internal sealed class PendingWrites
         _order.End(batchId);
         if (batch.Proposer is not null)
         {
-            batch.Proposer.Tell(new ForwardedBatchResponse(
+            _reply(batch.Proposer, new ForwardedBatchResponse(
                 batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
         }
         else if (outcome == BatchOutcome.NotTaken
@@ -576,7 +577,7 @@ internal sealed class PendingWrites
             _session.Answered(session.Sequence);
         }
 
-        command.Requester!.Tell(response);
+        _reply(command.Requester!, response);
     }
 
     private ulong Track(InflightBatch batch)

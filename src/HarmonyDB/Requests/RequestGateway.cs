@@ -57,9 +57,6 @@ internal sealed class RequestGateway
     /// <summary>Where <c>ClientActor</c> lets reads wait for its next ReadIndex request.</summary>
     public HeldReads HeldReads { get; }
 
-    /// <summary>Whether the store is behind, so that reads that may be diverted stop waiting for it.</summary>
-    public Func<bool> IsDiverting { get; init; } = () => false;
-
     /// <summary>How many admitted writes ended without a result: rejected, timed out, canceled or unknown.</summary>
     public long FailedWrites => Volatile.Read(ref _failedWrites);
 
@@ -88,14 +85,13 @@ internal sealed class RequestGateway
             static call => call.Gateway.CommitAsync(call.command, call.options, call.convert, call.cancellationToken));
 
     /// <summary>Waits until this node has applied all that was committed before the call (ReadIndex).</summary>
-    /// <returns>Null; for a read that may be diverted and has stopped waiting, what is left of its time.</returns>
     /// <exception cref="HarmonyException">No leader confirmed the read in time, or the node stopped.</exception>
-    public async ValueTask<TimeSpan?> ReadIndexAsync(
+    public async ValueTask<ReadOutcome> ReadIndexAsync(
         TimeSpan timeout, CancellationToken cancellationToken, bool mayDivert = false)
     {
         using Activity? activity = NodeActivities.Start("ReadIndex");
         var request = new SubmitRead(timeout) { MayDivert = mayDivert };
-        return (TimeSpan?)await Send(request, _reads, cancellationToken).ConfigureAwait(false);
+        return ((ReadResponse)(await Send(request, _reads, cancellationToken).ConfigureAwait(false))!).Outcome;
     }
 
     /// <summary>Sends the waiting requests, and all later ones, to a new <c>ClientActor</c>.</summary>
@@ -223,6 +219,7 @@ internal sealed class RequestGateway
         cancellationToken.ThrowIfCancellationRequested();
         WaitingCallList list = _lists[Thread.GetCurrentProcessorId() & (_lists.Length - 1)];
         var call = new WaitingCall(this, list, limit, request, _time.GetTimestamp());
+        request.Call = call;
         IActorRef? client;
         lock (list.Gate)
         {
@@ -282,7 +279,6 @@ internal sealed class RequestGateway
     {
         Interlocked.Exchange(ref _isTimerSet, 0);
         long now = _time.GetTimestamp();
-        bool isDiverting = IsDiverting();
         foreach (WaitingCallList list in _lists)
         {
             lock (list.Gate)
@@ -293,10 +289,6 @@ internal sealed class RequestGateway
                     if (left <= TimeSpan.Zero && (!call.IsSent || ++call.OverdueSweeps > MaxOverdueSweeps))
                     {
                         Complete(call, TimedOut(call));
-                    }
-                    else if (isDiverting && left > TimeSpan.Zero && call.Request is SubmitRead { MayDivert: true })
-                    {
-                        Complete(call, left);
                     }
                 }
 

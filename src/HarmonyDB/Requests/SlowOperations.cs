@@ -1,3 +1,4 @@
+using Akka.Actor;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Telemetry;
@@ -10,7 +11,7 @@ namespace HarmonyDB.Requests;
 /// batch.
 /// </summary>
 /// <remarks>For one thread, and without a clock of its own.</remarks>
-internal sealed class SlowOperations
+internal sealed class SlowOperations : IBrokerObserver
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -42,6 +43,7 @@ internal sealed class SlowOperations
     /// <param name="now">The time.</param>
     public void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now)
     {
+        NodeActivities.Applied(batch, times, now);
         TimeSpan arrivedAt = batch.Commands.Count > 0 ? batch.Commands[0].ArrivedAt : batch.SentAt;
         if (now - arrivedAt >= _threshold)
         {
@@ -91,6 +93,9 @@ internal sealed class SlowOperations
             Add(took, others => _log.SlowFailedRead(took.TotalMilliseconds, others), now);
         }
     }
+
+    /// <inheritdoc/>
+    public void Rejected(object sender, string problem) => _log.BatchRefused(((IActorRef)sender).Path, problem);
 
     /// <summary>Writes the pending line if it is due.</summary>
     public void Tick(TimeSpan now)

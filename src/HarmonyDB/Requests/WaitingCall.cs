@@ -21,9 +21,6 @@ internal sealed class WaitingCall(
     /// <summary>No actor has this path: only the reference reaches the call.</summary>
     public override ActorPath Path => CallPath;
 
-    /// <summary>The gateway that the call came through.</summary>
-    public RequestGateway Gateway => gateway;
-
     /// <summary>The list that the call waits in.</summary>
     public WaitingCallList List => list;
 
@@ -36,7 +33,7 @@ internal sealed class WaitingCall(
     /// <summary>The timestamp at which the timeout began.</summary>
     public long StartedAt => startedAt;
 
-    /// <summary>The command's result, null for a read, or an exception. Await it once.</summary>
+    /// <summary>The command's result, the read's response, or an exception. Await it once.</summary>
     public ValueTask<object?> Outcome => new(this, _outcome.Version);
 
     /// <summary>Whether the call is in its list.</summary>
@@ -97,7 +94,7 @@ internal sealed class WaitingCall(
     protected override void TellInternal(object message, IActorRef sender) =>
         Respond(message is CommandResponse response
             ? response.Result ?? (object?)response.Failure
-            : ((ReadResponse)message).Failure);
+            : ((ReadResponse)message).Failure ?? message);
 
     /// <inheritdoc/>
     object? IValueTaskSource<object?>.GetResult(short token)

@@ -155,6 +155,20 @@ internal sealed partial class NodeLog
         EventId = 10, Level = LogLevel.Information, Message = "Compacting the history before revision {Revision}")]
     public partial void Compacting(long revision);
 
+    /// <summary>The leader was asked for its first lease read.</summary>
+    [LoggerMessage(
+        EventId = 92, Level = LogLevel.Information,
+        Message = "This leader serves lease reads, so it delegates no commit until {Seconds} s after the last one. "
+            + "Meanwhile a write through a follower takes two round trips.")]
+    public partial void LeaseReadsPauseDelegation(double seconds);
+
+    /// <summary>A snapshot or a hash has stopped waiting for the store.</summary>
+    [LoggerMessage(
+        EventId = 91, Level = LogLevel.Warning,
+        Message = "A snapshot or a hash may lack the newest writes: this member has no quorum, or its store is "
+            + "stalled. If there is a leader, ask that.")]
+    public partial void StoreUnconfirmed();
+
     /// <summary>A feature that rewrites keys all the time is in use, and the compaction mode is auto.</summary>
     [LoggerMessage(
         EventId = 78, Level = LogLevel.Information,

@@ -8,13 +8,14 @@ using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Requests;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
 /// A ClientActor with probes for RaftActor and for the leader's ClientActor. The test advances the clock.
 /// </summary>
-public abstract class ClientScenario : TestKit
+public abstract class ClientScenario : TestKit, IClientHost
 {
     internal const ulong ClusterId = 0xC1;
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
@@ -25,6 +26,7 @@ public abstract class ClientScenario : TestKit
         Raft = CreateTestProbe("raft");
         Peer = CreateTestProbe("peer");
         User = CreateTestProbe("user");
+        Gateway = new RequestGateway(Settings(limits).Limits, new FakeTimeProvider());
         Client = Create(Settings(limits));
     }
 
@@ -42,7 +44,12 @@ public abstract class ClientScenario : TestKit
     internal bool WasFoundCorrupt { get; set; }
 
     /// <summary>Whether the disks have room for a batch.</summary>
-    internal Func<ReadOnlyMemory<byte>, Task<bool>> Fits { get; set; } = _ => Task.FromResult(true);
+    internal Func<ReadOnlyMemory<byte>, Task<bool>>? Fits { get; set; }
+
+    /// <summary>Not connected unless the test does so.</summary>
+    internal RequestGateway Gateway { get; }
+
+    HeldReads IClientHost.HeldReads => Gateway.HeldReads;
 
     private TimeSpan Time { get; set; }
 
@@ -74,9 +81,16 @@ public abstract class ClientScenario : TestKit
     internal static IEnumerable<string> Keys(ReadOnlyMemory<byte> payload) =>
         CommandBatch.Parser.ParseFrom(payload.Span).Commands.Select(c => c.Put.Key.ToStringUtf8());
 
-    internal IActorRef Create(HarmonySettings settings) =>
-        Sys.ActorOf(ClientActor.Props(
-            settings, () => ClusterId, () => Time, _ => Peer.Ref, () => WasFoundCorrupt, fits: batch => Fits(batch)));
+    TimeSpan IClientHost.Clock() => Time;
+
+    NodeFacts IClientHost.Describe(TimeSpan now) => new(
+        ClusterId, WasFoundCorrupt ? new(ServingMode.Corrupt) : ServingState.Current, IsSpaceShort: Fits is not null);
+
+    ICanTell IClientHost.Locate(string address) => Peer.Ref;
+
+    Task<bool> IClientHost.FitsAsync(ReadOnlyMemory<byte> batch) => Fits!(batch);
+
+    internal IActorRef Create(HarmonySettings settings) => Sys.ActorOf(ClientActor.Props(settings, this));
 
     internal void Lead() => Client.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(2)), Raft.Ref);
 

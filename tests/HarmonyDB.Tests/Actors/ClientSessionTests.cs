@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Google.Protobuf;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
@@ -172,7 +173,7 @@ public sealed class ClientSessionTests : ClientScenario
     {
         var leader = new LeaderKnown(false, "127.0.0.1:4063", new Term(2));
         var writes = new PendingWrites(
-            new PendingWriteLimits(RequestsMaximum: 2, 1 << 20, 100, 1 << 20, 1 << 20, RepeatAfter));
+            new PendingWriteLimits(RequestsMaximum: 2, 1 << 20, 100, 1 << 20, 1 << 20, RepeatAfter), Reply);
         void Add(string key) =>
             writes.Add(new PendingCommand(Put(key), 10, User.Ref, TimeSpan.FromHours(1)) { UsesSession = true });
         Add("a");
@@ -228,7 +229,8 @@ public sealed class ClientSessionTests : ClientScenario
     public void BatchGetsLost_WhatTheLeaderHasIsNotHandedOverAgainAtOnce()
     {
         var leader = new LeaderKnown(false, "127.0.0.1:4063", new Term(2));
-        var writes = new PendingWrites(new PendingWriteLimits(100, 1 << 20, 100, 1 << 20, 1 << 20, RepeatAfter));
+        var writes = new PendingWrites(
+            new PendingWriteLimits(100, 1 << 20, 100, 1 << 20, 1 << 20, RepeatAfter), Reply);
         ulong HandOver(string key)
         {
             writes.Add(new PendingCommand(Put(key), 10, User.Ref, TimeSpan.FromHours(1)) { UsesSession = true });
@@ -414,6 +416,8 @@ public sealed class ClientSessionTests : ClientScenario
         session.Answered(1);
         Assert.Equal((true, 2UL), (session.HasCapacity, session.AnsweredThrough));
     }
+
+    private static void Reply(object requester, object response) => ((IActorRef)requester).Tell(response);
 
     private static CommandBatch Parse(ForwardedBatch batch) => CommandBatch.Parser.ParseFrom(batch.Payload.Span);
 

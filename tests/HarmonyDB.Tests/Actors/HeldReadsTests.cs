@@ -2,7 +2,6 @@ using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
-using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
@@ -17,12 +16,11 @@ public sealed class HeldReadsTests : ClientScenario
     public HeldReadsTests()
         : base("")
     {
-        var gateway = new RequestGateway(Settings("").Limits, new FakeTimeProvider());
-        gateway.Connect(Client);
+        Gateway.Connect(Client);
         Lead();
-        _first = gateway.ReadIndexAsync(Timeout, default).AsTask();
+        _first = Gateway.ReadIndexAsync(Timeout, default).AsTask();
         _request = Raft.ExpectMsg<AskReadIndex>().RequestId;
-        _held = gateway.ReadIndexAsync(Timeout, default).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
+        _held = Gateway.ReadIndexAsync(Timeout, default).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
     }
 
     [Fact]

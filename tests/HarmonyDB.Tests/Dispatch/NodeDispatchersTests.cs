@@ -50,7 +50,7 @@ public sealed class NodeDispatchersTests : TestKit
             StorageActor.Props(files, null!, default).Dispatcher,
             WatchActor.Props(files, ActorRefs.Nobody, TimeSpan.FromSeconds(1), null!).Dispatcher,
             SnapshotActor.Props(files).Dispatcher,
-            ClientActor.Props(null!, () => 0, () => TimeSpan.Zero, _ => ActorRefs.Nobody).Dispatcher,
+            ClientActor.Props(null!, null!).Dispatcher,
             LeaseActor.Props(null!, ActorRefs.Nobody).Dispatcher,
             RemoteClientActor.Props(null!).Dispatcher,
         ];

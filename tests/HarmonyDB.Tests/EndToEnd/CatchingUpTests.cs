@@ -1,5 +1,6 @@
 using Akka.Actor;
 using HarmonyDB.Client;
+using HarmonyDB.Requests;
 using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
@@ -140,6 +141,103 @@ public sealed class CatchingUpTests : IAsyncLifetime
         }
         while (await pages.MoveNextAsync());
         Assert.Equal(Enumerable.Range(0, 40).Select(i => $"k/{i}").Order(StringComparer.Ordinal), scanned);
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task IdleWatch_HistoryIsCompactedWhileTheStoreIsBehind_GoesOn()
+    {
+        await using IAsyncEnumerator<WatchResponse> watch = await BeginWatchAsync(_follower);
+        await FallBehindAsync();
+        await AssertDeliversAsync(watch, watch.MoveNextAsync().AsTask(), "through the others");
+
+        Task next = watch.MoveNextAsync().AsTask();
+        await CompactOtherWritesAsync();
+        Resume();
+        await _cluster.EqualContentAsync();
+        await UntilReadsAreLocalAsync(_follower);
+
+        await AssertDeliversAsync(watch, next, "here");
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task IdleWatch_OfANewMemberWhoseStoreIsCompactedBeyondIt_GoesOn()
+    {
+        await _leader.PutAsync("k/1", "old");
+        await _leader.Database.DefragmentAsync();
+        await SuspendAsync(_leader, "/user/harmony/snapshots");
+        await _leader.Database.AddMemberAsync(new AddMemberRequest(_cluster.JoiningAddress));
+        EmbeddedNode joined = await _cluster.JoinAsync();
+        await using IAsyncEnumerator<WatchResponse> watch = await BeginWatchAsync(joined);
+
+        Task next = watch.MoveNextAsync().AsTask();
+        await CompactOtherWritesAsync();
+        Resume();
+        await UntilReadsAreLocalAsync(joined);
+
+        await AssertDeliversAsync(watch, next, "first");
+        await SuspendOthersAsync();
+        await AssertDeliversAsync(watch, watch.MoveNextAsync().AsTask(), "without the others");
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task SerializableReadSnapshotAndHash_OnAMemberThatIsBehindAndCutOff_NeedNoQuorum()
+    {
+        long old = (await _leader.PutAsync("k/0", "old")).Header.Revision;
+        await _cluster.EqualContentAsync();
+        await FallBehindAsync();
+        Assert.Equal("behind", await _follower.GetAsync("other"));
+
+        _cluster.Isolate(_follower);
+
+        Assert.Equal(old, (await _follower.PrefixAsync("k/", serializable: true)).Header.Revision);
+        Assert.Equal(old, (await _follower.Database.SnapshotAsync().LastAsync()).Header.Revision);
+        Assert.Equal(old, (await _follower.Database.HashKeyspaceAsync(0)).Header.Revision);
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task SnapshotAndHash_OfAFollowerThatLacksAnAcknowledgedWrite_WaitForIt()
+    {
+        await _cluster.EqualContentAsync();
+        await SuspendAsync(_follower, "/user/harmony/storage");
+        long revision = (await _leader.PutAsync("k/0", "new")).Header.Revision;
+        IHarmonyDb served = _follower.Database.WithoutSession;
+
+        Task<SnapshotPart> snapshot = served.SnapshotAsync().LastAsync().AsTask();
+        Task<KeyspaceHashResult[]> hashes =
+            Task.WhenAll(served.HashKeyspaceAsync(revision), served.HashKeyspaceAsync(0));
+        Assert.Equal(revision, (await _follower.Database.SnapshotAsync().LastAsync()).Header.Revision);
+        Resume();
+
+        Assert.Equal(revision, (await snapshot).Header.Revision);
+        Assert.All(await hashes, hash => Assert.Equal(revision, hash.Header.Revision));
+    }
+
+    private static async Task<IAsyncEnumerator<WatchResponse>> BeginWatchAsync(EmbeddedNode node)
+    {
+        IAsyncEnumerator<WatchResponse> watch = node.Database.WatchAsync(new(Bytes("w"))).GetAsyncEnumerator();
+        await watch.MoveNextAsync();
+        return watch;
+    }
+
+    private async Task AssertDeliversAsync(IAsyncEnumerator<WatchResponse> watch, Task next, string value)
+    {
+        await _leader.PutAsync("w", value);
+        await next;
+        Assert.Equal(value, Text(Assert.Single(watch.Current.Events).KeyValue.Value));
+    }
+
+    private async Task FallBehindAsync()
+    {
+        await SuspendAsync(_follower, "/user/harmony/storage");
+        await _leader.PutAsync("other", "behind");
+        await Poll.UntilAsync("the member is behind", () => _follower.Database.Serving.Mode == ServingMode.Behind);
+    }
+
+    private async Task CompactOtherWritesAsync()
+    {
+        await _leader.PutAsync("other", "1");
+        await _leader.PutAsync("other", "2");
+        await _leader.Database.CompactAsync(new((await _leader.PutAsync("other", "3")).Header.Revision));
     }
 
     private static Task<AppendResult> AppendAsync(EmbeddedNode node, long number) =>

@@ -54,6 +54,8 @@ public sealed class EmbeddedCluster : IAsyncLifetime
         return await database.Completion;
     }
 
+    internal void Isolate(EmbeddedNode node) => _kit.Isolate(node.Name);
+
     internal async Task<EmbeddedNode> LeaderAsync() => new(await _kit.LeaderAsync());
 
     internal async Task<EmbeddedNode> MoveLeaderAsync(ulong memberId = 0) => new(await _kit.MoveLeaderAsync(memberId));

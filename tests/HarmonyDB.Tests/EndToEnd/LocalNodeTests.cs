@@ -148,10 +148,23 @@ public sealed class LocalNodeTests : IAsyncLifetime
         return 0;
     }));
 
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task LeaseRead_PausesDelegatedCommits_ForTenSeconds()
+    {
+        await _node.Barrier.ConfirmAsync(WaitLimit, default);
+        TimeSpan before = _node.Clock();
+        Assert.False(_node.LeaseReads.AreInUse(before));
+
+        await new HarmonyDb(_node).GetAsync("a"u8.ToArray(), ReadConsistency.Lease);
+
+        Assert.True(_node.LeaseReads.AreInUse(before + TimeSpan.FromSeconds(9)));
+        Assert.False(_node.LeaseReads.AreInUse(_node.Clock() + TimeSpan.FromSeconds(10)));
+    }
+
     [Fact]
     public async Task ReadOfOneKey_NodeStopsMeanwhile_HasNoResult()
     {
-        var reads = new NodeReads(_node, WaitLimit);
+        var reads = new HarmonyDb(_node);
         await Assert.ThrowsAsync<NodeStoppedException>(async () => await reads.ReadAsync(
             "a"u8.ToArray(),
             _node.Incarnation,
@@ -235,7 +248,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
                 new Command { Put = new PutRequest(key, default).ToCommand() }, options, default);
         }
 
-        await new NodeReads(_node, WaitLimit).ReadRangeAsync(
+        await new HarmonyDb(_node).ReadRangeAsync(
             "a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable,
             default);
     }

@@ -156,7 +156,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
         await Poll.UntilAsync("the node leads", () => node.View.IsLeader);
         ReportAsWrong(system);
         await Poll.UntilAsync(
-            "the node has restarted", () => node.Incarnation != before && node.Incarnation.IsServing);
+            "the node has restarted", () => node.Incarnation != before && node.Serving.IsReadable);
 
         // A long read of the old store may only now run into it.
         Assert.IsType<RequestTimeoutException>(

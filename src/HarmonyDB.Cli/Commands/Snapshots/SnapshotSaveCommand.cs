@@ -30,7 +30,7 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
 
     /// <inheritdoc/>
     public string Notes =>
-        "The node keeps serving. A follower's snapshot may lag behind the leader. If an endpoint fails, the next one "
+        "The node keeps serving. With a quorum, the snapshot has all writes. If an endpoint fails, the next one "
         + "is tried. FILE appears when it is complete, verified and flushed. Only its owner can read it.";
 
     /// <inheritdoc/>

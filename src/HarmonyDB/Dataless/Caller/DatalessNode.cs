@@ -9,11 +9,13 @@ namespace HarmonyDB.Dataless;
 
 /// <summary>A node without data, as its callers see it: starts its actors, and holds what they share.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class DatalessNode : IVersionGate
+internal sealed class DatalessNode : IVersionGate, IClientHost
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stopped = new();
+    private readonly long _started = TimeProvider.System.GetTimestamp();
+    private readonly Func<string, ICanTell> _clients;
     private readonly IActorRef _actor;
     private volatile MemberState _cluster = new();
     private volatile bool _awaitsRestore;
@@ -29,14 +31,14 @@ internal sealed class DatalessNode : IVersionGate
         Settings = settings;
         _awaitsRestore = settings.Archive is { RestoreIfEmpty: true };
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, this);
-        long started = TimeProvider.System.GetTimestamp();
         var paths = new ActorPaths(system, settings.DatabaseName);
+        _clients = paths.Part("client");
         var client = new RemoteClientSettings(
             contacts,
             paths.RemoteServer,
             settings.Raft.ElectionTimeoutMaximum / 2,
             Clock,
-            ClientActor.Props(settings, () => _cluster.ClusterId, Clock, paths.Part("client")),
+            ClientActor.Props(settings, this),
             Started: Gateway.Connect,
             Publish: state => _cluster = state,
             Stopped: failure =>
@@ -51,8 +53,6 @@ internal sealed class DatalessNode : IVersionGate
             PublishRestore = isAwaited => _awaitsRestore = isAwaited,
         };
         _actor = system.ActorOf(RemoteClientActor.Props(client), paths.RootName);
-
-        TimeSpan Clock() => TimeProvider.System.GetElapsedTime(started);
     }
 
     /// <summary>The settings.</summary>
@@ -69,6 +69,17 @@ internal sealed class DatalessNode : IVersionGate
 
     /// <inheritdoc/>
     public int KnownVersion => (int)Math.Max(ClusterVersion.V1, _cluster.ClusterVersion);
+
+    HeldReads IClientHost.HeldReads => Gateway.HeldReads;
+
+    /// <inheritdoc/>
+    public TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
+
+    NodeFacts IClientHost.Describe(TimeSpan now) => new(_cluster.ClusterId, ServingState.Current);
+
+    ICanTell IClientHost.Locate(string address) => _clients(address);
+
+    Task<bool> IClientHost.FitsAsync(ReadOnlyMemory<byte> batch) => Task.FromResult(true);
 
     /// <summary>Makes calls on the members, each with this timeout.</summary>
     public RemoteCaller Caller(TimeSpan timeout, bool isAnonymous = false) =>

@@ -18,29 +18,36 @@ internal sealed class OtherMembers(
     private readonly CancellationTokenSource _closed = new();
     private IActorRef? _actor;
 
-    /// <summary>The only cluster whose members may respond.</summary>
-    public ulong ClusterId => clusterId;
+    // The owner, and each read in progress.
+    private int _users = 1;
 
-    /// <summary>Makes calls with this timeout. After <see cref="Close"/> they fail as on a stopped node.</summary>
-    public RemoteCaller Caller(TimeSpan timeout)
+    /// <summary>Keeps the channels open for a read with this timeout; null if they are closed already.</summary>
+    public Use? TryUse(TimeSpan timeout)
     {
         lock (_gate)
         {
-            _actor ??= _closed.IsCancellationRequested ? ActorRefs.Nobody : Start();
-            return new RemoteCaller(_actor, timeout, _closed.Token);
+            if (_users == 0)
+            {
+                return null;
+            }
+
+            _actor ??= Start();
+            _users++;
+            return new Use(this, new RemoteReader(new RemoteCaller(_actor, timeout, _closed.Token)));
         }
     }
 
-    /// <summary>Ends all calls, without waiting for them.</summary>
-    public void Close() => _closed.CancelAsync().ContinueWith(
-        _ =>
+    /// <summary>Closes the channels once no read uses them. The owner calls it once.</summary>
+    public void Release()
+    {
+        lock (_gate)
         {
-            lock (_gate)
+            if (--_users == 0)
             {
                 _actor?.Tell(PoisonPill.Instance, ActorRefs.NoSender);
             }
-        },
-        TaskScheduler.Default);
+        }
+    }
 
     private IActorRef Start()
     {
@@ -66,5 +73,13 @@ internal sealed class OtherMembers(
         {
             throw new NodeStoppedException("The node has stopped.", terminating);
         }
+    }
+
+    /// <summary>One read's use of the channels. Dispose it once.</summary>
+    internal sealed class Use(OtherMembers owner, RemoteReader reader) : IDisposable
+    {
+        public RemoteReader Reader => reader;
+
+        public void Dispose() => owner.Release();
     }
 }

@@ -2,32 +2,30 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Dataless;
 
-/// <summary>What a watch has delivered, so that another member can continue it without a gap or a repetition.</summary>
+/// <summary>
+/// What a watch has delivered. Members can feed it in turn or at once, without a gap or a repetition.
+/// </summary>
 /// <param name="request">The caller's request.</param>
 internal sealed class WatchPosition(WatchRequest request)
 {
-    private long _resumeFrom = request.StartRevision;
+    // The next event to deliver: its revision, and its number among the watch's events of that revision.
+    private (long Revision, int Number) _next = (request.StartRevision, 0);
     private long _revision;
     private ulong? _clusterId;
 
-    // Of the revision at _resumeFrom: the events that were delivered, and those that the member will send again.
-    private int _delivered;
-    private int _repeated;
+    /// <summary>Whether a member has created the watch. Until then only one member may be asked at a time.</summary>
+    public bool HasBegun => _clusterId is not null;
 
-    /// <summary>Whether the watch was resumed after it had begun.</summary>
-    public bool HasMoved { get; private set; }
+    /// <summary>The first revision that is not wholly delivered.</summary>
+    public long ResumeFrom => _next.Revision;
 
-    /// <summary>The request for the next member.</summary>
-    public WatchRequest Resume()
-    {
-        (_repeated, HasMoved) = (_delivered, _clusterId is not null);
-        return request with { StartRevision = _resumeFrom, Progress = null };
-    }
+    /// <summary>Begins to take responses from another member.</summary>
+    public WatchCursor Resume() => new(request with { StartRevision = ResumeFrom, Progress = null });
 
-    /// <summary>Takes the member's next response.</summary>
+    /// <summary>Takes a member's next response.</summary>
     /// <returns>What the caller gets of it; null for nothing.</returns>
     /// <exception cref="CompactedRevisionException">The member belongs to another cluster.</exception>
-    public WatchResponse? Advance(WatchResponse response)
+    public WatchResponse? Advance(WatchCursor member, WatchResponse response)
     {
         if (response.IsCreated && _clusterId is not null)
         {
@@ -42,24 +40,45 @@ internal sealed class WatchPosition(WatchRequest request)
             return null;
         }
 
-        int skipped = Math.Min(_repeated, response.Events.Count);
-        WatchResponse fresh = skipped == 0 ? response : response with { Events = [.. response.Events.Skip(skipped)] };
-        _delivered = response.ResumeFrom == _resumeFrom ? _delivered : 0;
-        for (int i = fresh.Events.Count - 1; i >= 0 && fresh.Events[i].Revision == response.ResumeFrom; i--)
+        int repeated = 0;
+        for (int i = 0; i < response.Events.Count; i++)
         {
-            _delivered++;
+            member.MoveTo(response.Events[i].Revision);
+            repeated += member.Next.CompareTo(_next) < 0 ? 1 : 0;
+            member.CountEvent();
         }
 
-        (_resumeFrom, _clusterId, _repeated) = (response.ResumeFrom, response.Header.ClusterId, _repeated - skipped);
-        _revision = Math.Max(_revision, Math.Min(response.Header.Revision, _resumeFrom - 1));
-        if (!response.IsProgress)
+        member.MoveTo(response.ResumeFrom);
+        _next = member.Next.CompareTo(_next) > 0 ? member.Next : _next;
+        _clusterId = response.Header.ClusterId;
+        _revision = Math.Max(_revision, Math.Min(response.Header.Revision, response.ResumeFrom - 1));
+        if (response.IsProgress)
         {
-            return response.IsCreated || fresh.Events.Count > 0 ? fresh : null;
+            // This member may be behind another one. No notice comes between the fragments of a revision.
+            return (request.ProgressNotify || request.Progress is not null) && _next.Number == 0
+                ? response with { Header = response.Header with { Revision = _revision }, ResumeFrom = ResumeFrom }
+                : null;
         }
 
-        // This member may be behind the last one.
-        return request.ProgressNotify || request.Progress is not null
-            ? response with { Header = response.Header with { Revision = _revision } }
-            : null;
+        return repeated == 0 ? response
+            : repeated == response.Events.Count ? null
+            : response with { Events = [.. response.Events.Skip(repeated)] };
     }
+}
+
+/// <summary>How far one member has come with a watch.</summary>
+/// <param name="request">The request for that member.</param>
+internal sealed class WatchCursor(WatchRequest request)
+{
+    /// <summary>The request for that member.</summary>
+    public WatchRequest Request => request;
+
+    /// <summary>The revision of its next event at the earliest, and how many events of it the member sent.</summary>
+    public (long Revision, int Number) Next { get; private set; } = (request.StartRevision, 0);
+
+    /// <summary>The member has sent all events before this revision.</summary>
+    public void MoveTo(long revision) => Next = revision > Next.Revision ? (revision, 0) : Next;
+
+    /// <summary>The member has sent one more event of the current revision.</summary>
+    public void CountEvent() => Next = (Next.Revision, Next.Number + 1);
 }

@@ -93,10 +93,10 @@ internal sealed class NodeArchive
 
     private bool IsInCharge => _node.View.IsLeader || _points.IsStandingIn;
 
-    private bool CanUpload => _node.Incarnation.IsServing && _node.Versions.KnownVersion >= ClusterVersion.V4;
+    private bool CanUpload => _node.Serving.IsReadable && _node.Versions.KnownVersion >= ClusterVersion.V4;
 
     private string? Fault =>
-        _node.Incarnation.IsServing && _node.View.Configuration is { Version: < ClusterVersion.V4 }
+        _node.Serving.IsReadable && _node.View.Configuration is { Version: < ClusterVersion.V4 }
             ? "The archive needs cluster version 4. Upgrade all members, then run: harmony upgrade finalize."
             : _timelines.Problem ?? _failures.FirstOrDefault(failure => failure is not null) ?? _monitor.Problem;
 

@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
@@ -18,7 +19,7 @@ internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
 
     /// <summary>Whether a snapshot that begins next has this node's writes, and all older than the bound.</summary>
     public bool IsCurrent => _proof is { } proof
-        && proof.Incarnation == node.Incarnation && proof.Incarnation.IsServing
+        && proof.Incarnation == node.Incarnation && proof.Incarnation.Serving.IsReadable
         && proof.Epoch == Epoch
         && node.Gateway.WrittenRevision <= proof.Incarnation.Files.Keyspace.Revision
         && time.GetElapsedTime(proof.Timestamp) < _bound
@@ -33,15 +34,14 @@ internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
     public void Invalidate() => Interlocked.Increment(ref _invalidations);
 
     /// <summary>Waits as a linearizable read does, and renews that proof in the background from then on.</summary>
-    /// <inheritdoc cref="ReadBarrier.ConfirmOrDivertAsync" path="/returns"/>
-    public async Task<DivertedRead?> ConfirmAsync(TimeSpan timeout, bool mayDivert, CancellationToken cancellationToken)
+    public async Task<ReadOutcome> ConfirmAsync(TimeSpan timeout, bool mayDivert, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var proof = new Proof(node.Incarnation, Epoch, time.GetTimestamp(), time.GetUtcNow());
-        if (await node.ConfirmOrDivertAsync(ReadConsistency.Linearizable, timeout, mayDivert, cancellationToken)
-            .ConfigureAwait(false) is { } diverted)
+        var terms = new ReadTerms(ReadConsistency.Linearizable, timeout, mayDivert);
+        if (await node.Barrier.WaitAsync(terms, cancellationToken).ConfigureAwait(false) == ReadOutcome.Diverted)
         {
-            return diverted;
+            return ReadOutcome.Diverted;
         }
 
         _proof = proof;
@@ -51,7 +51,7 @@ internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
             ThreadPool.UnsafeQueueUserWorkItem(static self => _ = self.RenewAsync(), this, preferLocal: false);
         }
 
-        return null;
+        return ReadOutcome.Passed;
     }
 
     private async Task RenewAsync()

@@ -4,14 +4,24 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Dataless;
 
-/// <summary>The reads of a node without data that span several responses, and how each resumes elsewhere.</summary>
-internal static class RemoteReads
+/// <summary>
+/// Reads on the members, for a node without data and for a member that is behind. It resumes a read whose member fails.
+/// </summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class RemoteReader(RemoteCaller caller)
 {
+    /// <summary>For calls that have one response, and no consistency to choose.</summary>
+    public RemoteCaller Caller => caller;
+
+    /// <summary>Runs a transaction that only reads.</summary>
+    public Task<CommandResult> TxnAsync(TxnCommand txn, ReadConsistency consistency, CancellationToken token) =>
+        caller.CallAsync(RemoteMethods.Txn, new TxnRead { Txn = txn, Consistency = (int)OnMember(consistency) }, token);
+
     /// <summary>Reads a range. After a failure it starts again.</summary>
-    public static async Task<RangeResult> RangeAsync(
-        this RemoteCaller caller, RangeRequest request, CancellationToken cancellationToken)
+    public async Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {
-        byte[] encoded = RemoteMethod.Encode(request with { Share = null });
+        byte[] encoded =
+            RemoteMethod.Encode(request with { Share = null, Consistency = OnMember(request.Consistency) });
         List<KeyValue> keyValues = [];
         RangeResult? last = null;
         IAsyncEnumerable<RangeResult> chunks =
@@ -31,10 +41,11 @@ internal static class RemoteReads
     }
 
     /// <summary>Scans a range. After a failure it continues after the last page, at the same revision.</summary>
-    public static async IAsyncEnumerable<ScanPage> ScanAsync(
-        this RemoteCaller caller, ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ScanPage> ScanAsync(
+        ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         request.ThrowIfOutOfRange();
+        request = request with { Consistency = OnMember(request.Consistency) };
         ulong clusterId = 0;
         IAsyncEnumerable<ScanPage> pages =
             caller.StreamAsync(RemoteMethods.Scan, () => RemoteMethod.Encode(request), null, cancellationToken);
@@ -58,8 +69,8 @@ internal static class RemoteReads
     }
 
     /// <summary>Runs a query of the event streams. After a failure it continues after the last page.</summary>
-    public static async IAsyncEnumerable<StreamPage> ReadAsync(
-        this RemoteCaller caller, StreamQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<StreamPage> ReadAsync(
+        StreamQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         ulong clusterId = 0;
         IAsyncEnumerable<StreamPage> pages = caller.StreamAsync(
@@ -79,8 +90,8 @@ internal static class RemoteReads
     }
 
     /// <summary>Reads a snapshot of one member's store, which no other member can continue.</summary>
-    public static async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
-        this RemoteCaller caller, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         bool hasBegun = false;
         IAsyncEnumerable<SnapshotPart> parts =
@@ -96,20 +107,43 @@ internal static class RemoteReads
             : RemoteMethod.Encode(default(RemoteMethods.Nothing));
     }
 
+    /// <summary>The same with all acknowledged writes. A follower of 0.5.0 has them only after a read.</summary>
+    public async IAsyncEnumerable<SnapshotPart> LinearizableSnapshotAsync(
+        [EnumeratorCancellation] CancellationToken token)
+    {
+        RangeResult read = await RangeAsync(new(new byte[1]) { CountOnly = true }, token).ConfigureAwait(false);
+        await foreach (SnapshotPart part in SnapshotAsync(token).ConfigureAwait(false))
+        {
+            yield return part.Header.MemberId == read.Header.MemberId
+                ? part
+                : throw new RequestTimeoutException("The member became unavailable before the snapshot.");
+        }
+    }
+
     /// <summary>Watches a range. After a failure it continues after the last event.</summary>
-    public static async IAsyncEnumerable<WatchResponse> WatchAsync(
-        this RemoteCaller caller, WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var position = new WatchPosition(request);
+        WatchCursor cursor = position.Resume();
         IAsyncEnumerable<WatchResponse> responses = caller.StreamAsync(
-            RemoteMethods.Watch, () => RemoteMethod.Encode(position.Resume()), request.Progress ?? new WatchProgress(),
-            cancellationToken);
+            RemoteMethods.Watch, Resume, request.Progress ?? new WatchProgress(), cancellationToken);
         await foreach (WatchResponse response in responses.ConfigureAwait(false))
         {
-            if (position.Advance(response) is { } fresh)
+            if (position.Advance(cursor, response) is { } fresh)
             {
                 yield return fresh;
             }
         }
+
+        byte[] Resume()
+        {
+            cursor = position.Resume();
+            return RemoteMethod.Encode(cursor.Request);
+        }
     }
+
+    // A member knows neither this node's writes nor what it has read from other members.
+    private static ReadConsistency OnMember(ReadConsistency consistency) =>
+        consistency == ReadConsistency.Local ? ReadConsistency.Linearizable : consistency;
 }

@@ -39,7 +39,7 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
     public async ValueTask CheckLeaseRequestAsync(long lease, bool renews, CancellationToken cancellationToken)
     {
         // A member without data does not know yet whether authentication is enabled.
-        if (!node.Incarnation.IsServing)
+        if (!node.Serving.IsReadable)
         {
             await node.Auth.ReadAsync(cancellationToken).ConfigureAwait(false);
         }

@@ -1,0 +1,175 @@
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Raft;
+using HarmonyDB.Requests;
+
+namespace HarmonyDB.Node;
+
+/// <summary>Decides when a member's store is recent enough for a read.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class ReadBarrier(LocalNode node)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly Task<ReadOutcome> Passed = Task.FromResult(ReadOutcome.Passed);
+
+    // The responses of other members that the application has seen, and those of them that the store is known to cover.
+    private long _remoteResponses;
+    private long _coveredResponses;
+
+    private bool CoversRemoteResponses => Volatile.Read(ref _remoteResponses) == Volatile.Read(ref _coveredResponses);
+
+    /// <summary>Whether a read of the store may begin without waiting.</summary>
+    public bool IsOpen(ReadConsistency consistency, bool mayDivert, CancellationToken token) => consistency switch
+    {
+        ReadConsistency.Serializable => node.Serving.IsReadable && (!mayDivert || CoversRemoteResponses),
+        ReadConsistency.Lease => node.LeaseReads.TryUse(),
+        ReadConsistency.Local => node.Freshness.IsCurrent && !token.IsCancellationRequested && TimeSlice.TryContinue(),
+        _ => node.Settings.Raft.LeaseReads == LeaseReadMode.On && node.LeaseReads.TryUse(),
+    };
+
+    /// <summary>Waits until the store has all that was committed before the call.</summary>
+    /// <inheritdoc cref="WaitAsync" path="/exception"/>
+    public Task ConfirmAsync(TimeSpan timeout, CancellationToken token) =>
+        WaitAsync(new ReadTerms(ReadConsistency.Linearizable, timeout), token);
+
+    /// <summary>Waits until a read may begin, or should go to another member.</summary>
+    /// <exception cref="HarmonyException">No leader confirmed the read in time, or the node has stopped.</exception>
+    public Task<ReadOutcome> WaitAsync(ReadTerms terms, CancellationToken token)
+    {
+        node.ThrowIfStopped();
+        return IsOpen(terms.Consistency, terms.MayDivert, token) ? Passed : terms.Consistency switch
+        {
+            ReadConsistency.Serializable => SerializableAsync(terms, token),
+            ReadConsistency.Local when node.Freshness.IsCurrent => AfterAsync(TimeSlice.YieldAsync(token)),
+            ReadConsistency.Local => node.Freshness.ConfirmAsync(terms.Timeout, terms.MayDivert, token),
+            _ when terms.Patience is { } patience => TryReadIndexAsync(terms, patience, token),
+            _ => ReadIndexAsync(terms, token),
+        };
+    }
+
+    /// <summary>The linearizable read that stands in for a read whose own consistency the store cannot give.</summary>
+    public ReadTerms Raise(ReadTerms terms) => terms with
+    {
+        Consistency = ReadConsistency.Linearizable,
+        Patience = terms.Consistency == ReadConsistency.Serializable
+            ? new Patience(WithLeader: terms.Timeout / (node.Serving.IsReadable ? 2 : 1), WithoutLeader: TimeSpan.Zero)
+            : terms.Patience,
+    };
+
+    /// <summary>Counts a response of another member, before the application sees it.</summary>
+    public void NoteRemoteResponse()
+    {
+        Interlocked.Increment(ref _remoteResponses);
+        node.Freshness.Invalidate();
+    }
+
+    /// <summary>Repeats ReadIndex requests in the background until the store lacks nothing that callers need.</summary>
+    /// <remarks>It runs on the thread pool, because the caller may be the actor that has to respond.</remarks>
+    public void CatchUp(NodeIncarnation incarnation) => _ = Task.Run(async () =>
+    {
+        var terms = new ReadTerms(ReadConsistency.Linearizable, node.Settings.Limits.RequestTimeout);
+        while (!incarnation.Ended.IsCancellationRequested && IsLacking(incarnation.Serving))
+        {
+            // It fails while the node is not a member yet, or there is no quorum.
+            Task attempt = incarnation.Serving.Mode == ServingMode.Held
+                ? incarnation.ReleasedAsync(terms.Timeout, incarnation.Ended)
+                : ReadIndexAsync(terms, incarnation.Ended);
+            ServingState before = incarnation.Serving;
+            await attempt.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (incarnation.Serving == before)
+            {
+                await Task.Delay(PollInterval).ConfigureAwait(false);
+            }
+        }
+
+        bool IsLacking(ServingState serving) => !serving.IsReadable || !(serving.Diverts || CoversRemoteResponses);
+    });
+
+    private static async Task<ReadOutcome> AfterAsync(Task wait)
+    {
+        await wait.ConfigureAwait(false);
+        return ReadOutcome.Passed;
+    }
+
+    // While there is a leader, the application's reads neither go back nor find a store without data.
+    private Task<ReadOutcome> SerializableAsync(ReadTerms terms, CancellationToken token) =>
+        terms.MayDivert && (node.Serving.Diverts || !CoversRemoteResponses) && !node.View.Leader.IsNone
+            ? WaitAsync(Raise(terms), token)
+            : AfterAsync(node.Incarnation.ReleasedAsync(terms.Timeout, token));
+
+    private async Task<ReadOutcome> TryReadIndexAsync(ReadTerms terms, Patience patience, CancellationToken token)
+    {
+        using var abandon = CancellationTokenSource.CreateLinkedTokenSource(token);
+        Task<ReadOutcome> request = ReadIndexAsync(terms, abandon.Token);
+        (LogIndex applied, TimeSpan since) = (node.View.Applied, node.Clock());
+        while (!request.IsCompleted
+            && node.Clock() - since < (node.View.Leader.IsNone ? patience.WithoutLeader : patience.WithLeader))
+        {
+            await ((Task)request).WaitAsync(PollInterval, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            token.ThrowIfCancellationRequested();
+            if (node.View.Applied != applied)
+            {
+                (applied, since) = (node.View.Applied, node.Clock());
+            }
+        }
+
+        await abandon.CancelAsync().ConfigureAwait(false);
+        try
+        {
+            return await request.ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or HarmonyException { IsTransient: true })
+        {
+            token.ThrowIfCancellationRequested();
+            if (patience.WarnsAtEnd && node.Serving.IsReadable)
+            {
+                node.Log.StoreUnconfirmed();
+            }
+
+            return ReadOutcome.Unconfirmed;
+        }
+    }
+
+    // A store that lacked data has caught up once a ReadIndex request of its own incarnation succeeds.
+    private async Task<ReadOutcome> ReadIndexAsync(ReadTerms terms, CancellationToken token)
+    {
+        long responses = Volatile.Read(ref _remoteResponses);
+        NodeIncarnation incarnation;
+        do
+        {
+            incarnation = node.Incarnation;
+            ReadOutcome outcome = terms.MayDivert && incarnation.Serving.Diverts
+                ? ReadOutcome.Diverted
+                : await node.Gateway.ReadIndexAsync(terms.Timeout, token, terms.MayDivert).ConfigureAwait(false);
+            if (outcome == ReadOutcome.Diverted)
+            {
+                return outcome;
+            }
+        }
+        while (incarnation != node.Incarnation);
+
+        incarnation.CaughtUp();
+        if (responses > Volatile.Read(ref _coveredResponses))
+        {
+            // A race can lower the count, which costs one more request.
+            Volatile.Write(ref _coveredResponses, responses);
+        }
+
+        return ReadOutcome.Passed;
+    }
+}
+
+/// <summary>What a read asks of the <see cref="ReadBarrier"/>.</summary>
+/// <param name="Consistency">How recent the store must be.</param>
+/// <param name="Timeout">How long the read may wait.</param>
+/// <param name="MayDivert">Whether it can go to another member.</param>
+/// <param name="Patience">Set for a linearizable read that takes the store as it is, if no quorum confirms it.</param>
+internal readonly record struct ReadTerms(
+    ReadConsistency Consistency, TimeSpan Timeout, bool MayDivert = false, Patience? Patience = null);
+
+/// <summary>How long a read that needs no quorum waits for one, from when the store last applied an entry.</summary>
+internal sealed record Patience(TimeSpan WithLeader, TimeSpan WithoutLeader)
+{
+    /// <summary>Whether the node logs that it has stopped waiting.</summary>
+    public bool WarnsAtEnd { get; init; }
+}

@@ -1,0 +1,262 @@
+using System.Runtime.CompilerServices;
+using HarmonyDB.Client;
+using HarmonyDB.Dataless;
+using HarmonyDB.Messages;
+using HarmonyDB.Requests;
+
+namespace HarmonyDB.Node;
+
+/// <summary>
+/// Routes one caller's reads. A read waits at the <see cref="ReadBarrier"/>, and then goes to the
+/// <see cref="LocalReader"/>, or to a <see cref="RemoteReader"/> if it is the application's and the store is behind.
+/// </summary>
+/// <remarks>Thread-safe. A read that has to wait copies its keys: the caller may reuse them at once.</remarks>
+internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGuard? guard = null)
+{
+    private const ReadConsistency Linearizable = ReadConsistency.Linearizable;
+
+    private readonly bool _mayDivert = options.IsApplication;
+
+    /// <summary>Reads this member's store.</summary>
+    public LocalReader Local { get; } = new(node, guard);
+
+    /// <summary>Whether this caller's reads go to the other members now.</summary>
+    public bool Diverts => _mayDivert && node.Serving.Diverts;
+
+    // Snapshots and hashes wait out an election, and for a store that is catching up. They need no quorum.
+    private ReadTerms MaintenanceTerms => new(
+        Linearizable,
+        node.Settings.SnapshotPinTimeout,
+        Patience: new(WithLeader: options.Timeout / 2, WithoutLeader: 2 * node.Settings.Raft.ElectionTimeoutMaximum)
+        {
+            WarnsAtEnd = true,
+        });
+
+    /// <inheritdoc cref="ReadBarrier.IsOpen"/>
+    public bool IsOpen(ReadConsistency consistency, CancellationToken token) =>
+        node.Barrier.IsOpen(consistency, _mayDivert, token);
+
+    /// <inheritdoc cref="IHarmonyDb.ReadAsync"/>
+    public ValueTask<TResult> ReadAsync<TState, TResult>(
+        ReadOnlyMemory<byte> key,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency,
+        CancellationToken token) => IsOpen(consistency, token)
+        ? new(Local.Read(key.Span, state, read))
+        : new(RouteAsync(
+            consistency,
+            (Key: key.ToArray(), state, read),
+            static (local, call) => local.Read(call.Key, call.state, call.read),
+            static (remote, call, end) => remote.RangeAsync(new RangeRequest(call.Key), end),
+            static (response, call) => CopyingReads.Read(response, call.state, call.read),
+            token));
+
+    /// <inheritdoc cref="IHarmonyDb.ReadRangeAsync"/>
+    public ValueTask<long> ReadAsync<TState>(RangeCall<TState> call) => IsOpen(call.Consistency, call.CancellationToken)
+        ? new(Local.Read(call))
+        : WaitAndReadAsync(call with { Key = call.Key.ToArray(), RangeEnd = call.RangeEnd.ToArray() });
+
+    /// <inheritdoc cref="IHarmonyDb.RangeAsync"/>
+    public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken token) =>
+        IsOpen(request.Consistency, token)
+            ? Task.FromResult(Local.Range(request))
+            : RouteAsync(
+                request.Consistency,
+                request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() },
+                static (local, range) => local.Range(range),
+                static (remote, range, end) => remote.RangeAsync(range with { Consistency = Linearizable }, end),
+                static (response, _) => response,
+                token);
+
+    /// <summary>Runs a transaction that only reads.</summary>
+    public Task<CommandResult> TxnAsync(
+        TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken token) => RouteAsync(
+        consistency,
+        (txn, share),
+        static (local, call) => local.Txn(call.txn, call.share),
+        static (remote, call, end) => remote.TxnAsync(call.txn, Linearizable, end),
+        static (response, _) => response,
+        token);
+
+    /// <summary>Makes any other linearizable read, with <paramref name="readHere"/> or as a remote call.</summary>
+    public Task<TResult> CallAsync<TRequest, TResult>(
+        RemoteMethod<TRequest, TResult> method, TRequest request, Func<TResult> readHere, CancellationToken token) =>
+        RouteAsync(
+            Linearizable,
+            (method, request, readHere),
+            static (_, call) => call.readHere(),
+            static (remote, call, end) => remote.Caller.CallAsync(call.method, call.request, end),
+            static (response, _) => response,
+            token);
+
+    /// <inheritdoc cref="IHarmonyDb.ScanPagesAsync"/>
+    public async IAsyncEnumerable<ScanPage> ScanAsync(
+        ScanRequest request, [EnumeratorCancellation] CancellationToken token)
+    {
+        request.ThrowIfOutOfRange();
+        ReadOnlyMemory<byte> start = request.Key;
+        IAsyncEnumerable<ScanPage> pages = BeforeLocalAsync(
+            request.Consistency,
+            (remote, end) => remote.ScanAsync(request with { Consistency = Linearizable }, end),
+            token);
+        await foreach (ScanPage page in pages.ConfigureAwait(false))
+        {
+            yield return page;
+            if (!Continues(page))
+            {
+                yield break;
+            }
+        }
+
+        // This node has applied the revision of the first page, so the next pages need no read index.
+        ScanPage local;
+        do
+        {
+            token.ThrowIfCancellationRequested();
+            yield return local = Local.Page(request, start);
+        }
+        while (Continues(local));
+
+        bool Continues(ScanPage page)
+        {
+            request = request with { Revision = page.Header.Revision };
+            start = page.More ? RangeEnd.JustAfter(page.KeyValues[^1].Key.Span) : start;
+            return page.More;
+        }
+    }
+
+    /// <inheritdoc cref="RoutedQuery.ReadAsync"/>
+    public IAsyncEnumerable<StreamPage> QueryAsync(StreamQuery query, CancellationToken token) =>
+        RoutedQuery.ReadAsync(node, this, query, options, token);
+
+    /// <inheritdoc cref="IHarmonyDb.WatchAsync"/>
+    public IAsyncEnumerable<WatchResponse> WatchAsync(NodeWatches own, WatchRequest request, CancellationToken token)
+    {
+        request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
+        return _mayDivert
+            ? RoutedWatch.RunAsync(node, own, request, options.Timeout, token)
+            : guard?.WatchAsync(request, own, token) ?? own.WatchAsync(request, token);
+    }
+
+    /// <inheritdoc cref="IHarmonyDb.SnapshotAsync"/>
+    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
+        NodeMaintenance own, [EnumeratorCancellation] CancellationToken token)
+    {
+        bool hasBegun = false;
+        IAsyncEnumerable<SnapshotPart> parts = BeforeLocalAsync(
+            MaintenanceTerms with { MayDivert = _mayDivert },
+            static (remote, end) => remote.LinearizableSnapshotAsync(end),
+            canResume: false,
+            token);
+        await foreach (SnapshotPart part in parts.ConfigureAwait(false))
+        {
+            hasBegun = true;
+            yield return part;
+            if (part.RemainingBytes == 0)
+            {
+                yield break;
+            }
+        }
+
+        parts = hasBegun
+            ? throw new RequestTimeoutException("The snapshot of another member was interrupted. Start again.")
+            : own.SnapshotAsync(token);
+        await foreach (SnapshotPart part in parts.ConfigureAwait(false))
+        {
+            yield return part;
+        }
+    }
+
+    /// <summary>Hashes the keyspace. That concerns this store, so it is never diverted.</summary>
+    public async Task<KeyspaceHashResult> HashAsync(NodeMaintenance own, long revision, CancellationToken token)
+    {
+        if (node.Serving.IsReadable && (revision == 0 || revision > node.Files.Keyspace.Revision))
+        {
+            await node.Barrier.WaitAsync(MaintenanceTerms, token).ConfigureAwait(false);
+        }
+
+        return await own.HashKeyspaceAsync(revision, token).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Waits at the barrier, and returns the responses that other members give before the store takes over. Usually
+    /// there are none. The caller leaves at the last response of its call.
+    /// </summary>
+    public IAsyncEnumerable<TResponse> BeforeLocalAsync<TResponse>(
+        ReadConsistency consistency,
+        Func<RemoteReader, CancellationToken, IAsyncEnumerable<TResponse>> remote,
+        CancellationToken token) => BeforeLocalAsync(Terms(consistency), remote, canResume: true, token);
+
+    private async IAsyncEnumerable<TResponse> BeforeLocalAsync<TResponse>(
+        ReadTerms terms,
+        Func<RemoteReader, CancellationToken, IAsyncEnumerable<TResponse>> remote,
+        bool canResume,
+        [EnumeratorCancellation] CancellationToken token)
+    {
+        TimeSpan began = node.Clock();
+        if (await node.Barrier.WaitAsync(terms, token).ConfigureAwait(false) == ReadOutcome.Diverted)
+        {
+            IAsyncEnumerable<TResponse> responses =
+                node.Diversion.CallAsync(Remaining(terms, began), remote, canResume, token);
+            await foreach (TResponse response in responses.ConfigureAwait(false))
+            {
+                yield return response;
+            }
+        }
+    }
+
+    // The caller's code runs once, in readLocal or convert, even if both places are tried.
+    private async Task<TResult> RouteAsync<TCall, TResponse, TResult>(
+        ReadConsistency consistency,
+        TCall call,
+        Func<LocalReader, TCall, TResult> readLocal,
+        Func<RemoteReader, TCall, CancellationToken, Task<TResponse>> readRemote,
+        Func<TResponse, TCall, TResult> convert,
+        CancellationToken token)
+    {
+        TimeSpan began = node.Clock();
+        if (await node.Barrier.WaitAsync(Terms(consistency), token).ConfigureAwait(false) == ReadOutcome.Diverted)
+        {
+            ReadTerms rest = Remaining(Terms(consistency), began);
+            await foreach (TResponse response in DivertAsync(rest, call, readRemote, token).ConfigureAwait(false))
+            {
+                return convert(response, call);
+            }
+        }
+
+        return readLocal(Local, call);
+    }
+
+    // One response; none if the store has caught up first.
+    private IAsyncEnumerable<TResponse> DivertAsync<TCall, TResponse>(
+        ReadTerms terms,
+        TCall call,
+        Func<RemoteReader, TCall, CancellationToken, Task<TResponse>> read,
+        CancellationToken token)
+    {
+        return node.Diversion.CallAsync(terms, OneAsync, canResume: false, token);
+
+        async IAsyncEnumerable<TResponse> OneAsync(RemoteReader remote, [EnumeratorCancellation] CancellationToken end)
+        {
+            yield return await read(remote, call, end).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<long> WaitAndReadAsync<TState>(RangeCall<TState> call)
+    {
+        CancellationToken token = call.CancellationToken;
+        if (await node.Barrier.WaitAsync(Terms(call.Consistency), token).ConfigureAwait(false) != ReadOutcome.Diverted)
+        {
+            return Local.Read(call);
+        }
+
+        var scan = new ScanRequest(call.Key, call.RangeEnd) { Consistency = call.Consistency };
+        return await CopyingReads.ReadAsync(ScanAsync(scan, token), call.State, call.Read, token).ConfigureAwait(false);
+    }
+
+    private ReadTerms Terms(ReadConsistency consistency) => new(consistency, options.Timeout, _mayDivert);
+
+    private ReadTerms Remaining(ReadTerms terms, TimeSpan began) =>
+        terms with { Timeout = TimeSpan.FromTicks(Math.Max(0, (terms.Timeout - (node.Clock() - began)).Ticks)) };
+}

@@ -1,0 +1,124 @@
+using HarmonyDB.Client;
+using HarmonyDB.Replication;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>How a member serves now. Reads, writes, health and errors all follow this value. Pure.</summary>
+/// <remarks><c>DESIGN.md</c> has the table of what each kind of call does in each mode.</remarks>
+/// <param name="Mode">What its store is good for.</param>
+/// <param name="Restore">What an automatic restore still waits for.</param>
+/// <param name="WhyWritesWait">With the remedy; set in <see cref="RestoreWait.Majority"/> only.</param>
+internal sealed record ServingState(
+    ServingMode Mode, RestoreWait Restore = RestoreWait.None, string? WhyWritesWait = null)
+{
+    private static readonly HealthVerdict Receiving = new(
+        HealthLevel.Unhealthy,
+        "This node is catching up with the database. After a restore it also waits until a majority has the data: "
+        + "see the leader's health.");
+
+    /// <summary>The state of a member that has no problem.</summary>
+    public static ServingState Current { get; } = new(ServingMode.Current);
+
+    /// <summary>Whether the store may be read.</summary>
+    public bool IsReadable => Mode is ServingMode.Current or ServingMode.Behind;
+
+    /// <summary>Whether the application reads on other members.</summary>
+    public bool Diverts => Mode is ServingMode.Behind or ServingMode.CatchingUp;
+
+    /// <summary>The state after a change of the store or the replica; this instance if it is the same.</summary>
+    /// <param name="store">The store.</param>
+    /// <param name="view">The replica; null until the data directory is open.</param>
+    /// <param name="restoresIfEmpty">Whether an empty cluster is restored from its archive.</param>
+    public ServingState Next(StoreCondition store, ReplicaView? view, bool restoresIfEmpty)
+    {
+        ServingMode mode = (store, view) switch
+        {
+            (StoreCondition.Corrupt, _) => ServingMode.Corrupt,
+            (_, { IsHeld: true }) => ServingMode.Held,
+            (StoreCondition.Complete, { IsBehind: true }) => ServingMode.Behind,
+            (StoreCondition.Complete, _) => ServingMode.Current,
+            (_, { IsBehind: true }) => ServingMode.CatchingUp,
+
+            // Reads return only once the store can serve them.
+            _ => Diverts ? ServingMode.CatchingUp : ServingMode.Empty,
+        };
+        RestoreWait restore = (store, view) switch
+        {
+            (_, { MissingMajority: not null }) => RestoreWait.Majority,
+            (StoreCondition.Incomplete, _) when restoresIfEmpty => RestoreWait.Data,
+            _ => RestoreWait.None,
+        };
+        return (mode, restore, view?.MissingMajority) == (Mode, Restore, WhyWritesWait)
+            ? this
+            : new ServingState(mode, restore, view?.MissingMajority);
+    }
+
+    /// <summary>The error for a caller that needs the store while it is not readable.</summary>
+    public RequestTimeoutException Refusal() => Mode == ServingMode.Held
+        ? new RequestTimeoutException(
+            "This node has not compared its database with the other nodes' yet, and cannot serve requests before. "
+            + "Retry later or use another node.")
+        : WriteOutcomes.NotServing();
+
+    /// <summary>Adds this state to a node's health.</summary>
+    public Readiness Judge(Readiness readiness, bool knowsLeader) => Restore switch
+    {
+        RestoreWait.Majority => readiness with
+        {
+            IfReadable = new(HealthLevel.Unhealthy, WhyWritesWait),
+            IfNotReadable = new(HealthLevel.Unhealthy, WhyWritesWait),
+        },
+
+        // Without a leader, it may be waiting for nodes that an ordered rollout starts only after it is ready.
+        RestoreWait.Data when knowsLeader => readiness with { IfNotReadable = Receiving },
+        _ => readiness,
+    };
+}
+
+/// <summary>The cases of a <see cref="ServingState"/>.</summary>
+internal enum ServingMode
+{
+    /// <summary>The member stays out of Raft: it has yet to compare its database with others, or is retiring.</summary>
+    Held,
+
+    /// <summary>The store lacks data, and no other member is known to be far ahead.</summary>
+    Empty,
+
+    /// <summary>The store lacks data, and receives it from the leader.</summary>
+    CatchingUp,
+
+    /// <summary>The store is readable, but far behind the committed log.</summary>
+    Behind,
+
+    /// <summary>The store keeps up with the log.</summary>
+    Current,
+
+    /// <summary>The store was found corrupt, or is being replaced. Its results are not used.</summary>
+    Corrupt,
+}
+
+/// <summary>What requests wait for during an automatic restore.</summary>
+internal enum RestoreWait
+{
+    /// <summary>There is no such restore.</summary>
+    None,
+
+    /// <summary>The archive, or this member's copy of the data.</summary>
+    Data,
+
+    /// <summary>A majority's copies. Users' writes stay queued.</summary>
+    Majority,
+}
+
+/// <summary>What is known of a member's store.</summary>
+internal enum StoreCondition
+{
+    /// <summary>It is not open, is new, or lacks what callers saw before a rebuild.</summary>
+    Incomplete,
+
+    /// <summary>It holds a state of the cluster, if perhaps an old one.</summary>
+    Complete,
+
+    /// <summary>It must not be read any more.</summary>
+    Corrupt,
+}
