@@ -52,8 +52,8 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>The turn in which this attempt runs; null for none.</summary>
     public Turn? Turn { get; init; }
 
-    /// <summary>Whether a successful commit leaves that turn open. Its caller must then end it.</summary>
-    public bool KeepsTurn { get; set; }
+    /// <summary>What becomes of that turn if the attempt commits.</summary>
+    public TurnUse TurnUse { get; set; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -7,9 +7,29 @@ namespace HarmonyDB.Collections;
 /// <param name="Started">The timestamp from which its timeout counts.</param>
 /// <param name="ReadsLocally">Whether an attempt may read a member's store without a barrier.</param>
 /// <param name="LossesBeforeTurn">After how many conflicts it waits for a <see cref="Turn"/>.</param>
-/// <param name="Turn">The turn that the transaction before has kept open, for the first attempt; null for none.</param>
-internal readonly record struct AttemptPlan(
-    long Started, bool ReadsLocally, int LossesBeforeTurn = 2, Turn? Turn = null);
+internal readonly record struct AttemptPlan(long Started, bool ReadsLocally, int LossesBeforeTurn = 2);
+
+/// <summary>How one attempt of a transaction has ended.</summary>
+internal enum AttemptOutcome
+{
+    /// <summary>It has thrown, and the caller gets the exception.</summary>
+    Failed,
+
+    /// <summary>Its writes are committed.</summary>
+    Committed,
+
+    /// <summary>It wrote nothing, and its reads were current.</summary>
+    OnlyRead,
+
+    /// <summary>What it read has changed, or another transaction waits for its keys.</summary>
+    Conflict,
+
+    /// <summary>Its snapshot was compacted while the body ran.</summary>
+    Compacted,
+
+    /// <summary>The caller's role may cover the entries, but not their waiting lines.</summary>
+    LinesDenied,
+}
 
 /// <summary>Runs transactions: commits each with its guards, and runs it again after a conflict.</summary>
 internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions options)
@@ -39,6 +59,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     // A shorter timeout could not outlast an abandoned ticket.
     private bool TakesTurns => options.TransactionTimeout > 2 * TurnPatience && !_areLinesDenied;
 
+    public TurnOwner NewTurnOwner() => new(database, TurnPatience);
+
     /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
     public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
         Math.Clamp((options.TransactionTimeout - Stopwatch.GetElapsedTime(started)).Ticks, 0, TimeSpan.TicksPerDay));
@@ -50,84 +72,113 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         RunAsync(body, readsLocally: false, cancellationToken);
 
     public ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, bool readsLocally, CancellationToken token) =>
-        RunAsync(body, new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally), token);
+        RunAsync(body, new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally), NewTurnOwner(), token);
 
     public async ValueTask<T> RunAsync<T>(
-        Func<Transaction, ValueTask<T>> body, AttemptPlan plan, CancellationToken token)
+        Func<Transaction, ValueTask<T>> body, AttemptPlan plan, TurnOwner turns, CancellationToken token)
     {
-        Turn? turn = plan.Turn;
         for (int attempt = 1; ; attempt++)
         {
-            // A turn begins with a write or a watch event, after which the local store is recent enough.
-            bool isLocal = plan.ReadsLocally && (attempt == 1 || turn is not null);
-            ReadConsistency consistency = isLocal ? Optimistic : ReadConsistency.Linearizable;
-            var snapshot = new SnapshotReader(database, consistency);
-            var tx = new Transaction(snapshot, TransactionMode.Guarded)
-            {
-                IsRetry = attempt > 1,
-                MayBeStale = consistency == ReadConsistency.Local,
-                Turn = turn,
-                Time = Time,
-            };
-            bool isInBody = true;
-            bool usesLines = TakesTurns || turn is not null;
+            Transaction tx = Begin(plan, attempt, turns.Current);
+            AttemptOutcome outcome = AttemptOutcome.Failed;
+            T? result;
             try
             {
-                token.ThrowIfCancellationRequested();
-                T result = await body(tx).ConfigureAwait(false);
-                isInBody = false;
-                if (tx.Writes.Count == 0)
-                {
-                    if (await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
-                    {
-                        return result;
-                    }
-                }
-                else if (await TryCommitAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
-                {
-                    turn = tx.KeepsTurn ? null : turn;
-                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(plan.Started));
-                    tx.Committed?.Invoke();
-                    return result;
-                }
-            }
-            catch (CompactedRevisionException) when (TimeLeft(plan.Started) > TimeSpan.Zero)
-            {
-                // The snapshot was compacted while the body ran. The next attempt takes a new one.
-            }
-            catch (AuthException e) when (
-                e.Reason == AuthRefusal.PermissionDenied && !isInBody && usesLines && tx.Lines.Count > 0)
-            {
-                // A role may cover the entries, but not the lines. A denial of anything else recurs without them.
-                _areLinesDenied = true;
-            }
-            catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
-            {
-                if (await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
-                {
-                    throw;
-                }
+                (outcome, result) = await AttemptAsync(tx, body, plan.Started, token).ConfigureAwait(false);
             }
             finally
             {
-                _ = turn?.EndAsync();
+                turns.Settle(outcome, tx.TurnUse);
             }
 
-            // A stale read is no conflict, so it never ends the transaction.
-            TimeSpan left = TimeLeft(plan.Started);
-            if (left == TimeSpan.Zero && !tx.MayBeStale)
+            switch (outcome)
             {
-                throw new TransactionConflictException(attempt, options.TransactionTimeout);
+                case AttemptOutcome.Committed:
+                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(plan.Started));
+                    tx.Committed?.Invoke();
+                    return result!;
+                case AttemptOutcome.OnlyRead:
+                    return result!;
+                case AttemptOutcome.LinesDenied:
+                    // A denial of anything else recurs without them.
+                    _areLinesDenied = true;
+                    break;
             }
 
-            // One that lost in its turn has a rival that takes none. It backs off without holding up the line.
-            bool waitsInLine = TakesTurns && turn is null && attempt >= plan.LossesBeforeTurn && tx.Lines.Count > 0;
-            turn = waitsInLine ? new Turn(database, tx.Lines, TurnPatience) : null;
-            int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
-            await (turn?.WaitAsync(left, token) ?? Task.Delay(Random.Shared.Next(ceiling), token))
-                .ConfigureAwait(false);
-            _ = turn?.RenewAsync();
+            await WaitToRetryAsync(tx, plan, attempt, turns, token).ConfigureAwait(false);
         }
+    }
+
+    private Transaction Begin(AttemptPlan plan, int attempt, Turn? turn)
+    {
+        // A turn begins with a write or a watch event, after which the local store is recent enough.
+        bool isLocal = plan.ReadsLocally && (attempt == 1 || turn is not null);
+        ReadConsistency consistency = isLocal ? Optimistic : ReadConsistency.Linearizable;
+        return new Transaction(new SnapshotReader(database, consistency), TransactionMode.Guarded)
+        {
+            IsRetry = attempt > 1,
+            MayBeStale = consistency == ReadConsistency.Local,
+            Turn = turn,
+            Time = Time,
+        };
+    }
+
+    private async ValueTask<(AttemptOutcome Outcome, T? Result)> AttemptAsync<T>(
+        Transaction tx, Func<Transaction, ValueTask<T>> body, long started, CancellationToken token)
+    {
+        var snapshot = (SnapshotReader)tx.Reader;
+        bool isInBody = true;
+        bool usesLines = TakesTurns || tx.Turn is not null;
+        try
+        {
+            token.ThrowIfCancellationRequested();
+            T result = await body(tx).ConfigureAwait(false);
+            isInBody = false;
+            if (tx.Writes.Count == 0)
+            {
+                bool isCurrent = await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false);
+                return (isCurrent ? AttemptOutcome.OnlyRead : AttemptOutcome.Conflict, result);
+            }
+
+            bool isCommitted = await TryCommitAsync(tx, snapshot.Revision, token).ConfigureAwait(false);
+            return (isCommitted ? AttemptOutcome.Committed : AttemptOutcome.Conflict, result);
+        }
+        catch (CompactedRevisionException) when (TimeLeft(started) > TimeSpan.Zero)
+        {
+            return (AttemptOutcome.Compacted, default);
+        }
+        catch (AuthException e) when (
+            e.Reason == AuthRefusal.PermissionDenied && !isInBody && usesLines && tx.Lines.Count > 0)
+        {
+            return (AttemptOutcome.LinesDenied, default);
+        }
+        catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
+        {
+            // The exception counts only if it follows from current data.
+            if (await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
+            {
+                throw;
+            }
+
+            return (AttemptOutcome.Conflict, default);
+        }
+    }
+
+    private Task WaitToRetryAsync(
+        Transaction lost, AttemptPlan plan, int attempt, TurnOwner turns, CancellationToken token)
+    {
+        // A stale read is no conflict, so it never ends the transaction.
+        TimeSpan left = TimeLeft(plan.Started);
+        if (left == TimeSpan.Zero && !lost.MayBeStale)
+        {
+            throw new TransactionConflictException(attempt, options.TransactionTimeout);
+        }
+
+        // One that lost in its turn has a rival that takes none. It backs off without holding up the line.
+        int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
+        return TakesTurns && lost.Turn is null && attempt >= plan.LossesBeforeTurn && lost.Lines.Count > 0
+            ? turns.TakeAsync(lost.Lines, left, token)
+            : Task.Delay(Random.Shared.Next(ceiling), token);
     }
 
     // A gRPC server rejects a much larger message before it parses it, and with another status.
@@ -181,9 +232,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             // Turns must not push a commit over a limit.
             bool hasRoom = guards.Count + Turn.MaxLines <= CommitRequest.MaxPlainGuards
                 && writes.Length < Transaction.MaxWrites && transaction.Writes.Bytes <= MaxSmallCommitBytes;
-            Turn? ending = hasRoom && !transaction.KeepsTurn ? transaction.Turn : null;
-            if (ending is not null)
+            if (hasRoom && transaction is { Turn: { } ending, TurnUse: not TurnUse.Kept })
             {
+                transaction.TurnUse = TurnUse.EndedByCommit;
                 writes = [.. writes, .. ending.Deletes];
             }
             else if (hasRoom && TakesTurns && transaction.Turn is null)
@@ -193,7 +244,6 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
             bool isCommitted =
                 await CommitRequest.SendAsync(database, guards, writes, cancellationToken).ConfigureAwait(false);
-            ending?.HasEnded = isCommitted;
             outcome = isCommitted ? "committed" : "conflict";
             return isCommitted;
         }

@@ -40,9 +40,6 @@ internal sealed class Turn
     /// <summary>The writes that end the turn.</summary>
     public TxnOperation[] Deletes { get; }
 
-    /// <summary>Whether a commit has made those writes.</summary>
-    public bool HasEnded { get; set; }
-
     // Both are well within the patience of those who wait.
     private TimeSpan MaxSharing => _patience / 4;
 
@@ -100,10 +97,10 @@ internal sealed class Turn
     public bool Covers(long started) => started < _began && Stopwatch.GetElapsedTime(_began) < MaxSharing;
 
     /// <summary>Deletes the tickets unless a commit has. It never throws.</summary>
-    public async Task EndAsync()
+    public async Task EndAsync(bool hasTickets = true)
     {
         _ended.TrySetResult();
-        if (!HasEnded)
+        if (hasTickets)
         {
             await ((Task)_joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await ((Task)SendAsync(Deletes)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -34,7 +34,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
         if (isFirst)
         {
-            _ = CommitAsync(lane, PlanFrom(call.Started));
+            _ = CommitAsync(lane, call.Started, runner.NewTurnOwner());
         }
         else
         {
@@ -43,7 +43,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
         if (!await call.IsServed.Task.WaitAsync(token).ConfigureAwait(false))
         {
-            return await runner.RunAsync(operation, PlanFrom(call.Started), token).ConfigureAwait(false);
+            return await runner.RunAsync(operation, PlanFrom(call.Started), runner.NewTurnOwner(), token)
+                .ConfigureAwait(false);
         }
 
         call.Error?.Throw();
@@ -78,14 +79,14 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         }
     }
 
-    private async Task CommitAsync(Lane lane, AttemptPlan plan)
+    private async Task CommitAsync(Lane lane, long started, TurnOwner turns)
     {
         List<Call> batch = [];
-        Turn? kept = null;
         ExceptionDispatchInfo? failure = null;
         try
         {
-            kept = await runner.RunAsync(tx => AttemptAsync(tx, lane, batch), plan, default).ConfigureAwait(false);
+            await runner.RunAsync(tx => AttemptAsync(tx, lane, batch), PlanFrom(started), turns, default)
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -96,12 +97,12 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         {
             if (lane.Waiting is [var next, ..])
             {
-                _ = Background.RunAsync(() => CommitAsync(lane, PlanFrom(next.Started) with { Turn = kept }));
+                _ = Background.RunAsync(() => CommitAsync(lane, next.Started, turns));
             }
             else
             {
                 _lanes.Remove(lane.Key);
-                _ = kept is null ? null : Background.RunAsync(kept.EndAsync);
+                turns.Release();
             }
         }
 
@@ -118,8 +119,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         }
     }
 
-    // Calls join only before the first read, which must not precede them. Returns the turn that its commit keeps open.
-    private async ValueTask<Turn?> AttemptAsync(Transaction tx, Lane lane, List<Call> batch)
+    // Calls join only before the first read, which must not precede them. Returns how many it has run.
+    private async ValueTask<int> AttemptAsync(Transaction tx, Lane lane, List<Call> batch)
     {
         lock (_lanes)
         {
@@ -141,11 +142,13 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
             batch.RemoveRange(done, batch.Count - done);
 
             // Passing a turn to another process takes a round trip, so the calls that waited for this one all use it.
-            tx.KeepsTurn = tx.Writes.Count > 0 && lane.Waiting is [var next, ..]
-                && tx.Turn?.Covers(next.Started) == true;
+            if (tx.Writes.Count > 0 && lane.Waiting is [var next, ..] && tx.Turn?.Covers(next.Started) == true)
+            {
+                tx.TurnUse = TurnUse.Kept;
+            }
         }
 
-        return tx.KeepsTurn ? tx.Turn : null;
+        return done;
     }
 
     private sealed class Lane(byte[] key, int maxCalls)
