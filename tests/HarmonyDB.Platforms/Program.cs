@@ -1,4 +1,4 @@
-// What tests/platforms.sh runs on a platform that has no .NET SDK: this program is published with its runtime.
+// What platforms.sh runs on a platform that has no .NET SDK: this program is published with its runtime.
 using HarmonyDB.Platforms;
 
 return args switch

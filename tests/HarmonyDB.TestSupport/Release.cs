@@ -1,6 +1,6 @@
 namespace HarmonyDB.Testing;
 
-/// <summary>An earlier release, built from this repository's history by <c>tests/build-release.sh</c>.</summary>
+/// <summary>An earlier release, built from this repository's history by <c>build-release.sh</c>.</summary>
 /// <param name="Name">Its version, such as 0.2.0.</param>
 /// <param name="ClusterVersion">The newest cluster version that it supports.</param>
 public sealed record Release(string Name, int ClusterVersion)
@@ -27,7 +27,7 @@ public sealed record Release(string Name, int ClusterVersion)
             return null;
         }
 
-        string script = Path.Combine(root.Trim(), "tests", "build-release.sh");
+        string script = Path.Combine(root.Trim(), "tests", "scripts", "releases", "build-release.sh");
         if (SystemCommand.TryRun("bash", [script, Name], out string output))
         {
             return output.Split('\n')[0];

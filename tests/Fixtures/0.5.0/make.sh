@@ -2,7 +2,7 @@
 # How files.tar.gz beside this script was made. It must never change: every later release has to open it.
 # Needs faketime.
 #
-#   bash make.sh "$(tests/build-release.sh 0.5.0)"
+#   bash make.sh "$(tests/scripts/releases/build-release.sh 0.5.0)"
 set -euo pipefail
 release=$1
 here=$(cd "$(dirname "$0")" && pwd)

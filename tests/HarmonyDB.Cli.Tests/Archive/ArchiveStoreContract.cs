@@ -96,7 +96,7 @@ public abstract class ArchiveStoreContract : IDisposable
     }
 
     protected static string Server(string variable) => Environment.GetEnvironmentVariable(variable)
-        ?? throw new SkipException("Needs the servers that tests/archive-stores.sh starts.");
+        ?? throw new SkipException("Needs the servers that tests/scripts/delivery/archive-stores.sh starts.");
 
     protected static Task AssertAllFailAsync(IArchiveStore store, string text, bool isTransient = false)
     {

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>Snapshots in etcd's format, written here. tests/clients.sh restores one of a real etcd.</summary>
+/// <summary>Snapshots in etcd's format, written here. clients.sh restores one of a real etcd.</summary>
 public sealed class EtcdSnapshotTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -4,6 +4,7 @@ need node
 for streams in 1 100000; do
   start_node 1 1
   await "the node" is_healthy 1
-  node tests/clients/watches.js "$(url 1)" "${pids[n1]}" 100000 "$streams" || fail "100,000 watches in $streams streams"
+  node tests/scripts/etcd/clients/watches.js "$(url 1)" "${pids[n1]}" 100000 "$streams" ||
+    fail "100,000 watches in $streams streams"
   stop n1
 done

@@ -2,10 +2,10 @@
 # Builds a release from this repository's history, unless that is done already, and prints the directory of the build.
 # The API check and the upgrade run share it. Exit code 77 means that the release is not in this clone's history.
 #
-#   tests/build-release.sh 0.2.0
-#   tests/build-release.sh --list     prints the releases of tests/releases.txt
+#   tests/scripts/releases/build-release.sh 0.2.0
+#   tests/scripts/releases/build-release.sh --list     prints the releases of tests/releases.txt
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
 releases=$(awk '/^[0-9]/ { print $1 }' tests/releases.txt)
 if [ "${1:-}" = --list ]; then
@@ -22,7 +22,7 @@ mkdir -p artifacts/releases
 
 # A second caller waits for the first one's build. Build servers must not inherit the lock.
 if [ -z "${release_is_locked:-}" ] && command -v flock >/dev/null; then
-  release_is_locked=1 exec flock --close "$build.lock" bash tests/build-release.sh "$1"
+  release_is_locked=1 exec flock --close "$build.lock" bash tests/scripts/releases/build-release.sh "$1"
 fi
 
 if [ ! -d "$build" ]; then

@@ -3,9 +3,9 @@
 # and an undone mistake. Then checks that samples/ApiByExample prints the outputs of docs/api.md. DocsTests compares
 # the pages' code with these samples.
 #
-#   dotnet build -c Release && tests/tutorial.sh
+#   dotnet build -c Release && tests/scripts/samples/tutorial.sh
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
 root=$PWD
 built=bin/${CONFIGURATION:-Release}/net10.0

@@ -2,9 +2,9 @@
 # Checks that samples/Quickstart survives the restart of each node: one without its data directory, one gracefully, and
 # the first seed node by a kill. DocsTests checks that it has the README's first snippet.
 #
-#   dotnet build -c Release && tests/quickstart.sh
+#   dotnet build -c Release && tests/scripts/samples/quickstart.sh
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
 program=$PWD/samples/Quickstart/bin/${CONFIGURATION:-Release}/net10.0/Quickstart.dll
 work=$(mktemp -d)

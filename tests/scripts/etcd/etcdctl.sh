@@ -4,7 +4,7 @@
 # Needs etcdctl and a built src/HarmonyDB.Cli (Release). Prints what it ran; exits 1 at the first wrong answer, 77 without etcdctl.
 set -euo pipefail
 all_parts=${1:-}
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 command -v etcdctl >/dev/null || { echo "skipped: etcdctl is not installed"; exit 77; }
 export ETCDCTL_API=3
 harmony=(dotnet src/HarmonyDB.Cli/bin/Release/net10.0/harmony.dll)
@@ -14,12 +14,36 @@ folder=$(mktemp -d)
 client_port=${HARMONY_TEST_CLIENT_PORT:-7790}
 remote_port=${HARMONY_TEST_REMOTE_PORT:-7530}
 
-"${harmony[@]}" playground --dir "$folder" --client-port "$client_port" --remote-port "$remote_port" >"$folder/playground.log" 2>&1 </dev/null &
-playground=$!
+# The answers assume one leader, so the election timeout outlasts the pauses of a busy machine.
+start_node() { # NAME DATA-DIR MEMBERS SETTINGS: starts a node and leaves its process in $node
+  cat >"$folder/$1.conf" <<CONF
+harmony {
+  name = $1
+  data-dir = "$2"
+  log.segment-bytes = 16MiB
+  raft { election-timeout-min = 5s, election-timeout-max = 7s }
+  cluster.members = [ $3 ]
+  $4
+}
+CONF
+  "${harmony[@]}" start --config "$folder/$1.conf" >"$folder/$1.log" 2>&1 </dev/null &
+  node=$!
+}
+
+# Not INT: a shell without job control starts what is in the background with it ignored.
+stop_node() { kill -TERM "$@" 2>/dev/null || true; wait "$@" 2>/dev/null || true; }
+
+members="" nodes=()
+for i in 0 1 2; do
+  members+="{ name = n$((i + 1)), raft-address = \"127.0.0.1:$((remote_port + 10 * i))\", "
+  members+="client-urls = [\"http://127.0.0.1:$((client_port + 10 * i))\"] }, "
+done
+for name in n1 n2 n3; do
+  start_node $name "$folder/$name" "${members%, }" ""
+  nodes+=("$node")
+done
 stop() {
-  # Not INT: a shell without job control starts what is in the background with it ignored.
-  kill -TERM "$playground" 2>/dev/null || true
-  wait "$playground" 2>/dev/null || true
+  stop_node "${nodes[@]}"
   rm -rf "$folder"
 }
 trap stop EXIT
@@ -28,9 +52,9 @@ endpoints=()
 for i in 0 1 2; do endpoints+=("127.0.0.1:$((client_port + 10 * i))"); done
 
 for attempt in $(seq 1 120); do
-  if curl -sf "http://${endpoints[0]}/health" >/dev/null 2>&1 && curl -sf "http://${endpoints[2]}/health" >/dev/null 2>&1; then break; fi
-  kill -0 "$playground" 2>/dev/null || { cat "$folder/playground.log"; exit 1; }
-  [ "$attempt" -lt 120 ] || { echo "no leader within a minute"; cat "$folder/playground.log"; exit 1; }
+  if curl -sf --fail-early "${endpoints[@]/%//health}" >/dev/null 2>&1; then break; fi
+  kill -0 "${nodes[@]}" 2>/dev/null || { cat "$folder"/n?.log; exit 1; }
+  [ "$attempt" -lt 120 ] || { echo "no leader within a minute"; cat "$folder"/n?.log; exit 1; }
   sleep 0.5
 done
 
@@ -219,14 +243,7 @@ expect "Snapshot saved at DIR/saved.snapshot" bash -c "etcdctl --endpoints ${end
 restored_port=$((client_port + 200))
 restored_raft=127.0.0.1:$((remote_port + 200))
 "${harmony[@]}" snapshot restore "$folder/saved.snapshot" --data-dir "$folder/restored" --name r1 --raft-address "$restored_raft" --client-urls "http://127.0.0.1:$restored_port"
-start_node() { # NAME CLIENT-PORT RAFT-ADDRESS DATA-DIR MEMBERS SETTINGS: starts a node and leaves its process in $node
-  printf 'harmony { name = %s, data-dir = "%s", log.segment-bytes = 16MiB, raft { election-timeout-min = 500ms, election-timeout-max = 1s }, %s\n  cluster.members = [ %s ] }\n' \
-    "$1" "$4" "$6" "$5" >"$folder/$1.conf"
-  "${harmony[@]}" start --config "$folder/$1.conf" >"$folder/$1.log" 2>&1 </dev/null &
-  node=$!
-}
-stop_node() { kill -TERM "$1" 2>/dev/null || true; wait "$1" 2>/dev/null || true; }
-start_node r1 "$restored_port" "$restored_raft" "$folder/restored" \
+start_node r1 "$folder/restored" \
   "{ name = r1, raft-address = \"$restored_raft\", client-urls = [\"http://127.0.0.1:$restored_port\"] }" ""
 restored=$node
 trap 'stop_node "$restored"; stop' EXIT
@@ -262,9 +279,7 @@ grep -o 'Member *[0-9a-f]* added to cluster' <<<"$added"
 fourth=$(grep -o 'Member *[0-9a-f]* added' <<<"$added" | awk '{print $2}')
 "${ctl[@]}" member update "$fourth" --peer-urls "http://$fourth_raft" | grep -o 'updated in cluster'
 expect 'etcdserver: can only promote a learner member which is in sync with leader' refused etcdctl --endpoints "$all" member promote "$fourth"
-members=""
-for i in 0 1 2; do members+="{ name = n$((i + 1)), raft-address = \"127.0.0.1:$((remote_port + 10 * i))\" }, "; done
-start_node n4 "$fourth_port" "$fourth_raft" "$folder/n4" \
+start_node n4 "$folder/n4" \
   "$members { name = n4, raft-address = \"$fourth_raft\", client-urls = [\"http://127.0.0.1:$fourth_port\"] }" "cluster.join = on"
 fourth_node=$node
 trap 'stop_node "$fourth_node"; stop' EXIT

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Programs that were written for etcd, against three nodes on loopback with authentication on.
 #
-#   bash tests/clients.sh [SCENARIO...]
+#   bash tests/scripts/etcd/clients.sh [SCENARIO...]
 #
 #   libraries    (default) a real etcd's snapshot, then etcdctl, python3-etcd3, python3-etcd3gw and npm's etcd3
 #   kubernetes   a running kube-apiserver is moved from etcd by snapshot, then the leader is killed
@@ -11,10 +11,10 @@
 # Needs a Release build of src/HarmonyDB.Cli, curl, and the programs of the scenario on PATH (npm's etcd3 on NODE_PATH).
 # Exits with 1 at the first wrong result, and with 77 if a program is missing.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
 if [ $# -gt 1 ]; then
-  for scenario; do bash tests/clients.sh "$scenario"; done
+  for scenario; do bash tests/scripts/etcd/clients.sh "$scenario"; done
   exit
 fi
 
@@ -24,6 +24,6 @@ case $scenario in
   *) echo "unknown scenario: $scenario" >&2 && exit 2 ;;
 esac
 
-source tests/clients/cluster.sh
-source "tests/clients/$scenario.sh"
+source tests/scripts/etcd/clients/cluster.sh
+source "tests/scripts/etcd/clients/$scenario.sh"
 say "$scenario: passed"

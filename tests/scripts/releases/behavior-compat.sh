@@ -2,15 +2,15 @@
 # Fails if a program of tests/HarmonyDB.Compatibility observes something else today than in an earlier release, unless
 # its corrections.txt lists that. Exit code 77 means that a release is not in this clone's history.
 #
-#   dotnet build -c Release && tests/behavior-compat.sh
-#   tests/behavior-compat.sh compile     only compiles the programs against the releases
+#   dotnet build -c Release && tests/scripts/releases/behavior-compat.sh
+#   tests/scripts/releases/behavior-compat.sh compile     only compiles the programs against the releases
 #
 # CONFIGURATION=Debug checks a Debug build instead, and RELEASES="0.2.0 0.3.0" only those releases.
 set -euo pipefail
 shopt -s nullglob
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
-all=$(bash tests/build-release.sh --list | xargs)
+all=$(bash tests/scripts/releases/build-release.sh --list | xargs)
 read -ra releases <<<"${RELEASES:-$all}"
 name=HarmonyDB.Compatibility
 project=tests/$name
@@ -24,8 +24,8 @@ framework() { dotnet --list-runtimes | sed -nE "s/^$1 (10\.[^ ]+) \[(.*)\]$/\2\/
 # compile RELEASE SOURCE...: unless that is done already. The compiler alone needs no restore, and takes seconds.
 compile() {
   local build=$builds/$1 released stamp library file libraries
-  released=$(bash tests/build-release.sh "$1")
-  stamp=$({ echo "$released $sdk" && cat tests/behavior-compat.sh "${@:2}"; } | cksum)
+  released=$(bash tests/scripts/releases/build-release.sh "$1")
+  stamp=$({ echo "$released $sdk" && cat tests/scripts/releases/behavior-compat.sh "${@:2}"; } | cksum)
   [ "$stamp" != "$(cat "$build/stamp" 2>/dev/null)" ] || return 0
 
   rm -rf "$build"
@@ -47,14 +47,14 @@ compile() {
 }
 
 if [ "${1:-}" != compile ]; then
-  bash tests/behavior-compat.sh compile
+  bash tests/scripts/releases/behavior-compat.sh compile
   exec dotnet "$today/$name.dll" compare "$project/corrections.txt" "${releases[@]/#/$builds/}"
 fi
 
 # A second caller waits for the first one. Build servers must not inherit the lock.
 if [ -z "${table_is_locked:-}" ] && command -v flock >/dev/null; then
   mkdir -p "$builds"
-  table_is_locked=1 exec flock --close "$builds/lock" bash tests/behavior-compat.sh compile
+  table_is_locked=1 exec flock --close "$builds/lock" bash tests/scripts/releases/behavior-compat.sh compile
 fi
 
 sdk=$(dotnet --list-sdks | sed -nE "s/^($(dotnet --version)) \[(.*)\]$/\2\/\1/p")

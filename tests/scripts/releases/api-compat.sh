@@ -2,18 +2,18 @@
 # Fails if a public type or member of an earlier release is gone or changed, or if a public interface or class has
 # gained an abstract member. Other additions pass. Exit code 77 means that a release is not in this clone's history.
 #
-#   dotnet build -c Release && tests/api-compat.sh
+#   dotnet build -c Release && tests/scripts/releases/api-compat.sh
 #
 # CONFIGURATION=Debug checks a Debug build instead, and RELEASES="0.2.0 0.3.0" only those releases.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
 output=bin/${CONFIGURATION:-Release}/net10.0
 frameworks=$(dotnet --list-runtimes | sed -nE 's/^(Microsoft\.[A-Za-z.]+) (10\.[^ ]+) \[(.*)\]$/\3\/\2/p' | paste -sd,)
 dotnet tool restore >/dev/null
 
-for release in ${RELEASES:-$(bash tests/build-release.sh --list)}; do
-  released=$(bash tests/build-release.sh "$release")
+for release in ${RELEASES:-$(bash tests/scripts/releases/build-release.sh --list)}; do
+  released=$(bash tests/scripts/releases/build-release.sh "$release")
   commit=$(awk -v release="$release" '$1 == release { print $2 }' tests/releases.txt)
   libraries=$(git grep --files-without-match '<OutputType>Exe' "$commit" -- 'src/*.csproj' | cut -d/ -f2)
   assemblies=()

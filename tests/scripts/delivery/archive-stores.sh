@@ -2,8 +2,8 @@
 # Runs the tests of the archive's stores against SeaweedFS and Azurite, in a network namespace that has only loopback.
 # Exit code 77 means that a server is not installed, or that this user cannot create the namespace.
 #
-#   tests/archive-stores.sh install DIR     with micromamba and npm
-#   dotnet build -c Release && tests/archive-stores.sh [DIR]
+#   tests/scripts/delivery/archive-stores.sh install DIR     with micromamba and npm
+#   dotnet build -c Release && tests/scripts/delivery/archive-stores.sh [DIR]
 set -euo pipefail
 
 skip() {
@@ -25,7 +25,7 @@ if [ $$ -ne 1 ] || [ "${1:-}" != isolated ]; then
   exec "${isolate[@]}" env -i PATH="$PATH" ${DOTNET_ROOT:+"DOTNET_ROOT=$DOTNET_ROOT"} bash "$0" isolated
 fi
 
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 ip link set lo up
 work=$(mktemp -d)
 trap 'kill -9 $(jobs -p) 2>/dev/null || true; wait 2>/dev/null; rm -rf "$work"' EXIT

@@ -7,13 +7,13 @@ node -e 'require.resolve("etcd3")' 2>/dev/null || missing "npm's etcd3"
 
 use_tls # python-etcd3 sends its token only over TLS
 start_etcd
-"$python" tests/clients/history.py fill "$(url 1)"
+"$python" tests/scripts/etcd/clients/history.py fill "$(url 1)"
 enable_auth app /app/
-"$python" tests/clients/history.py dump "$(url 1)" >"$work/etcd.dump"
+"$python" tests/scripts/etcd/clients/history.py dump "$(url 1)" >"$work/etcd.dump"
 move_from_etcd
 grow_cluster
 for i in 1 2 3; do
-  "$python" tests/clients/history.py dump "$(url "$i")" >"$work/n$i.dump"
+  "$python" tests/scripts/etcd/clients/history.py dump "$(url "$i")" >"$work/n$i.dump"
   diff "$work/etcd.dump" "$work/n$i.dump" >"$work/diff.log" || fail "node $i does not serve what etcd served"
 done
 say "$(etcd --version 2>/dev/null | head -n 1): each node serves the same $(wc -l <"$work/etcd.dump") keys, events, leases and users"
@@ -29,9 +29,9 @@ expect_error "user name is empty" etcdctl --endpoints "$(url 3)" get /app/ctl
 expect_error "authentication failed" etcdctl --endpoints "$(url 3)" --user app:wrong get /app/ctl
 say "etcdctl"
 
-timeout 120 "$python" tests/clients/python_etcd3.py "${ports[@]:0:3}" || fail python3-etcd3
+timeout 120 "$python" tests/scripts/etcd/clients/python_etcd3.py "${ports[@]:0:3}" || fail python3-etcd3
 say "python3-etcd3"
-timeout 120 "$python" tests/clients/python_etcd3gw.py "${ports[@]:0:3}" || fail python3-etcd3gw
+timeout 120 "$python" tests/scripts/etcd/clients/python_etcd3gw.py "${ports[@]:0:3}" || fail python3-etcd3gw
 say "python3-etcd3gw"
-timeout 120 node tests/clients/npm-etcd3.js "${ports[@]:0:3}" || fail "npm's etcd3"
+timeout 120 node tests/scripts/etcd/clients/npm-etcd3.js "${ports[@]:0:3}" || fail "npm's etcd3"
 say "npm's etcd3"

@@ -7,7 +7,7 @@
 #
 # NO_PUBLISH=1 uses what an earlier run has published in artifacts/platforms.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 out=$PWD/artifacts/platforms
 work=$(mktemp -d)
 declare -A pids=()
@@ -180,10 +180,10 @@ case ${1:-} in
     publish tests/HarmonyDB.Platforms win-x64
     say "published"
 
-    bash tests/platforms.sh windows-once || {
+    bash tests/scripts/delivery/platforms.sh windows-once || {
       [ $? -eq $wine_crash_status ] || exit 1
       echo "Wine has crashed, so the run is repeated once."
-      bash tests/platforms.sh windows-once
+      bash tests/scripts/delivery/platforms.sh windows-once
     }
     ;;
   windows-once) windows ;;

@@ -3,9 +3,9 @@
 # the checkout against the packages. Then packs and installs the tool harmony. It uses no package source but the
 # packages that the build has restored.
 #
-#   dotnet build -c Release && tests/packages.sh
+#   dotnet build -c Release && tests/scripts/delivery/packages.sh
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -1,4 +1,4 @@
-# What the scenarios of tests/clients.sh share: processes, ports, a real etcd, and a cluster of three nodes.
+# What the scenarios of clients.sh share: processes, ports, a real etcd, and a cluster of three nodes.
 
 export ETCDCTL_API=3 PYTHONDONTWRITEBYTECODE=1 no_proxy=127.0.0.1
 harmony=(dotnet "$PWD/src/HarmonyDB.Cli/bin/Release/net10.0/harmony.dll")

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Branch coverage of HarmonyDB.Raft by its own tests. Lists the lines with branches that nothing took.
 #
-#   tests/coverage.sh            prints, and fails below 95 %
+#   tests/HarmonyDB.Raft.Tests/coverage.sh            prints, and fails below 95 %
 #
 # Measured on a Debug build: an optimizing compiler merges branches.
 set -euo pipefail
 
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 dotnet=${DOTNET:-dotnet}
 minimum=95
 work=$(mktemp -d)
