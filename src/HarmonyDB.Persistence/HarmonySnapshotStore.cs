@@ -11,6 +11,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
 {
     private readonly PluginStore _store;
     private readonly CurrentCaller _caller = new(Context.System);
+    private readonly SnapshotBacklog _backlog = new();
     private SnapshotMetadata? _failedSave;
 
     /// <summary>Creates the snapshot store.</summary>
@@ -49,14 +50,26 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     protected override async Task SaveAsync(
         SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
-        // Before the first await: the state may be mutable.
-        StreamSnapshot stored = _store.Serializer.ToSnapshot(metadata, snapshot);
-        await _store.ChangeAsync(
-            "save_snapshot",
-            metadata.PersistenceId,
-            RecoveredWriter.Of(_caller.Find()),
-            streams => streams.SaveSnapshotAsync(metadata.PersistenceId, stored, cancellationToken),
-            cancellationToken).ConfigureAwait(false);
+        Task<(StreamSnapshot Snapshot, IDisposable Permit)> serialized = _backlog.AddAsync(() =>
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return _store.Serializer.ToSnapshot(metadata, snapshot);
+        });
+        string id = metadata.PersistenceId;
+        try
+        {
+            await _store.ChangeAsync(
+                "save_snapshot",
+                id,
+                RecoveredWriter.Of(_caller.Find()),
+                streams => streams.SaveSnapshotAsync(id, serialized.Result.Snapshot, cancellationToken),
+                cancellationToken,
+                serialized).ConfigureAwait(false);
+        }
+        finally
+        {
+            (await serialized.ConfigureAwait(false)).Permit.Dispose();
+        }
     }
 
     /// <inheritdoc/>

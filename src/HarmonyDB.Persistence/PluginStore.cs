@@ -8,11 +8,13 @@ using HarmonyDB.Hosting;
 namespace HarmonyDB.Persistence;
 
 /// <summary>A plugin's way to its streams: orders, queues, repeats and measures the calls. Thread-safe.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "Neither field creates a wait handle or a timer.")]
+[SuppressMessage("Design", "CA1001", Justification = "The token source creates no wait handle or timer.")]
 internal sealed class PluginStore
 {
-    // Well below harmony.limits.max-pending-requests, which the application's own requests share.
-    private const int MaxCallsInFlight = 4096;
+    // The application's own requests queue behind these. It allows 4,096 small calls, or 8 large ones.
+    private const int MaxBytesInFlight = 8 << 20;
+    private const int MinCallBytes = 2 << 10;
+    private const int MaxCallBytes = 1 << 20;
 
     // About 3 s, which is longer than an election. A stop takes as much longer on a node that has no quorum.
     private const int MaxFailedProbesAtShutdown = 2;
@@ -24,7 +26,7 @@ internal sealed class PluginStore
     private readonly CallDeadline _deadline;
     private readonly WriteGate _gate;
     private readonly CallOrder _order = new();
-    private readonly SemaphoreSlim _inFlight = new(MaxCallsInFlight);
+    private readonly ByteSemaphore _inFlight = new(MaxBytesInFlight);
 
     // Cancelled while the node shuts down without a quorum.
     private volatile CancellationTokenSource _abandoned = new();
@@ -71,9 +73,15 @@ internal sealed class PluginStore
     /// Makes a call after all earlier ones for its persistence id, and repeats it while the database is unavailable or
     /// overloaded, also if its outcome is unknown.
     /// </summary>
+    public Task<T> CallAsync<T>(
+        string operation, string persistenceId, Func<IFencedStreams, Task<T>> call, CancellationToken token) =>
+        CallAsync(operation, persistenceId, default, call, token);
+
+    /// <summary>The same, for a call that writes data.</summary>
     public async Task<T> CallAsync<T>(
         string operation,
         string persistenceId,
+        CallData data,
         Func<IFencedStreams, Task<T>> call,
         CancellationToken cancellationToken)
     {
@@ -84,8 +92,9 @@ internal sealed class PluginStore
             long started = _deadline.Start();
             using CallOrder.Turn turn = _order.Enter(persistenceId);
             await turn.Earlier.ConfigureAwait(false);
-            await _inFlight.WaitAsync(cancellationToken).ConfigureAwait(false);
-            try
+            await (data.Serialized ?? Task.CompletedTask).ConfigureAwait(false);
+            long bytes = Math.Clamp(data.Bytes, MinCallBytes, MaxCallBytes);
+            using (await _inFlight.AcquireAsync(bytes, cancellationToken).ConfigureAwait(false))
             {
                 IFencedStreams streams = Streams;
                 if (_settings.HasDefaultTimeout && !_deadline.HasTime(started))
@@ -116,10 +125,6 @@ internal sealed class PluginStore
                     }
                 }
             }
-            finally
-            {
-                _inFlight.Release();
-            }
         }
         catch (Exception e)
         {
@@ -132,18 +137,10 @@ internal sealed class PluginStore
         }
     }
 
-    /// <inheritdoc cref="CallAsync{T}"/>
+    /// <summary>The same, for a call without a result.</summary>
     public Task CallAsync(
         string operation, string persistenceId, Func<IEventStreams, Task> call, CancellationToken cancellationToken) =>
-        CallAsync(
-            operation,
-            persistenceId,
-            async streams =>
-            {
-                await call(streams).ConfigureAwait(false);
-                return true;
-            },
-            cancellationToken);
+        ChangeAsync(operation, persistenceId, writer: null, call, cancellationToken);
 
     /// <summary>Makes a call that saves a snapshot or deletes, unless a restore has lost its writer's events.</summary>
     public Task ChangeAsync(
@@ -151,11 +148,18 @@ internal sealed class PluginStore
         string persistenceId,
         RecoveredWriter? writer,
         Func<IEventStreams, Task> call,
-        CancellationToken cancellationToken) =>
+        CancellationToken cancellationToken,
+        Task? serialized = null) =>
         CallAsync(
             operation,
             persistenceId,
-            streams => writer?.ChangeAsync(this, persistenceId, call, cancellationToken) ?? call(streams),
+            new CallData(Serialized: serialized),
+            async streams =>
+            {
+                await (writer?.ChangeAsync(this, persistenceId, call, cancellationToken) ?? call(streams))
+                    .ConfigureAwait(false);
+                return true;
+            },
             cancellationToken);
 
     /// <summary>
@@ -253,3 +257,8 @@ internal sealed class PluginStore
         return Task.Delay(pause, cancellationToken);
     }
 }
+
+/// <summary>What a plugin's call writes.</summary>
+/// <param name="Bytes">The size of its events.</param>
+/// <param name="Serialized">Completes when its snapshot has passed the <see cref="SnapshotBacklog"/>.</param>
+internal readonly record struct CallData(long Bytes = 0, Task? Serialized = null);

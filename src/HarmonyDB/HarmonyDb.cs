@@ -124,7 +124,8 @@ public sealed class HarmonyDb
             IAsyncEnumerable<StreamPage> pages = _reads.QueryAsync(query, cancellationToken);
             return _guard?.Guard(pages) ?? pages;
         },
-        _options.IsApplication ? _endless : null);
+        _options.IsApplication ? _endless : null,
+        _writes.BeginUploadAsync);
 
     /// <summary>The node of an ActorSystem; the first call starts it.</summary>
     /// <remarks>

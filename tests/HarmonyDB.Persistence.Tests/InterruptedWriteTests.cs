@@ -101,6 +101,40 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
         await Poll.UntilAsync("the chunks are gone", async () => await plugins.Streams.StatisticsAsync() == before);
     }
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(8)]
+    public async Task Upload_WithARejectedPart_SendsOnlyThatAgain(int rejected)
+    {
+        int steps = 0;
+        PluginStore store = Store(
+            _plugins,
+            write => Interlocked.Increment(ref steps) == rejected ? throw new TooManyRequestsException("") : write());
+
+        await store.Streams.SaveSnapshotAsync("a", new(1, 0, new byte[2 << 20]));
+
+        Assert.Equal(9, steps);
+        Assert.Equal(2 << 20, (await store.Streams.LoadSnapshotAsync("a", new()))?.Data.Length);
+    }
+
+    [Fact]
+    public async Task Uploads_AboveTheNodesLimit_WaitInsteadOfBeingRejected()
+    {
+        await using var own = new TestNodes();
+        var plugins = new Plugins(await own.StartLocalAsync("limits.max-pending-bytes = 20MiB"), "harmony");
+        int steps = 0;
+        PluginStore store = Store(plugins, write =>
+        {
+            Interlocked.Increment(ref steps);
+            return write();
+        });
+        var snapshot = new StreamSnapshot(1, 0, new byte[1 << 20]);
+
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(i => store.Streams.SaveSnapshotAsync($"a{i}", snapshot)));
+
+        Assert.Equal(60 * 4, steps);
+    }
+
     private static PluginStore Store(
         Plugins plugins, Func<Func<Task<StreamResult>>, Task<StreamResult>> intercept, TimeSpan? timeout = null)
     {

@@ -1,3 +1,4 @@
+using HarmonyDB.Requests;
 using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Grpc;
 using Microsoft.AspNetCore.Http;
@@ -169,6 +170,7 @@ internal sealed partial class RpcInvoker
 
         var deadline = CancellationTokenSource.CreateLinkedTokenSource(call.Http.RequestAborted);
         deadline.CancelAfter(timeout);
+        ClientDeadline.Begin(timeout);
         return deadline;
     }
 

@@ -132,7 +132,6 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     private void OnRequest<TRequest>(Action<TRequest, object> submit)
         where TRequest : ClientRequest => On<TRequest>(request =>
         {
-            request.Call?.Uncount();
             submit(request, Sender);
             Gather();
         });
@@ -181,7 +180,6 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     {
         while (_host.HeldReads.TryRelease() is { } call)
         {
-            call.Uncount();
             _broker.Submit((SubmitRead)call.Request, call);
         }
     }

@@ -214,7 +214,13 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
 
     /// <inheritdoc/>
     public IEventStreams Streams(string journal = "") => new EventStreams(
-        new(node.Settings.Limits.RequestBytesMaximum, _writes.WriteAsync, _reader.ReadAsync, EndlessCalls), journal);
+        new StreamTransport(
+            node.Settings.Limits.RequestBytesMaximum,
+            _writes.WriteAsync,
+            _reader.ReadAsync,
+            EndlessCalls,
+            _writes.BeginUploadAsync),
+        journal);
 
     Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
         _writes.MarkAsync(mark, cancellationToken);

@@ -10,28 +10,28 @@ namespace HarmonyDB.Requests;
 /// <param name="maxBytes">The most bytes of commands. A single command always fits.</param>
 internal sealed class AdmissionLimit(int maxRequests, long maxBytes = long.MaxValue)
 {
+    // Large writes leave one part in this many to the small ones, and to the batches of other nodes.
+    private const int ReserveShare = 16;
+
+    private readonly string _tooMany =
+        $"{maxRequests} requests are waiting on this node already (harmony.limits.max-pending-requests).";
+
     private int _requests;
     private long _bytes;
+
+    /// <summary>Why a request would be rejected now; null if it fits.</summary>
+    public TooManyRequestsException? Check(long bytes) =>
+        Rejection(Volatile.Read(ref _requests), Volatile.Read(ref _bytes), bytes);
 
     /// <summary>Counts a request.</summary>
     /// <exception cref="TooManyRequestsException">The queue is full; the request is not counted.</exception>
     public void Enter(long bytes = 0)
     {
-        int requests = Interlocked.Increment(ref _requests);
-        long held = Interlocked.Add(ref _bytes, bytes);
-        if (requests > maxRequests)
+        int requests = Interlocked.Increment(ref _requests) - 1;
+        if (Rejection(requests, Interlocked.Add(ref _bytes, bytes) - bytes, bytes) is { } rejection)
         {
             Leave(bytes);
-            throw new TooManyRequestsException(
-                $"{maxRequests} requests are waiting on this node already (harmony.limits.max-pending-requests).");
-        }
-
-        if (bytes > 0 && held > maxBytes && held > bytes)
-        {
-            Leave(bytes);
-            throw new TooManyRequestsException(
-                $"{held - bytes} bytes of requests are waiting on this node already "
-                + "(harmony.limits.max-pending-bytes).");
+            throw rejection;
         }
     }
 
@@ -44,4 +44,17 @@ internal sealed class AdmissionLimit(int maxRequests, long maxBytes = long.MaxVa
 
     /// <summary>Replaces the counts. No other thread may enter or leave meanwhile.</summary>
     public void Reset(int requests, long bytes) => (_requests, _bytes) = (requests, bytes);
+
+    private TooManyRequestsException? Rejection(int requests, long held, long bytes)
+    {
+        if (requests >= maxRequests)
+        {
+            return new(_tooMany);
+        }
+
+        long room = maxBytes - held - (bytes >= WriteLanes.LargeBytes ? maxBytes / ReserveShare : 0);
+        return bytes > 0 && held > 0 && bytes > room
+            ? new($"{held} bytes of requests are waiting on this node already (harmony.limits.max-pending-bytes).")
+            : null;
+    }
 }

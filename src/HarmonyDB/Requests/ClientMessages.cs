@@ -8,11 +8,7 @@ namespace HarmonyDB.Requests;
 /// <summary>A request to <c>ClientActor</c>.</summary>
 /// <param name="Timeout">How long it may take from its arrival.</param>
 /// <param name="Bytes">The size of its command; 0 for a read.</param>
-internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : ILocalMessage
-{
-    /// <summary>Its place in the gateway's bound on the mailbox; null if it comes from an actor of the node.</summary>
-    public WaitingCall? Call { get; set; }
-}
+internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : ILocalMessage;
 
 /// <summary>Commit and apply a command. The response is a <see cref="CommandResponse"/>.</summary>
 internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
@@ -20,6 +16,22 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
 {
     /// <inheritdoc cref="RequestOptions.UsesSession"/>
     public bool UsesSession { get; init; }
+
+    /// <summary>Whether a network client sent it. Such concurrent calls have no order.</summary>
+    public bool IsFromNetwork { get; init; }
+
+    /// <summary>How long that client still waits, if it has said so.</summary>
+    public TimeSpan? ClientTimeout { get; init; }
+
+    /// <summary>How long load may hold it back. A second, or half of a short timeout, is left for its commit.</summary>
+    public TimeSpan MaxWait
+    {
+        get
+        {
+            long ticks = Math.Min(Timeout.Ticks, ClientTimeout?.Ticks ?? long.MaxValue);
+            return TimeSpan.FromTicks(ticks - Math.Min(ticks / 2, TimeSpan.TicksPerSecond));
+        }
+    }
 
     /// <summary>The span of the request, if it is recorded.</summary>
     public Activity? Activity { get; init; }

@@ -41,8 +41,9 @@ internal sealed class DatabaseWrites
     public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _gateway.WriteAsync(
-            new Command { Put = request.ToCommand() }, _options, _toPutResult, cancellationToken);
+        return _gateway.CheckRoom((long)request.Key.Length + request.Value.Length) is { } rejection
+            ? Task.FromException<PutResult>(rejection)
+            : _gateway.WriteAsync(new Command { Put = request.ToCommand() }, _options, _toPutResult, cancellationToken);
     }
 
     /// <inheritdoc cref="IHarmonyDb.DeleteRangeAsync"/>
@@ -141,6 +142,21 @@ internal sealed class DatabaseWrites
     public Task<StreamResult> WriteAsync(StreamCommand command, CancellationToken cancellationToken) =>
         _gateway.WriteAsync(
             new Command { Stream = command }, _options, static result => result.Stream, cancellationToken);
+
+    /// <summary>Waits until an upload may begin, for a number of request timeouts.</summary>
+    public async Task<IDisposable> BeginUploadAsync(int bytes, int timeouts, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(TimeSpan.FromDays(Math.Min(1, _options.Timeout.TotalDays * timeouts)));
+        try
+        {
+            return await _gateway.Uploads.AcquireAsync(bytes, limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw WriteOutcomes.NotStarted();
+        }
+    }
 
     /// <summary>Commits a mark of the archive.</summary>
     public Task<ArchiveRecord> MarkAsync(MarkCommand mark, CancellationToken cancellationToken) => _gateway.WriteAsync(

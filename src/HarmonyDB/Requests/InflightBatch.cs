@@ -31,11 +31,17 @@ internal sealed record InflightBatch(
     /// <summary>How many of its bytes count.</summary>
     public long CountedBytes { get; set; } = Bytes;
 
+    /// <summary>What it takes of the <see cref="WriteWindow"/>.</summary>
+    public WriteLoad Load { get; set; }
+
+    /// <summary>Whether that was empty and small when it was sent.</summary>
+    public bool IsUnloaded { get; init; }
+
     /// <summary>The batch that the leader must have accepted first; 0 for none.</summary>
     public ulong After { get; init; }
 
-    /// <summary>When its retryable commands are resent if there is no response.</summary>
-    public TimeSpan RepeatAt { get; set; } = TimeSpan.MaxValue;
+    /// <summary>After how long a silence its retryable commands are resent; null for never.</summary>
+    public TimeSpan? RepeatAfter { get; set; }
 
     /// <summary>Whether they were resent, and so no longer belong to this batch.</summary>
     public bool IsRepeated { get; set; }

@@ -24,6 +24,12 @@ internal sealed record PendingCommand(Command Command, int CommandBytes, object?
     /// <summary>Whether it is a session request, which is retried until its deadline and applied once.</summary>
     public bool UsesSession { get; init; }
 
+    /// <summary>The queue that it waits in.</summary>
+    public WriteLane Lane { get; init; }
+
+    /// <summary>If load holds it back until this time, it fails without being sent.</summary>
+    public TimeSpan StartBy { get; init; } = Deadline;
+
     /// <summary>When it arrived, on the monotonic clock.</summary>
     public TimeSpan ArrivedAt { get; init; }
 

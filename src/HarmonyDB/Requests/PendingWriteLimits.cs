@@ -9,10 +9,12 @@ namespace HarmonyDB.Requests;
 /// <param name="RepeatAfter">
 /// How long another node may be silent before session requests are resent. It doubles with each retry.
 /// </param>
+/// <param name="MaxWindowSize">The largest size of the <see cref="WriteWindow"/>.</param>
 internal sealed record PendingWriteLimits(
     int RequestsMaximum,
     long BytesMaximum,
     int BatchCommandsMaximum,
     int BatchBytesMaximum,
     int AnswerBytesMaximum,
-    TimeSpan RepeatAfter);
+    TimeSpan RepeatAfter,
+    long MaxWindowSize = WriteWindow.MinSize);

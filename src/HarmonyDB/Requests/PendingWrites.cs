@@ -17,52 +17,59 @@ internal sealed class PendingWrites
     private readonly PendingWriteLimits _limits;
     private readonly Action<object, object> _reply;
     private readonly ClientSession _session = new();
-    private readonly LinkedList<PendingCommand> _waiting = new();
-    private readonly LinkedList<PendingCommand> _waitingForSession = new();
+    private readonly WriteQueue[] _lanes = [.. Enum.GetValues<WriteLane>().Select(_ => new WriteQueue())];
+    private readonly List<WriteQueue> _openLanes = [];
+    private readonly WriteQueue _waitingForSession = new();
+    private readonly WriteWindow _window;
     private readonly Dictionary<ulong, InflightBatch> _inflight = [];
     private readonly ProposalOrder _order = new();
-    private LinkedListNode<PendingCommand>? _lastPlaced;
     private long _arrivals;
     private int _inflightCommands;
     private long _inflightBytes;
-    private long _waitingBytes;
     private ulong _lastBatchId;
     private TimeSpan _lastBatchAt;
+    private (ulong BatchId, TimeSpan At) _lastApplied;
+    private TimeSpan _roundTrip = TimeSpan.MaxValue;
 
     /// <summary>Creates an empty set.</summary>
     public PendingWrites(PendingWriteLimits limits, Action<object, object> reply)
     {
         _limits = limits;
         _reply = reply;
+        _window = new WriteWindow(limits.MaxWindowSize);
     }
 
     /// <summary>Called for each command of a client that fails.</summary>
     public Action<PendingCommand>? Failed { get; init; }
 
     /// <summary>Whether no write is waiting or in flight.</summary>
-    public bool IsEmpty => _waiting.Count == 0 && _inflight.Count == 0 && _waitingForSession.Count == 0;
+    public bool IsEmpty => !AnyWaiting && _inflight.Count == 0 && _waitingForSession.Count == 0;
 
     /// <summary>Whether a command waits for a leader.</summary>
-    public bool AnyWaiting => _waiting.Count > 0;
-
-    /// <summary>How long the last applied batch was in flight.</summary>
-    public TimeSpan RoundTrip { get; set; } = TimeSpan.MaxValue;
+    public bool AnyWaiting => WaitingCount > 0;
 
     /// <summary>Whether users' writes stay queued, while the commands that keep the cluster running pass.</summary>
     public bool HoldsUserWrites { get; set; }
 
-    private long HeldBytes => _waitingBytes + _inflightBytes;
+    private int WaitingCount => _lanes[0].Count + _lanes[1].Count + _lanes[2].Count;
+
+    private long WaitingBytes => _lanes[0].Bytes + _lanes[1].Bytes + _lanes[2].Bytes;
+
+    private long HeldBytes => WaitingBytes + _waitingForSession.Bytes + _inflightBytes;
+
+    /// <summary>The commands that wait in a lane.</summary>
+    public WriteQueue QueueOf(WriteLane lane) => _lanes[(int)lane];
 
     /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
     public bool IsBatchDue(LeaderKnown leader, TimeSpan now) =>
-        _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum
-        || Batching.IsWorthBatch(_waiting.Count, _inflightCommands, RoundTrip)
+        WaitingCount >= _limits.BatchCommandsMaximum || WaitingBytes >= _limits.BatchBytesMaximum
+        || Batching.IsWorthBatch(WaitingCount, _inflightCommands, _roundTrip)
         || (!leader.IsSelf && Batching.IsForwardingDue(_inflight.Count, now - _lastBatchAt));
 
     /// <summary>Queues a command, or rejects it if there are too many.</summary>
     public void Add(PendingCommand command)
     {
-        if (_waiting.Count + _waitingForSession.Count + _inflightCommands >= _limits.RequestsMaximum)
+        if (WaitingCount + _waitingForSession.Count + _inflightCommands >= _limits.RequestsMaximum)
         {
             Fail(command, new TooManyRequestsException(
                 $"{_limits.RequestsMaximum} requests are waiting on this node already "
@@ -77,8 +84,7 @@ internal sealed class PendingWrites
         else
         {
             command.ArrivalNumber = ++_arrivals;
-            _waitingBytes += command.Bytes;
-            _waiting.AddLast(command);
+            QueueOf(command.Lane).Add(command);
         }
     }
 
@@ -94,9 +100,11 @@ internal sealed class PendingWrites
         var batch = new CommandBatch();
         var commands = new List<PendingCommand>();
         int bytes = 0;
+        WriteLoad load = default;
         after = _order.Newest;
+        OpenLanes(now);
         while (!_order.MustWait && commands.Count < _limits.BatchCommandsMaximum
-            && TryPrepareFirst(out PendingCommand? command))
+            && TryPrepareFirst(now, out PendingCommand? command))
         {
             int size = command.Bytes + CommandOverheadBytes;
             if (commands.Count > 0
@@ -109,8 +117,8 @@ internal sealed class PendingWrites
             Number(command);
             batch.Commands.Add(command.Command);
             commands.Add(command);
-            _waitingBytes -= command.Bytes;
-            _waiting.RemoveFirst();
+            load = load.With(command);
+            QueueOf(command.Lane).RemoveFirst();
         }
 
         if (commands.Count == 0)
@@ -119,18 +127,21 @@ internal sealed class PendingWrites
             return false;
         }
 
-        var inflight = new InflightBatch(
-            commands, null, 0, commands.Max(c => c.Deadline), leader, bytes, now)
-        { After = after };
+        var inflight = new InflightBatch(commands, null, 0, commands.Max(c => c.Deadline), leader, bytes, now)
+        {
+            After = after,
+            Load = load,
+            IsUnloaded = _window.IsUnloaded,
+        };
         if (!leader.IsSelf && commands.Exists(c => c.IsSafeToRepeat))
         {
             // A message between nodes can get lost; one to this node's own RaftActor cannot.
-            inflight.RepeatAt = now + (_limits.RepeatAfter * (1 << Math.Min(commands.Max(c => c.SendCount) - 1, 6)));
+            inflight.RepeatAfter = _limits.RepeatAfter * (1 << Math.Min(commands.Max(c => c.SendCount) - 1, 6));
         }
 
         batchId = Track(inflight);
         _lastBatchAt = now;
-        if (leader.IsSelf || inflight.RepeatAt < TimeSpan.MaxValue)
+        if (leader.IsSelf || inflight.RepeatAfter is not null)
         {
             _order.Begin(batchId);
         }
@@ -158,6 +169,17 @@ internal sealed class PendingWrites
     /// <summary>The batch in flight with this id; null if there is none.</summary>
     public InflightBatch? Find(ulong batchId) => _inflight.GetValueOrDefault(batchId);
 
+    /// <summary>Learns the cluster's pace from a batch that was applied, before it is completed.</summary>
+    public void Measure(ulong batchId, InflightBatch batch, TimeSpan now)
+    {
+        _roundTrip = now - batch.SentAt;
+        if (batch.Proposer is null)
+        {
+            _lastApplied = (batchId, now);
+            _window.Applied(batch, now);
+        }
+    }
+
     /// <summary>
     /// Processes a leader's outcome for a batch. Unknown and late ids are ignored: their commands are complete or have
     /// been resent.
@@ -180,8 +202,10 @@ internal sealed class PendingWrites
             Complete(batchId, BatchOutcome.Unknown, []);
         }
 
-        if (_inflight.Values.Any(b => b.Proposer is null && b.SentTo != leader))
+        foreach (InflightBatch own in _inflight.Values.Where(b => b.Proposer is null && b.SentTo != leader))
         {
+            _window.Leave(own);
+
             // This node may not have rejected yet the batches that it got as the previous leader.
             _order.MarkReturned();
         }
@@ -198,7 +222,8 @@ internal sealed class PendingWrites
             Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
         }
 
-        foreach (PendingCommand command in _waiting.Concat(_waitingForSession).ToArray())
+        PendingCommand[] waiting = TakeAllWaiting();
+        foreach (PendingCommand command in waiting)
         {
             if (command.SendCount > 0 || command.IsRegistration)
             {
@@ -209,13 +234,13 @@ internal sealed class PendingWrites
         }
 
         _session.Become(0);
-        Release();
+        Requeue(waiting);
     }
 
     /// <summary>Fails the commands that are past their deadline, and resends overdue ones where that is safe.</summary>
     public void Expire(TimeSpan now)
     {
-        Expire(_waiting, now);
+        Array.ForEach(_lanes, lane => Expire(lane, now));
         Expire(_waitingForSession, now);
         ulong[] late =
             [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsCompletedElsewhere).Select(b => b.Key)];
@@ -235,10 +260,21 @@ internal sealed class PendingWrites
             batch.NextDeadline = InflightBatch.NextAfter(batch.Commands, now);
         }
 
-        foreach ((ulong batchId, InflightBatch batch) in _inflight.Where(b => b.Value.RepeatAt <= now))
+        foreach ((ulong batchId, InflightBatch batch) in _inflight)
         {
-            _order.End(batchId);
-            Repeat(batch);
+            // A batch is only queued for as long as earlier ones are applied.
+            bool isQueued = _lastApplied.BatchId < batchId && _lastApplied.At > batch.SentAt;
+            TimeSpan silence = now - (isQueued ? _lastApplied.At : batch.SentAt);
+            if (silence >= batch.RepeatAfter)
+            {
+                _order.End(batchId);
+                Repeat(batch);
+            }
+            else if (batch is { RepeatAfter: null, SentTo.IsSelf: false } && silence >= _limits.RepeatAfter)
+            {
+                // It may be lost, and must not hold back the others until its deadline.
+                _window.Leave(batch);
+            }
         }
 
         Release();
@@ -247,16 +283,13 @@ internal sealed class PendingWrites
     /// <summary>Fails all pending writes when the node stops.</summary>
     public void Stop()
     {
-        foreach (PendingCommand command in _waiting.Concat(_waitingForSession))
+        foreach (PendingCommand command in TakeAllWaiting())
         {
             Fail(command, command.SendCount == 0
                 ? new NodeStoppedException("The node is stopping. Nothing was written.")
                 : WriteOutcomes.Unknown());
         }
 
-        _waiting.Clear();
-        _waitingForSession.Clear();
-        _waitingBytes = 0;
         foreach (ulong batchId in _inflight.Keys.ToArray())
         {
             Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
@@ -271,6 +304,7 @@ internal sealed class PendingWrites
         }
 
         Uncount(batch, batch.CountedCommands, batch.CountedBytes);
+        _window.Leave(batch);
         _order.End(batchId);
         if (batch.Proposer is not null)
         {
@@ -285,10 +319,9 @@ internal sealed class PendingWrites
             {
                 // The preceding batch may be lost, and all writes now wait for it. A batch that did reach the leader
                 // usually completes sooner than this.
-                foreach (InflightBatch silent in _inflight.Values.Where(b => b.RepeatAt < TimeSpan.MaxValue))
+                foreach (InflightBatch silent in _inflight.Values.Where(b => b.RepeatAfter is not null))
                 {
-                    silent.RepeatAt = TimeSpan.FromTicks(
-                        Math.Min(silent.RepeatAt.Ticks, (silent.SentAt + (_limits.RepeatAfter / 4)).Ticks));
+                    silent.RepeatAfter = _limits.RepeatAfter / 4;
                 }
             }
 
@@ -320,7 +353,8 @@ internal sealed class PendingWrites
     // The first response counts.
     private void Repeat(InflightBatch batch)
     {
-        (batch.RepeatAt, batch.IsRepeated) = (TimeSpan.MaxValue, true);
+        (batch.RepeatAfter, batch.IsRepeated) = (null, true);
+        _window.Leave(batch);
         PendingCommand[] again = [.. batch.Commands.Where(c => c.IsSafeToRepeat)];
 
         // The batch's other commands keep all of it in memory.
@@ -399,49 +433,61 @@ internal sealed class PendingWrites
         Requeue(again ?? []);
     }
 
-    // The first command that can be sent. Session commands wait in another list while there is no session.
-    private bool TryPrepareFirst([NotNullWhen(true)] out PendingCommand? command)
+    // Decides which lanes the next batch takes from.
+    private void OpenLanes(TimeSpan now)
     {
-        while (MoveSendableToFront() is { } first)
+        _openLanes.Clear();
+        for (WriteLane lane = HoldsUserWrites ? WriteLane.Upkeep : default; lane <= WriteLane.Upkeep; lane++)
         {
-            command = first.Value;
-            if (command.IsDone)
+            if (_window.Admits(lane, now))
             {
-                _waiting.RemoveFirst();
-                _waitingBytes -= command.Bytes;
-                continue;
+                _openLanes.Add(QueueOf(lane));
             }
+            else if (QueueOf(lane).Count > 0)
+            {
+                QueueOf(lane).HeldSince ??= now;
+            }
+        }
+    }
 
-            if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
+    // The first command that can be sent. Session commands wait in another queue while there is no session.
+    private bool TryPrepareFirst(TimeSpan now, [NotNullWhen(true)] out PendingCommand? command)
+    {
+        while ((command = OldestOfOpenLanes()) is not null)
+        {
+            WriteQueue lane = QueueOf(command.Lane);
+            if (command.IsDone || lane.IsTooLate(command, now))
+            {
+                lane.RemoveFirst();
+                Fail(command, WriteOutcomes.NotStarted());
+            }
+            else if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
             {
                 return true;
             }
-
-            _waiting.RemoveFirst();
-            _waitingForSession.AddLast(command);
-            Register();
+            else
+            {
+                lane.RemoveFirst();
+                _waitingForSession.Add(command);
+                Register();
+            }
         }
 
-        command = null;
         return false;
     }
 
-    private LinkedListNode<PendingCommand>? MoveSendableToFront()
+    private PendingCommand? OldestOfOpenLanes()
     {
-        LinkedListNode<PendingCommand>? node = _waiting.First;
-        while (HoldsUserWrites && node is not null && OperationTable.IsUserWrite(node.Value.Command))
+        PendingCommand? oldest = null;
+        foreach (WriteQueue lane in _openLanes)
         {
-            node = node.Next;
+            oldest = oldest is null || lane.First?.ArrivalNumber < oldest.ArrivalNumber ? lane.First : oldest;
         }
 
-        if (node?.Previous is not null)
-        {
-            _waiting.Remove(node);
-            _waiting.AddFirst(node);
-        }
-
-        return node;
+        return oldest;
     }
+
+    private PendingCommand[] TakeAllWaiting() => [.. _lanes.Append(_waitingForSession).SelectMany(q => q.TakeAll())];
 
     private void Number(PendingCommand command)
     {
@@ -471,9 +517,7 @@ internal sealed class PendingWrites
             return;
         }
 
-        // Some came back from a leader after later ones had begun to wait.
-        Place(_waitingForSession.OrderBy(c => c.ArrivalNumber));
-        _waitingForSession.Clear();
+        Requeue(_waitingForSession.TakeAll());
     }
 
     private void Register()
@@ -482,56 +526,30 @@ internal sealed class PendingWrites
         {
             _session.IsRegistering = true;
             var register = new Command { SessionRegister = new SessionRegisterCommand() };
-            var registration = new PendingCommand(
-                register, register.CalculateSize(), null, first.Value.Deadline)
-            { ArrivedAt = first.Value.ArrivedAt };
-            _waitingBytes += registration.Bytes;
-            _waiting.AddFirst(registration);
+            QueueOf(WriteLane.Upkeep).Add(new PendingCommand(register, register.CalculateSize(), null, first.Deadline)
+            {
+                Lane = WriteLane.Upkeep,
+                ArrivedAt = first.ArrivedAt,
+            });
         }
     }
 
     private void Requeue(IEnumerable<PendingCommand> commands)
     {
-        PendingCommand[] unanswered = [.. commands.Where(c => !c.IsDone)];
-        _waitingBytes += unanswered.Sum(c => (long)c.Bytes);
-        Place(unanswered);
-    }
-
-    // Inserts commands into the queue in arrival order. Batches mostly return in order too, so each search starts at
-    // the previous insertion.
-    private void Place(IEnumerable<PendingCommand> commands)
-    {
-        foreach (PendingCommand command in commands)
+        foreach (PendingCommand command in commands.Where(c => !c.IsDone))
         {
-            bool isBehindLast = _lastPlaced?.List is not null
-                && _lastPlaced.Value.ArrivalNumber <= command.ArrivalNumber;
-            LinkedListNode<PendingCommand>? next = isBehindLast ? _lastPlaced!.Next : _waiting.First;
-            while (next?.Value.ArrivalNumber < command.ArrivalNumber)
-            {
-                next = next.Next;
-            }
-
-            _lastPlaced = next is null ? _waiting.AddLast(command) : _waiting.AddBefore(next, command);
+            QueueOf(command.Lane).Add(command);
         }
     }
 
-    private void Expire(LinkedList<PendingCommand> waiting, TimeSpan now)
+    private void Expire(WriteQueue waiting, TimeSpan now)
     {
-        for (LinkedListNode<PendingCommand>? node = waiting.First; node is not null;)
+        bool isHeld = waiting.HeldSince is not null;
+        foreach (PendingCommand command in waiting.TakeExpired(now))
         {
-            LinkedListNode<PendingCommand>? next = node.Next;
-            PendingCommand command = node.Value;
-            if (command.Deadline <= now || command.IsDone)
-            {
-                _waitingBytes -= command.Bytes;
-                waiting.Remove(node);
-                Fail(command, command.SendCount > 0
-                    ? WriteOutcomes.Unknown()
-                    : new RequestTimeoutException(
-                        "No leader accepted the write before its deadline. Nothing was written."));
-            }
-
-            node = next;
+            Fail(command, command.SendCount > 0 ? WriteOutcomes.Unknown()
+                : isHeld ? WriteOutcomes.NotStarted()
+                : WriteOutcomes.NoLeader());
         }
     }
 
@@ -554,13 +572,10 @@ internal sealed class PendingWrites
         if (failure is TooManyRequestsException or DiskSpaceException or InvalidRequestException)
         {
             // The failure of the registration also fails the requests that wait for the session.
-            foreach (PendingCommand waiting in _waitingForSession)
+            foreach (PendingCommand waiting in _waitingForSession.TakeAll())
             {
-                _waitingBytes -= waiting.Bytes;
                 Fail(waiting, failure);
             }
-
-            _waitingForSession.Clear();
         }
     }
 
@@ -583,6 +598,7 @@ internal sealed class PendingWrites
     private ulong Track(InflightBatch batch)
     {
         _inflight.Add(++_lastBatchId, batch);
+        _window.Enter(batch);
         _inflightCommands += batch.CountedCommands;
         _inflightBytes += batch.CountedBytes;
         return _lastBatchId;

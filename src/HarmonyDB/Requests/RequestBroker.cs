@@ -56,14 +56,15 @@ internal sealed class RequestBroker
 
         // A batch is one log entry, so it must fit the log's entry limit, which follows from the request limit.
         var writeLimits = new PendingWriteLimits(
-            limits.PendingRequestsMaximum,
+            limits.MaxWaitingCalls,
             limits.PendingBytesMaximum,
             limits.BatchCommandsMaximum,
             Math.Min(raft.AppendBytesMaximum, limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes),
             maxResponseBytes,
-            2 * raft.ElectionTimeoutMaximum);
+            2 * raft.ElectionTimeoutMaximum,
+            Math.Max(WriteWindow.MinSize, 2 * raft.InflightBytesMaximum));
         _writes = new PendingWrites(writeLimits, output.Reply) { Failed = command => observer?.Failed(command, Now) };
-        _reads = new PendingReads(limits.PendingRequestsMaximum, 2 * raft.HeartbeatInterval, output.Reply);
+        _reads = new PendingReads(limits.MaxWaitingCalls, 2 * raft.HeartbeatInterval, output.Reply);
     }
 
     /// <summary>The monotonic clock.</summary>
@@ -91,7 +92,9 @@ internal sealed class RequestBroker
         _writes.Add(new PendingCommand(write.Command, write.Bytes, requester, Now + write.Timeout)
         {
             UsesSession = write.UsesSession,
+            Lane = WriteLanes.Of(write),
             ArrivedAt = Now,
+            StartBy = Now + write.MaxWait,
             Activity = write.Activity,
         });
 
@@ -244,6 +247,7 @@ internal sealed class RequestBroker
     public void Tick()
     {
         _writes.Expire(Now);
+        _observer?.Waiting(_writes.QueueOf(WriteLane.Ordinary), _writes.QueueOf(WriteLane.Bulk), Now);
 
         // A store that is behind is logged once, and is not the leader's fault.
         bool diverts = Node.Serving.Diverts;
@@ -272,7 +276,7 @@ internal sealed class RequestBroker
     {
         if (outcome == BatchOutcome.Applied && _writes.Find(batchId) is { } batch)
         {
-            _writes.RoundTrip = Now - batch.SentAt;
+            _writes.Measure(batchId, batch, Now);
             _observer?.Applied(batch, results, times, Now);
         }
 

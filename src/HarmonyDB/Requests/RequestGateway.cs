@@ -18,6 +18,9 @@ internal sealed class RequestGateway
     // ClientActor responds by the deadline itself. One that is this many sweeps late (2 s) is taken to hang.
     private const int MaxOverdueSweeps = 20;
 
+    // Enough to keep the write window full.
+    private const int MaxUploadBytes = 16 << 20;
+
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly LimitSettings _limits;
@@ -49,8 +52,8 @@ internal sealed class RequestGateway
         _limits = limits;
         _time = time;
         HeldReads = new HeldReads(_completions);
-        _writes = new AdmissionLimit(limits.PendingRequestsMaximum, limits.PendingBytesMaximum);
-        _reads = new AdmissionLimit(limits.PendingRequestsMaximum);
+        _writes = new AdmissionLimit(limits.MaxWaitingCalls, limits.PendingBytesMaximum);
+        _reads = new AdmissionLimit(limits.MaxWaitingCalls);
         _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -65,6 +68,14 @@ internal sealed class RequestGateway
     /// Like <see cref="FailedWrites"/>, it rises before the caller resumes. A follower's store may be behind it.
     /// </summary>
     public long WrittenRevision => Volatile.Read(ref _writtenRevision);
+
+    /// <summary>Lets a few large writes to event streams upload at a time, so that each ends soon.</summary>
+    public ByteSemaphore Uploads { get; } = new(MaxUploadBytes);
+
+    /// <summary>Why a write of this size would be rejected now; null if it is worth copying.</summary>
+    public TooManyRequestsException? CheckRoom(long bytes) => bytes <= _limits.RequestBytesMaximum && _stopped is null
+        ? _writes.Check(bytes)
+        : null;
 
     /// <summary>Commits and applies a command.</summary>
     /// <inheritdoc cref="WriteAsync{TResult}" path="/exception"/>
@@ -185,6 +196,8 @@ internal sealed class RequestGateway
         var request = new SubmitCommand(command, options.Timeout)
         {
             UsesSession = options.UsesSession,
+            IsFromNetwork = options.Caller is not null,
+            ClientTimeout = options.Caller is null ? null : ClientDeadline.TimeLeft,
             Activity = NodeActivities.Current,
         };
         ValueTask<object?> outcome = !options.UsesSession || (allowed.IsCompletedSuccessfully && _versionQueue.IsEmpty)
@@ -219,7 +232,6 @@ internal sealed class RequestGateway
         cancellationToken.ThrowIfCancellationRequested();
         WaitingCallList list = _lists[Thread.GetCurrentProcessorId() & (_lists.Length - 1)];
         var call = new WaitingCall(this, list, limit, request, _time.GetTimestamp());
-        request.Call = call;
         IActorRef? client;
         lock (list.Gate)
         {

@@ -16,6 +16,7 @@ internal sealed class SlowOperations : IBrokerObserver
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly NodeLog _log;
+    private readonly LoadReport _load;
     private readonly TimeSpan _threshold;
     private Action<int>? _logSlowest;
     private TimeSpan _slowest;
@@ -28,6 +29,7 @@ internal sealed class SlowOperations : IBrokerObserver
     public SlowOperations(NodeLog log, TimeSpan? threshold)
     {
         _log = log;
+        _load = new LoadReport(log);
         _threshold = threshold ?? TimeSpan.MaxValue;
     }
 
@@ -96,6 +98,9 @@ internal sealed class SlowOperations : IBrokerObserver
 
     /// <inheritdoc/>
     public void Rejected(object sender, string problem) => _log.BatchRefused(((IActorRef)sender).Path, problem);
+
+    /// <inheritdoc/>
+    public void Waiting(WriteQueue ordinary, WriteQueue bulk, TimeSpan now) => _load.Observe(ordinary, bulk, now);
 
     /// <summary>Writes the pending line if it is due.</summary>
     public void Tick(TimeSpan now)

@@ -24,7 +24,7 @@ internal sealed class WaitingCall(
     /// <summary>The list that the call waits in.</summary>
     public WaitingCallList List => list;
 
-    /// <summary>Counts the call until <c>ClientActor</c> has taken it from its mailbox.</summary>
+    /// <summary>Counts the call until <c>ClientActor</c> has responded, also if its caller has left.</summary>
     public AdmissionLimit Limit => limit;
 
     /// <summary>The request, with its whole timeout.</summary>
@@ -91,10 +91,13 @@ internal sealed class WaitingCall(
     }
 
     /// <inheritdoc/>
-    protected override void TellInternal(object message, IActorRef sender) =>
+    protected override void TellInternal(object message, IActorRef sender)
+    {
+        Uncount();
         Respond(message is CommandResponse response
             ? response.Result ?? (object?)response.Failure
             : ((ReadResponse)message).Failure ?? message);
+    }
 
     /// <inheritdoc/>
     object? IValueTaskSource<object?>.GetResult(short token)

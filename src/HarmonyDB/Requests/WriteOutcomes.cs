@@ -23,6 +23,15 @@ internal static class WriteOutcomes
         "The leader failed or did not respond after it received the write, and the write's session has expired: it "
             + "may or may not have happened. Read to find out.");
 
+    /// <summary>The write waited for a leader in vain.</summary>
+    public static RequestTimeoutException NoLeader() =>
+        new("No leader accepted the write before its deadline. Nothing was written.");
+
+    /// <summary>The write waited behind others for too long.</summary>
+    public static RequestTimeoutException NotStarted() => new(
+        "The write could not start in time, because earlier writes of this node are not complete. Nothing was "
+        + "written. Write less at once, or use a longer timeout.");
+
     /// <summary>The node has no usable store yet.</summary>
     public static RequestTimeoutException NotServing() => new(
         "This node is rebuilding its store from its log or a peer's snapshot and cannot serve requests yet. "

@@ -184,6 +184,13 @@ internal sealed partial class NodeLog
             + "Lower harmony.compaction.retention, or give the store a larger quota or disk.")]
     public partial void CompactingEarly(long revision);
 
+    /// <summary>Load has held writes back for a second.</summary>
+    [LoggerMessage(
+        EventId = 93, Level = LogLevel.Warning,
+        Message = "Writes arrive faster than the cluster completes them: {Count} {Lane} writes with {KiB} KiB wait on "
+            + "this node. The oldest is {Kind}, of {Bytes} bytes. Any that cannot start in time fail without effect.")]
+    public partial void WritesWait(int count, string lane, long kiB, string kind, int bytes);
+
     /// <summary>
     /// A write that went through this leader took longer than <c>harmony.slow-operation-threshold</c>.
     /// </summary>

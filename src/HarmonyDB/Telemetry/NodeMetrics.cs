@@ -32,6 +32,9 @@ internal sealed class NodeMetrics
         "harmonydb.operations.slow", "{operation}", "Batches of writes, linearizable reads, and writes that failed, "
         + "that took longer than harmony.slow-operation-threshold.");
 
+    private static readonly Counter<double> Held = Meter.CreateCounter<double>(
+        "harmonydb.writes.held", "s", "Time during which load held this node's writes back, by lane.");
+
     private static readonly Counter<long> Campaigns = Meter.CreateCounter<long>(
         "harmonydb.raft.campaigns", "{campaign}", "Campaigns that this node has started.");
 
@@ -109,6 +112,9 @@ internal sealed class NodeMetrics
 
     /// <summary>An uninitialized node has become a member.</summary>
     public void Bootstrapped(TimeSpan took) => BootstrapDuration.Record(took.TotalSeconds, _tags);
+
+    /// <summary>Load has held a lane's writes back for this much longer.</summary>
+    public void WritesHeld(string lane, TimeSpan time) => Held.Add(time.TotalSeconds, With("lane", lane));
 
     /// <summary>An operation took long.</summary>
     public void SlowOperation() => Slow.Add(1, _tags);

@@ -242,11 +242,11 @@ public sealed class ClientActorTests : ClientScenario
 
     [Theory]
     [InlineData("max-batch-commands = 4", 1)]
-    [InlineData("", 300_000)]
+    [InlineData("", 10_000)]
     public void Write_FillsABatch_WaitsForNothing(string limits, int valueBytes)
     {
         const int Commands = 64;
-        IActorRef client = Create(Settings(limits));
+        IActorRef client = Create(Settings(limits, "raft.max-append-bytes = 8KiB"));
         for (int i = 0; i < Commands; i++)
         {
             Command put = Put($"{i}");

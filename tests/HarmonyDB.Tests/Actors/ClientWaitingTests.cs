@@ -105,7 +105,7 @@ public sealed class ClientWaitingTests : ClientScenario
     }
 
     [Fact]
-    public void Gateway_RequestsThatTheActorHasTaken_AreNoLongerCounted()
+    public void Gateway_Requests_AreCountedUntilTheActorResponds()
     {
         LimitSettings limits = TestSettings.Read("harmony.limits.max-pending-requests = 1").Limits;
         var gateway = new RequestGateway(limits, TimeProvider.System);
@@ -116,6 +116,9 @@ public sealed class ClientWaitingTests : ClientScenario
             Task write = gateway.WriteAsync(Put("a"), new RequestOptions(Timeout, UsesSession: false), default);
             Task read = gateway.ReadIndexAsync(Timeout, default).AsTask();
             Assert.False(write.IsFaulted || read.IsFaulted);
+            Pass(TimeSpan.Zero);
+            Assert.NotNull(gateway.CheckRoom(1));
+            Pass(Timeout);
             Pass(TimeSpan.Zero);
         }
 

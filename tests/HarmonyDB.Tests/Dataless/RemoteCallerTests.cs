@@ -28,8 +28,8 @@ public sealed class RemoteCallerTests
         var caller = new RemoteCaller(member, TimeSpan.FromMinutes(1), CancellationToken.None);
         var query = new StreamQuery { Follows = true, Through = long.MaxValue, Limit = long.MaxValue };
 
-        Task<long[]> read =
-            new RemoteReader(caller).ReadAsync(query, default).Select(page => page.After).Take(3).ToArrayAsync().AsTask();
+        Task<long[]> read = new RemoteReader(caller).ReadAsync(query, default)
+            .Select(page => page.After).Take(3).ToArrayAsync().AsTask();
 
         if (resumes)
         {

@@ -1,0 +1,48 @@
+using HarmonyDB.Messages;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>Shows that load holds writes back: in a metric, and after a second in one log line a minute.</summary>
+/// <remarks>For one thread, and without a clock of its own.</remarks>
+internal sealed class LoadReport(NodeLog log)
+{
+    private static readonly TimeSpan Threshold = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+
+    private TimeSpan _countedUntil;
+    private TimeSpan _nextLineAt;
+
+    /// <summary>Looks at the queues, at each tick.</summary>
+    public void Observe(WriteQueue ordinary, WriteQueue bulk, TimeSpan now)
+    {
+        Observe(ordinary, "ordinary", now);
+        Observe(bulk, "bulk", now);
+        _countedUntil = now;
+    }
+
+    private static string KindOf(Command command) => command switch
+    {
+        { Stream.Append: not null } => "an append of events",
+        { Stream.SaveSnapshot: not null } => "a snapshot",
+        { Stream.Import: not null } => "an import of events",
+        { Stream.Upload: not 0 } => "a part of a large snapshot, append or import",
+        { Txn: not null } => "a transaction or a write to a collection",
+        _ => $"a {command.OperationCase}",
+    };
+
+    private void Observe(WriteQueue queue, string lane, TimeSpan now)
+    {
+        if (queue is not { HeldSince: { } since, First: { } oldest })
+        {
+            return;
+        }
+
+        log.Metrics.WritesHeld(lane, now - (since > _countedUntil ? since : _countedUntil));
+        if (now - since >= Threshold && now >= _nextLineAt)
+        {
+            _nextLineAt = now + Interval;
+            log.WritesWait(queue.Count, lane, queue.Bytes >> 10, KindOf(oldest.Command), oldest.Bytes);
+        }
+    }
+}
