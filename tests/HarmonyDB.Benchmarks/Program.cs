@@ -1,6 +1,7 @@
 using HarmonyDB.Benchmarks;
 using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Archive;
+using HarmonyDB.Benchmarks.Bursts;
 using HarmonyDB.Benchmarks.Chart;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
@@ -42,8 +43,10 @@ const string Usage = """
                 --readers N (2)  --peer etcd|none (etcd)  --check
       memory    private memory of each of three nodes after a load
                 --keys N (1000000)  --value-bytes N (256)  --seconds N (20)  --check
-      overload  goodput at several times the peak load, as a share of the peak
-                --seconds N (5)  --rounds N (3)  --times N (5)  --value-bytes N (256)  --check
+      overload  calls that arrive at several times the peak rate, beside etcd and PostgreSQL if installed (30 minutes)
+                --seconds N (5)  --times N (5)  --value-bytes N (256)  --keys N (1000000) entries that expire
+                --rounds N (3) of generator  --transport sockets|dotnetty (both)  --check
+                --only small,persist,large,snapshots,expiry,generator and leader,follower,dataless,server,peer
       bulk-elections
                 elections during a bulk load, while a fourth node joins and gets a snapshot
                 --mib N (5120)  --check
@@ -172,8 +175,13 @@ try
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 20, 1, 3600)),
                 args.Contains(Check),
                 stopping.Token);
-        case "overload":
-            return await Overload.RunAsync(
+        case BurstNode.Verb:
+            return await BurstNode.RunAsync(arguments);
+        case BurstsBenchmark.Verb:
+            StopGracefully();
+            var bursts = new BurstsBenchmark(arguments, only, stopping.Token);
+            int missed = await bursts.RunAsync(args.Contains(Check));
+            return !bursts.IncludesGenerator ? missed : missed | await Overload.RunAsync(
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 5, 1, 3600)),
                 arguments.Number("--rounds", 3, 1, 1_000),
                 arguments.Number("--times", 5, 2, 100),

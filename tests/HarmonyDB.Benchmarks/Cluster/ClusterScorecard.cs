@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using HarmonyDB.Benchmarks.Bursts;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
@@ -33,8 +34,9 @@ internal static class ClusterScorecard
         foreach (var verb in wanted.Select(figure => figure.Verb).Distinct())
         {
             Console.WriteLine($"== {verb}");
+            string[] part = verb == BurstsBenchmark.Verb ? ["--only", BurstsBenchmark.Generator] : [];
             if (!await TryRunAsync(
-                [verb, .. options.SelectMany(option => (string[])[option.Key, option.Value])], values))
+                [verb, .. part, .. options.SelectMany(option => (string[])[option.Key, option.Value])], values))
             {
                 failed.Add(verb);
             }

@@ -14,7 +14,7 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
     public static readonly string[] Short =
         ["restart", "scale", "volume", "defragment", "certificates", "kill", "bucket", "slow-disks", "freeze", "cut"];
 
-    public static readonly string[] All = [.. Short, "down", "partition"];
+    public static readonly string[] All = [.. Short, "bursts", "burst-failover", "down", "partition"];
 
     private static readonly TimeSpan SlowFlush = TimeSpan.FromSeconds(1.4);
     private static readonly TimeSpan CertificateReload = TimeSpan.FromSeconds(10);
@@ -69,6 +69,8 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
             "kill" => HitLeaderAsync(name, KillAsync),
             "freeze" => HitLeaderAsync(name, node => node.Process!.PauseAsync(() => fleet.WaitAsync(FaultTime))),
             "cut" => HitLeaderAsync(name, CutAsync),
+            "bursts" => BeginAsync(name, PhaseKind.Planned, BurstsAsync),
+            "burst-failover" => HitLeaderAsync(name, KillInBurstAsync),
             "down" => HitLeaderAsync(name, KeepDownAsync),
             "partition" => HitLeaderAsync(name, PartitionAsync),
             _ => throw new ArgumentOutOfRangeException(nameof(name)),
@@ -236,6 +238,23 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
         await fleet.WaitAsync(TimeSpan.FromSeconds(1));
         await EndRushAfterFailoverAsync(node);
         fleet.Start(node);
+    }
+
+    private async Task BurstsAsync()
+    {
+        foreach (string kind in (string[])["small", "persist", "large", "snapshots", "expiry"])
+        {
+            DayNode node = Usual[_random.Next(Fleet.UsualSize)];
+            timeline.Say($"{kind} on {node.Name}: {await fleet.AskAsync(node, $"burst {kind}")}");
+        }
+    }
+
+    private async Task KillInBurstAsync(DayNode leader)
+    {
+        await fleet.AskAsync(Usual[0], "begin-burst snapshots");
+        await fleet.WaitAsync(TimeSpan.FromSeconds(1));
+        await KillAsync(leader);
+        timeline.Say($"snapshots: {await fleet.AskAsync(Usual[0], "end-burst")}");
     }
 
     private async Task CutAsync(DayNode node)

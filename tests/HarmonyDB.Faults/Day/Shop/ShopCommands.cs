@@ -11,6 +11,8 @@ namespace HarmonyDB.Faults.Day.Shop;
 /// <summary>What the run can ask a node to do. Each command ends with a <see cref="CommandEnded"/>.</summary>
 internal sealed class ShopCommands(IServiceProvider services, ShopSettings settings)
 {
+    private Task<string>? _burst;
+
     private IHarmonyDb Database => services.GetRequiredService<IHarmonyDb>();
 
     private IHarmonyDb Patient => Database.WithTimeout(TimeSpan.FromMinutes(2));
@@ -37,6 +39,13 @@ internal sealed class ShopCommands(IServiceProvider services, ShopSettings setti
             case ["rush", .. string[] accounts]:
                 services.GetRequiredService<Customers>().Rush(accounts);
                 return "";
+            case ["burst", string kind]:
+                return await new Bursts(services).RunAsync(kind);
+            case ["begin-burst", string kind]:
+                _burst = new Bursts(services).RunAsync(kind);
+                return "";
+            case ["end-burst"]:
+                return await _burst!;
             case ["reach-all"]:
                 await services.GetRequiredService<Customers>().ReachAllAsync();
                 return "";
