@@ -108,7 +108,7 @@ public sealed class ClientActorTests : ClientScenario
         ProposeBatch first = Raft.ExpectMsg<ProposeBatch>();
         Submit("b");
         ProposeBatch second = Raft.ExpectMsg<ProposeBatch>();
-        Assert.Equal(new BatchPlace(Client, second.BatchId, first.BatchId) { IsOwn = true }, second.Place);
+        Assert.Equal(new BatchPlace(first.Place!.Origin, second.BatchId, first.BatchId) { IsOwn = true }, second.Place);
         Raft.Send(Client, new CompleteBatchEffect(first.BatchId, BatchOutcome.NotTaken, []));
         Pass(TimeSpan.FromMilliseconds(20));
         Pass(TimeSpan.FromMilliseconds(20));

@@ -136,11 +136,11 @@ public sealed class AdmissionTests : IBrokerOutput
     }
 
     void IBrokerOutput.Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn, BatchPlace? place) =>
-        throw new NotSupportedException();
+        Assert.Fail("A follower only forwards.");
 
-    void IBrokerOutput.ReadIndex(ulong requestId) => throw new NotSupportedException();
+    void IBrokerOutput.ReadIndex(ulong requestId) => Assert.Fail("A follower only forwards.");
 
-    void IBrokerOutput.CheckSpace(ReadOnlyMemory<byte> payload) => throw new NotSupportedException();
+    void IBrokerOutput.CheckSpace(ReadOnlyMemory<byte> payload) => Assert.Fail("A follower only forwards.");
 
     private static ByteString Value(int bytes) => UnsafeByteOperations.UnsafeWrap(Data.AsMemory(0, bytes));
 

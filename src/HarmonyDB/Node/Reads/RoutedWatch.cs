@@ -22,6 +22,9 @@ internal sealed class RoutedWatch(LocalNode node, NodeWatches watches, WatchRequ
     // The store has no history from this revision, as after it has installed a snapshot.
     private long _compactedHere = -1;
 
+    // The other members have no history from this revision. They are tried again when the store has passed it.
+    private long? _compactedThere;
+
     /// <inheritdoc cref="IHarmonyDb.WatchAsync"/>
     public static async IAsyncEnumerable<WatchResponse> RunAsync(
         LocalNode node,
@@ -59,10 +62,10 @@ internal sealed class RoutedWatch(LocalNode node, NodeWatches watches, WatchRequ
 
     private void OpenSources(ReadPeriod period, CancellationToken token)
     {
-        if (_remote is null && period != _remotePeriod && (_local is null || _position.HasBegun)
-            && period.Others?.TryUse(timeout) is { } use)
+        if (_remote is null && (period != _remotePeriod || _position.ResumeFrom > _compactedThere)
+            && (_local is null || _position.HasBegun) && period.Others?.TryUse(timeout) is { } use)
         {
-            _remotePeriod = period;
+            (_remotePeriod, _compactedThere) = (period, null);
             _remote = new Source(_position.Resume(), _progress, use.Reader.WatchAsync, use, token);
         }
 
@@ -104,9 +107,11 @@ internal sealed class RoutedWatch(LocalNode node, NodeWatches watches, WatchRequ
         {
             token.ThrowIfCancellationRequested();
         }
-        catch (HarmonyException) when (source == _remote && node.Serving.IsReadable)
+        catch (HarmonyException e) when (source == _remote && node.Serving.IsReadable)
         {
-            // The store may yet replay events that the others have compacted.
+            // An idle watch is further than its last event, and the store may yet replay what the others lack.
+            _compactedThere = e is CompactedRevisionException ? source.Cursor.Next.Revision : null;
+            _progress.Request();
         }
         catch (CompactedRevisionException)
             when (source == _local && (_remote is not null || _position.ResumeFrom > source.Cursor.Next.Revision))
