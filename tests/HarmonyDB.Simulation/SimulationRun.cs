@@ -28,6 +28,8 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     private long _states;
     private long _damageFound;
     private long _rejoins;
+    private long _delegated;
+    private long _refused;
     private ulong _traces;
     private int _next;
     private int _clean;
@@ -91,6 +93,8 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         double seconds = options.Seeds * options.Duration.TotalSeconds;
         bool all = Floor("operations", _operations, 200 * seconds)
             & Floor("acknowledged operations", _acknowledged, _operations * 0.5)
+            & Floor("delegated batches", _delegated, seconds)
+            & Floor("refused writes", _refused, seconds)
             & Floor("elections", _elections, seconds / 10)
             & Floor("crashes", _crashes, seconds / 10)
             & Floor("damage that was found", _damageFound, seconds / 150)
@@ -163,6 +167,8 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         _states += result.States;
         _damageFound += result.DamageFound;
         _rejoins += result.Rejoins;
+        _delegated += result.Delegated;
+        _refused += result.Refused;
         _faults.Add(result.Faults);
         _procedures.AddRange(result.Procedures);
 
@@ -201,6 +207,8 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         figures.Add("sim-speed-cpu", hours / cpuTime.TotalHours, "x");
         figures.Add("sim-operations", _operations, "operations");
         figures.Add("sim-acknowledged", _acknowledged, "operations");
+        figures.Add("sim-delegated", _delegated, "batches");
+        figures.Add("sim-refused", _refused, "writes");
         figures.Add("sim-elections", _elections, "elections");
         figures.Add("sim-crashes", _crashes, "crashes");
         figures.Add("sim-messages", _messages, "messages");

@@ -13,18 +13,18 @@ internal sealed class AgreedAnswers
     private const int PositionsMaximum = 1024;
     private const int RegistrationBits = 16;
 
-    private readonly IReadOnlyList<Entry> _entries;
-    private readonly Dictionary<long, AgreedAnswer> _answers = [];
-    private readonly Dictionary<(ulong Session, ulong Sequence), AgreedAnswer> _requests = [];
+    private readonly WriteAttempts _attempts;
+    private readonly Dictionary<ClientOperation, AgreedAnswer> _answers = [];
+    private readonly HashSet<(ulong Session, ulong Sequence)> _requests = [];
     private readonly Dictionary<ulong, ulong> _answeredThrough = [];
     private readonly Dictionary<ByteString, long> _state = [];
     private long _revision = 1;
 
     /// <summary>Executes what the cluster agreed on.</summary>
-    /// <param name="entries">All of it.</param>
-    public AgreedAnswers(IReadOnlyList<Entry> entries)
+    /// <exception cref="SimulationFailedException">A write is applied twice, or although it was refused.</exception>
+    public AgreedAnswers(IReadOnlyList<Entry> entries, WriteAttempts attempts)
     {
-        _entries = entries;
+        _attempts = attempts;
         foreach (Entry entry in entries)
         {
             if (entry.Kind == EntryKind.Command)
@@ -46,20 +46,10 @@ internal sealed class AgreedAnswers
             return true;
         }
 
-        if (operation.Session is { } session)
-        {
-            return _requests.TryGetValue((session.Id, operation.Sequence), out answer);
-        }
-
-        answer = default;
-        return IsCommitted(operation) && _answers.TryGetValue(Place(operation.Index, operation.Position), out answer);
+        return _answers.TryGetValue(operation, out answer);
     }
 
     private static long Place(LogIndex index, int position) => ((long)index.Value * PositionsMaximum) + position;
-
-    private bool IsCommitted(ClientOperation operation) =>
-        operation.Index > LogIndex.Zero && operation.Index.Value <= (ulong)_entries.Count
-        && _entries[(int)operation.Index.Value - 1].Term == operation.Term;
 
     private void Apply(Entry entry)
     {
@@ -67,38 +57,36 @@ internal sealed class AgreedAnswers
         uint registered = 0;
         foreach (Command command in CommandBatch.Parser.ParseFrom(entry.Payload.Span).Commands)
         {
-            if (command.Compact is not null || command.Stream is not null)
-            {
-                // Last in its batch, and no client's: it changes neither a key nor the revision.
-                continue;
-            }
-
             long place = Place(entry.Index, position++);
             if (command.SessionRegister is not null)
             {
-                _answers.Add(
-                    place,
-                    new AgreedAnswer(place, _revision, ((long)entry.Index.Value << RegistrationBits) + registered++));
+                _answeredThrough.Add((entry.Index.Value << RegistrationBits) + registered++, 0);
             }
-            else if (command.Session is { } request)
+            else if (_attempts.Of(command) is { } attempt && (command.Session is null || IsNew(command.Session)))
             {
-                if (IsNew(request))
+                if (attempt.Refusal is { } refusal)
                 {
-                    _requests.Add((request.Id, request.Sequence), Change(command, place));
+                    throw new SimulationFailedException(
+                        $"Entry {entry.Index} applies a write whose client was told \"{refusal}\": {attempt}.");
                 }
-            }
-            else
-            {
-                _answers.Add(place, Change(command, place));
+
+                if (attempt.Operation is { } operation && !_answers.TryAdd(operation, Change(command, place)))
+                {
+                    throw new SimulationFailedException($"Entry {entry.Index} applies a write again: {operation}.");
+                }
             }
         }
     }
 
     private bool IsNew(SessionRequest request)
     {
-        ulong answeredThrough = Math.Max(_answeredThrough.GetValueOrDefault(request.Id), request.AnsweredThrough);
-        _answeredThrough[request.Id] = answeredThrough;
-        return request.Sequence > answeredThrough && !_requests.ContainsKey((request.Id, request.Sequence));
+        if (!_answeredThrough.TryGetValue(request.Id, out ulong answeredThrough))
+        {
+            return false;
+        }
+
+        _answeredThrough[request.Id] = answeredThrough = Math.Max(answeredThrough, request.AnsweredThrough);
+        return request.Sequence > answeredThrough && _requests.Add((request.Id, request.Sequence));
     }
 
     private AgreedAnswer Change(Command command, long place)
@@ -107,7 +95,7 @@ internal sealed class AgreedAnswers
         long saw = _state.GetValueOrDefault(key);
         if (command.Put is { } put)
         {
-            _state[key] = RequestRouter.WriterOf(put.Value.Span);
+            _state[key] = ClientOperation.WriterOf(put.Value.Span);
             _revision++;
         }
         else if (_state.Remove(key))
@@ -122,8 +110,5 @@ internal sealed class AgreedAnswers
 /// <summary>The result of a command in the agreed history.</summary>
 /// <param name="Place">Where it is executed; ascending with the history.</param>
 /// <param name="Revision">The revision after it.</param>
-/// <param name="Saw">
-/// What was there before: the id of the operation that wrote it, 0 for no key. For a registration the id of the
-/// session.
-/// </param>
+/// <param name="Saw">What was there before: the id of the operation that wrote it, 0 for no key.</param>
 internal readonly record struct AgreedAnswer(long Place, long Revision, long Saw);

@@ -13,23 +13,23 @@ namespace HarmonyDB.Simulation;
 /// <summary>A model of the event streams in lists, to which the committed history is applied.</summary>
 internal sealed class AgreedStreams
 {
-    private readonly Dictionary<LogIndex, (StreamCommand Command, Outcome Outcome, long Position)> _results = [];
+    private readonly Dictionary<WriteAttempt, (StreamCommand Command, Outcome Outcome, long Position)> _results = [];
     private readonly List<StoredEvent> _events = [];
     private readonly Dictionary<string, long> _highest = [];
     private readonly Dictionary<(string Stream, long Sequence), (long Timestamp, long Bytes)> _snapshots = [];
     private readonly HashSet<long> _uploads = [];
     private long _position;
 
-    /// <summary>Applies committed entries. Each has at most one stream command.</summary>
-    public AgreedStreams(IEnumerable<Entry> entries)
+    /// <summary>Applies committed entries.</summary>
+    public AgreedStreams(IEnumerable<Entry> entries, WriteAttempts attempts)
     {
         foreach (Entry entry in entries.Where(entry => entry.Kind == EntryKind.Command))
         {
-            if (CommandBatch.Parser.ParseFrom(entry.Payload.Span)
-                .Commands.SingleOrDefault(c => c.Stream is not null) is { } found)
+            var batch = CommandBatch.Parser.ParseFrom(entry.Payload.Span);
+            foreach (Command found in batch.Commands.Where(c => c.Stream is not null))
             {
                 Outcome outcome = Apply(found.Stream, found.Stream.Stream.ToStringUtf8());
-                _results.Add(entry.Index, (found.Stream, outcome, _position));
+                _results.Add(attempts.Of(found)!, (found.Stream, outcome, _position));
             }
         }
     }
@@ -38,13 +38,13 @@ internal sealed class AgreedStreams
     /// <exception cref="SimulationFailedException">One is not.</exception>
     public void CheckResults(StreamLoad load)
     {
-        foreach ((LogIndex index, StreamCommand command, StreamResult result) in load.Acknowledged)
+        foreach ((WriteAttempt attempt, StreamResult result) in load.Acknowledged)
         {
-            if (!_results.TryGetValue(index, out var agreed)
-                || !agreed.Equals((command, result.Outcome, result.Position)))
+            if (!_results.TryGetValue(attempt, out var agreed)
+                || !agreed.Equals((attempt.Stream!, result.Outcome, result.Position)))
             {
                 throw new SimulationFailedException(
-                    $"The stream command of entry {index} had the result {result}, but the history gives {agreed}.");
+                    $"The stream command {attempt} had the result {result}, but the history gives {agreed}.");
             }
         }
     }

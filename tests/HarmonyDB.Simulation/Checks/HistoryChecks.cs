@@ -8,21 +8,20 @@ internal static class HistoryChecks
     /// <summary>Checks a history.</summary>
     /// <param name="history">Every operation, in the order of their beginnings.</param>
     /// <param name="committed">What the cluster agreed on.</param>
+    /// <param name="attempts">What the brokers were given.</param>
     /// <exception cref="SimulationFailedException">It cannot be true.</exception>
-    public static void Check(IReadOnlyList<ClientOperation> history, CommittedLog committed)
+    public static void Check(IReadOnlyList<ClientOperation> history, CommittedLog committed, WriteAttempts attempts)
     {
-        var agreed = new AgreedAnswers(committed.Entries);
+        var agreed = new AgreedAnswers(committed.Entries, attempts);
         AgainstAgreed(history, agreed);
         Revisions(history);
-        foreach (IGrouping<int, ClientOperation> key in history.Where(o => o.Kind != OperationKind.Register)
-            .GroupBy(o => o.Key))
+        foreach (IGrouping<int, ClientOperation> key in history.GroupBy(o => o.Key))
         {
             Linearizable(key.Key, key, agreed);
         }
     }
 
-    // Every acknowledged write is in the final history, where its leader put it or where its session first had it, and
-    // had the response that history gives.
+    // Every acknowledged write is in the final history, and had the response that history gives.
     private static void AgainstAgreed(IReadOnlyList<ClientOperation> history, AgreedAnswers agreed)
     {
         foreach (ClientOperation operation in history)

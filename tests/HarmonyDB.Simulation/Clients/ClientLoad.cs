@@ -4,8 +4,8 @@ namespace HarmonyDB.Simulation;
 
 /// <summary>
 /// All clients together: they begin operations at a steady rate, whatever becomes of those before, in bursts at one
-/// node; turn to another node with what was refused, and with requests of a session also when their outcome is unknown;
-/// and give up after a while. What they know is the history that is checked.
+/// node; turn to another node with what was refused; and give up after a while. What they know is the history that is
+/// checked.
 /// </summary>
 internal sealed class ClientLoad
 {
@@ -17,11 +17,9 @@ internal sealed class ClientLoad
     private readonly SimulatedRandom _random;
     private readonly List<ClientOperation> _history = [];
     private readonly List<ClientOperation> _pending = [];
-    private readonly List<ClientSession> _sessions = [];
     private List<ClientOperation> _refused = [];
     private List<ClientOperation> _retried = [];
-    private ClientOperation? _registration;
-    private int _leader = -1;
+    private SimulatedNode? _lastNode;
     private long _begun;
     private bool _retryScheduled;
     private int _rate;
@@ -41,7 +39,7 @@ internal sealed class ClientLoad
         _random = random;
 
         // The model does not know the session ids of a restored database.
-        _settings = number == 0 ? simulation.Settings.Load : simulation.Settings.Load with { Sessions = 0 };
+        _settings = number == 0 ? simulation.Settings.Load : simulation.Settings.Load with { HasSessions = false };
         Keys = [.. Enumerable.Range(0, _settings.Keys).Select(key => ByteString.CopyFromUtf8($"{number:d3}-{key:d3}"))];
     }
 
@@ -107,14 +105,13 @@ internal sealed class ClientLoad
                 break;
             case EventKind.Expire when happening.Argument == _phase:
                 Expire();
-                KeepSessions();
                 Schedule(_simulation.Now + ExpireEveryTicks, EventKind.Expire);
                 break;
         }
     }
 
-    /// <summary>Begins an operation at a node, as a request of a session if there is one.</summary>
-    public ClientOperation Submit(OperationKind kind, int key, int node, long patience, ClientSession? session = null)
+    /// <summary>Begins an operation at a node.</summary>
+    public ClientOperation Submit(OperationKind kind, int key, int node, long patience)
     {
         var operation = new ClientOperation
         {
@@ -123,10 +120,9 @@ internal sealed class ClientLoad
             Key = key,
             Begin = _simulation.Now,
             Deadline = patience == long.MaxValue ? long.MaxValue : _simulation.Now + patience,
-            Session = session,
-            Sequence = session is null ? 0 : session.LastSequence + 1,
+            UsesSession = _settings.HasSessions && _random.Chance(_settings.SessionPermille),
+            WaitsForLeader = _random.Chance(150),
         };
-        session?.Add(operation);
         _history.Add(operation);
         _pending.Add(operation);
         Submit(operation, node);
@@ -146,50 +142,28 @@ internal sealed class ClientLoad
             LastWriteBegin = Math.Max(LastWriteBegin, operation.Writes ? operation.Begin : 0);
             _simulation.Trace.Add(_simulation.Now, EventKind.Answered, node, operation.Id, saw);
         }
-        else if (operation.Outcome == OperationOutcome.Done && (operation.Revision != revision || operation.Saw != saw))
-        {
-            throw new SimulationFailedException(
-                $"It was answered again, with revision {revision} and having seen {saw} (R54): {operation}.");
-        }
     }
 
-    /// <summary>The outcome of these is unknown. Only requests of a session can be proposed again.</summary>
-    public void Unknown(IReadOnlyList<ClientOperation> operations)
+    /// <summary>An operation got no result. It is tried again, unless it may have been applied.</summary>
+    public void Failed(ClientOperation operation)
     {
-        foreach (ClientOperation operation in operations)
+        if (operation is { Outcome: OperationOutcome.Pending, HandedOver: true })
         {
-            if (operation.Outcome == OperationOutcome.Pending && operation.Session is not null)
-            {
-                Repeat(operation);
-            }
-            else if (operation.Outcome == OperationOutcome.Pending)
-            {
-                operation.Outcome = OperationOutcome.Unknown;
-            }
+            operation.Outcome = OperationOutcome.Unknown;
         }
-    }
-
-    /// <summary>These did not happen; they may be asked for elsewhere.</summary>
-    public void Refused(IReadOnlyList<ClientOperation> operations, int leader)
-    {
-        _leader = leader;
-        _refused.AddRange(operations);
-        RetryLater();
+        else if (operation.Outcome == OperationOutcome.Pending)
+        {
+            _refused.Add(operation);
+            RetryLater();
+        }
     }
 
     private void Schedule(long time, EventKind kind) =>
         _simulation.Schedule(new SimulatedEvent(time, kind, Argument: _phase, Payload: this));
 
-    private void Repeat(ClientOperation operation)
-    {
-        operation.IsRepeated = true;
-        _refused.Add(operation);
-        RetryLater();
-    }
-
     private void RetryLater()
     {
-        if (!_retryScheduled && _refused.Count > 0)
+        if (!_retryScheduled)
         {
             _retryScheduled = true;
             Schedule(_simulation.Now + _random.Ticks(2, 40), EventKind.Retry);
@@ -202,10 +176,7 @@ internal sealed class ClientLoad
         for (int i = 0; i < count; i++)
         {
             int key = _random.Chance(_settings.HotKeyPermille) ? 0 : _random.Next(_settings.Keys);
-            OperationKind kind = DrawKind();
-            bool isRequest = kind != OperationKind.Get && _sessions.Count > 0
-                && _random.Chance(_settings.SessionPermille);
-            Submit(kind, key, node, _settings.PatienceTicks, isRequest ? _random.Pick(_sessions) : null);
+            Submit(DrawKind(), key, node, _settings.PatienceTicks);
         }
     }
 
@@ -222,16 +193,24 @@ internal sealed class ClientLoad
             : (deletes ? OperationKind.Delete : OperationKind.Put);
     }
 
-    private int PickNode() =>
-        _site.Nodes.Count == 0 || (_leader >= 0 && _random.Chance(700)) ? _leader : _random.Pick(_site.Nodes).Number;
+    // Some clients go to the leader that the previous node has named.
+    private int PickNode()
+    {
+        string? leader = _lastNode is { Raft.Leader.IsNone: false } && _random.Chance(400)
+            ? _lastNode.View.LeaderAddress
+            : null;
+        return leader is not null ? _simulation.NumberAt(leader)
+            : _site.Nodes.Count == 0 ? -1
+            : _random.Pick(_site.Nodes).Number;
+    }
 
     private void Submit(ClientOperation operation, int node)
     {
-        if (node < 0 || _simulation.Nodes[node].Site != _site || !_simulation.Nodes[node].TrySubmit(operation))
+        _lastNode = node < 0 ? null : _simulation.Nodes[node];
+        if (_lastNode?.Site != _site || !_lastNode.TrySubmit(operation))
         {
-            _leader = -1;
-            _refused.Add(operation);
-            RetryLater();
+            _lastNode = null;
+            Failed(operation);
         }
     }
 
@@ -265,31 +244,9 @@ internal sealed class ClientLoad
             if (operation.Outcome == OperationOutcome.Pending)
             {
                 _pending[kept++] = operation;
-                if (operation.Session is not null && operation is { HandedOver: true, IsRepeated: false }
-                    && operation.TakenAt + _settings.RepeatTicks <= _simulation.Now)
-                {
-                    Repeat(operation);
-                }
             }
         }
 
         _pending.RemoveRange(kept, _pending.Count - kept);
-    }
-
-    // A registration is no request of a session: one whose outcome is unknown leaves a session behind that is never
-    // used.
-    private void KeepSessions()
-    {
-        if (_registration is { Outcome: OperationOutcome.Done } registered)
-        {
-            _sessions.Add(new ClientSession((ulong)registered.Saw));
-            _registration = null;
-        }
-
-        if (!_stopped && _sessions.Count < _settings.Sessions
-            && _registration is not { Outcome: OperationOutcome.Pending })
-        {
-            _registration = Submit(OperationKind.Register, 0, PickNode(), _settings.PatienceTicks);
-        }
     }
 }

@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using Google.Protobuf;
+using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 
 namespace HarmonyDB.Simulation;
@@ -22,9 +25,6 @@ internal enum OperationKind
 
     /// <summary>Deletes a key, and learns what was there.</summary>
     Take,
-
-    /// <summary>Registers a session, and learns its id. No key is concerned.</summary>
-    Register,
 }
 
 /// <summary>What a client knows of an operation.</summary>
@@ -69,22 +69,11 @@ internal sealed class ClientOperation
     /// <summary>When the client gives up.</summary>
     public long Deadline { get; set; }
 
-    /// <summary>
-    /// The session that it is a request of; null for one that is proposed once, whatever becomes of it.
-    /// </summary>
-    public ClientSession? Session { get; init; }
+    /// <summary>Whether it is a write of its node's session, which the broker may send more than once.</summary>
+    public bool UsesSession { get; init; }
 
-    /// <summary>Its number in the session.</summary>
-    public ulong Sequence { get; init; }
-
-    /// <summary>When a leader last took it.</summary>
-    public long TakenAt { get; set; }
-
-    /// <summary>
-    /// Whether it is proposed again while a leader that took it may yet execute it: from then on it can no longer be
-    /// reported as not executed.
-    /// </summary>
-    public bool IsRepeated { get; set; }
+    /// <summary>Whether it waits at a node that knows no leader, instead of trying another.</summary>
+    public bool WaitsForLeader { get; init; }
 
     /// <summary>When the client had its response; the end of time for an unknown outcome.</summary>
     public long End { get; set; } = long.MaxValue;
@@ -92,17 +81,11 @@ internal sealed class ClientOperation
     /// <summary>What became of it.</summary>
     public OperationOutcome Outcome { get; set; }
 
-    /// <summary>Whether a leader has it: from then on it cannot be taken back.</summary>
+    /// <summary>Whether a broker got this write, and has not reported that nothing was written.</summary>
     public bool HandedOver { get; set; }
 
-    /// <summary>Where a leader put it in its log; zero if none did.</summary>
+    /// <summary>For a read, the last entry that its store had applied.</summary>
     public LogIndex Index { get; set; }
-
-    /// <summary>The term of that leader.</summary>
-    public Term Term { get; set; }
-
-    /// <summary>Its place among the commands of that entry.</summary>
-    public int Position { get; set; }
 
     /// <summary>The revision in the response.</summary>
     public long Revision { get; set; }
@@ -119,7 +102,29 @@ internal sealed class ClientOperation
     /// <summary>Whether it asks for what was there.</summary>
     public bool AsksForPrevious => Kind is OperationKind.Swap or OperationKind.Take;
 
+    /// <summary>The operation that wrote a value.</summary>
+    public static long WriterOf(ReadOnlySpan<byte> value) => BinaryPrimitives.ReadInt64LittleEndian(value);
+
+    /// <summary>The command of a write, with so many bytes after the id in its value.</summary>
+    public Command ToCommand(ByteString key, int valueBytes)
+    {
+        if (Deletes)
+        {
+            return new() { DeleteRange = new DeleteRangeCommand { Key = key, PreviousKeyValues = AsksForPrevious } };
+        }
+
+        byte[] bytes = new byte[sizeof(long) + valueBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, Id);
+        ByteString value = UnsafeByteOperations.UnsafeWrap(bytes);
+        return new() { Put = new PutCommand { Key = key, Value = value, PreviousKeyValue = AsksForPrevious } };
+    }
+
+    /// <summary>What the result of a write says was there, as for <see cref="Saw"/>.</summary>
+    public long SeenIn(CommandResult result) =>
+        AsksForPrevious ? (result.Previous.Count == 0 ? 0 : WriterOf(result.Previous[0].Value.Span))
+        : Deletes ? (result.Deleted == 0 ? 0 : SawSomething)
+        : SawNothing;
+
     /// <inheritdoc/>
-    public override string ToString() =>
-        $"{Kind} {Id} of key {Key}: {Outcome}, revision {Revision}, saw {Saw}, at {Index} of term {Term}";
+    public override string ToString() => $"{Kind} {Id} of key {Key}: {Outcome}, revision {Revision}, saw {Saw}";
 }

@@ -40,14 +40,14 @@ internal sealed record LoadSettings
     /// <summary>Most commands in one entry.</summary>
     public required int BatchCommandsMaximum { get; init; }
 
-    /// <summary>How many sessions the clients have; 0 for none.</summary>
-    public required int Sessions { get; init; }
+    /// <summary>Whether any writes use their node's session.</summary>
+    public required bool HasSessions { get; init; }
 
     /// <summary>Writes of a thousand that are requests of a session.</summary>
     public required int SessionPermille { get; init; }
 
     /// <summary>
-    /// How long a request of a session is left to a silent leader before it is proposed again, in ticks.
+    /// How long a request of a session is left to a silent leader before it is forwarded again, in ticks.
     /// </summary>
     public required long RepeatTicks { get; init; }
 
@@ -65,7 +65,7 @@ internal sealed record LoadSettings
         ValueBytesMaximum = fillsLog ? random.Pick([600, 2000]) : random.Pick([0, 40, 40, 300, 2000]),
         PatienceTicks = random.Ticks(300, 3000),
         BatchCommandsMaximum = random.Pick([1, 4, 64]),
-        Sessions = random.Pick([0, 0, 0, 1, 3]),
+        HasSessions = random.Next(5) >= 2,
         SessionPermille = (int)random.Between(100, 1000),
         RepeatTicks = random.Ticks(20, 600),
     };

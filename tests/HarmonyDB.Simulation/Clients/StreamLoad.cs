@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
-using HarmonyDB.Raft;
 using HarmonyDB.Streams;
 
 namespace HarmonyDB.Simulation;
@@ -12,9 +11,6 @@ namespace HarmonyDB.Simulation;
 /// </summary>
 internal sealed class StreamLoad(SimulatedRandom random)
 {
-    /// <summary>No command is larger.</summary>
-    public const int MaxCommandBytes = 1024;
-
     /// <summary>The streams' names.</summary>
     public static readonly string[] Names = ["a", "b", "c", "d"];
 
@@ -22,13 +18,13 @@ internal sealed class StreamLoad(SimulatedRandom random)
     public static readonly string[] Tags = ["red", "green"];
 
     private readonly Dictionary<ByteString, long> _highest = [];
-    private readonly List<(LogIndex Index, StreamCommand Command, StreamResult Result)> _acknowledged = [];
+    private readonly List<(WriteAttempt Attempt, StreamResult Result)> _acknowledged = [];
     private StreamCommand? _staged;
     private long _position;
     private long _uploads;
 
-    /// <summary>The commands that had a result, with their entries.</summary>
-    public IReadOnlyList<(LogIndex Index, StreamCommand Command, StreamResult Result)> Acknowledged => _acknowledged;
+    /// <summary>The commands that had a result.</summary>
+    public IReadOnlyList<(WriteAttempt Attempt, StreamResult Result)> Acknowledged => _acknowledged;
 
     /// <summary>Draws the next command.</summary>
     public StreamCommand Next()
@@ -70,10 +66,16 @@ internal sealed class StreamLoad(SimulatedRandom random)
         return command;
     }
 
-    /// <summary>Takes a command's result.</summary>
-    public void Done(LogIndex index, StreamCommand command, StreamResult result)
+    /// <summary>Takes a command's result; null if it has failed.</summary>
+    public void Answered(WriteAttempt attempt, StreamResult? result)
     {
-        _acknowledged.Add((index, command, result));
+        if (result is null)
+        {
+            return;
+        }
+
+        StreamCommand command = attempt.Stream!;
+        _acknowledged.Add((attempt, result));
         _position = Math.Max(_position, result.Position);
         _highest[command.Stream] = command.Purge ? 0 : result.Highest;
     }

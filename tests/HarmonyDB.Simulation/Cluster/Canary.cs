@@ -34,4 +34,7 @@ internal enum Canary
 
     /// <summary>All nodes ignore the deletes of events.</summary>
     LostDelete,
+
+    /// <summary>A write with an unknown outcome is reported as not written.</summary>
+    FalseRefusal,
 }

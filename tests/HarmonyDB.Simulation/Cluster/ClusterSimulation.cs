@@ -66,8 +66,11 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>All histories so far, on all sites.</summary>
     public List<Timeline> Timelines { get; } = [];
 
-    /// <summary>For each ticket: completes the clients of a batch with the results that a follower has.</summary>
-    public List<Action<IReadOnlyList<Messages.CommandResult>>> ForwardedBatches { get; } = [];
+    /// <summary>The writes that were given to brokers, in all histories.</summary>
+    public WriteAttempts Attempts { get; } = new();
+
+    /// <inheritdoc cref="SeedResult.Delegated"/>
+    public int DelegatedCount { get; set; }
 
     /// <summary>The settings of this seed.</summary>
     public SeedSettings Settings { get; }
@@ -214,6 +217,8 @@ internal sealed class ClusterSimulation : IDisposable
             DamageFound = DamageFoundCount,
             Rejoins = RejoinCount,
             StreamResults = streamResults,
+            Delegated = DelegatedCount,
+            Refused = Attempts.RefusedCount,
             Procedures = randomOperator.Completed,
         };
     }
@@ -234,7 +239,7 @@ internal sealed class ClusterSimulation : IDisposable
     {
         Network.Heal();
         AwaitEqualReplicas();
-        Timelines.ForEach(timeline => HistoryChecks.Check(timeline.Load.History, timeline.Log));
+        Timelines.ForEach(timeline => HistoryChecks.Check(timeline.Load.History, timeline.Log, Attempts));
         CheckStores();
     }
 
@@ -341,11 +346,18 @@ internal sealed class ClusterSimulation : IDisposable
             Load.Submit(OperationKind.Get, key, NodesInUse[key % NodesInUse.Count].Number, long.MaxValue);
         }
 
-        Load.Submit(OperationKind.Swap, 0, 0, long.MaxValue);
+        // A broker responds at its deadline in any case. So a write must also succeed, and each replica must respond.
+        ClientOperation write = Load.Submit(OperationKind.Swap, 0, 0, long.MaxValue);
         for (long end = Now + (SettleTicksMaximum * (Settings.Akka is null ? 1 : 2));
-            Load.PendingCount > 0 || !AreEqual() || !HasAkkaConverged();
+            Load.PendingCount > 0 || write.Outcome != OperationOutcome.Done || NodesInUse.Any(n => n.OwesResponse)
+                || !AreEqual() || !HasAkkaConverged();
             RunUntil(Now + (10 * TimeSpan.TicksPerMillisecond)))
         {
+            if (write.Outcome == OperationOutcome.Unknown)
+            {
+                write = Load.Submit(OperationKind.Swap, 0, -1, long.MaxValue);
+            }
+
             if (Now >= end)
             {
                 throw new SimulationFailedException(
@@ -359,6 +371,7 @@ internal sealed class ClusterSimulation : IDisposable
         + (node.Raft is { } r
             ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}"
             : node.IsUp ? "blank" : $"down. {node.StopReason}")
+        + (node.OwesResponse ? ", owes a response" : "")
         + (node.Akka is { } akka ? $", sees {akka.View.Count} nodes, {node.Health.Level}. {node.Health.Text}" : "");
 
     private bool HasAkkaConverged() => Settings.Akka is null || NodesInUse.All(node =>
@@ -425,11 +438,11 @@ internal sealed class ClusterSimulation : IDisposable
             return;
         }
 
-        new AgreedStreams(Checks.CommittedLog.Entries).CheckResults(Streams);
+        new AgreedStreams(Checks.CommittedLog.Entries, Attempts).CheckResults(Streams);
         foreach (var nodes in Nodes.Where(n => n.Files is not null && !n.Disk.IsDamaged)
             .GroupBy(n => n.Files!.Keyspace.AppliedIndex))
         {
-            var agreed = new AgreedStreams(Checks.CommittedLog.Entries.Take((int)nodes.Key));
+            var agreed = new AgreedStreams(Checks.CommittedLog.Entries.Take((int)nodes.Key), Attempts);
             foreach (SimulatedNode node in nodes)
             {
                 using ReadTransaction read = node.Files!.Store.BeginRead();

@@ -32,6 +32,12 @@ internal sealed record SeedResult(
     /// <summary>How many commands for the event streams had a result.</summary>
     public required int StreamResults { get; init; }
 
+    /// <summary>How many forwarded batches got their results on the follower.</summary>
+    public required int Delegated { get; init; }
+
+    /// <summary>How many attempts were reported as not written.</summary>
+    public required int Refused { get; init; }
+
     /// <summary>What the <see cref="RandomOperator"/> did.</summary>
     public required IReadOnlyList<string> Procedures { get; init; }
 }

@@ -79,8 +79,11 @@ internal sealed record SeedSettings
     /// <summary>The deliberate defect, if any.</summary>
     public required Canary Canary { get; init; }
 
-    /// <summary>Whether each batch also has a command for the event streams.</summary>
+    /// <summary>Whether the writes come with commands for the event streams.</summary>
     public bool HasStreams { get; init; }
+
+    /// <summary>Whether followers commit the batches that they forward.</summary>
+    public bool DelegatesCommits => Seed % 7 < 5;
 
     /// <summary>Set if the members come from Akka.Cluster; null if they are listed.</summary>
     public AkkaSettings? Akka { get; init; }

@@ -17,8 +17,8 @@ internal sealed partial class SimulatedNode
     /// <summary>Whether it is stopping gracefully.</summary>
     public bool IsLeaving => _leavesSince is not null;
 
-    /// <inheritdoc cref="RequestRouter.ReadAt"/>
-    public long? ReadAt => _door?.ReadAt;
+    /// <inheritdoc cref="ClientConnections.ReadAt"/>
+    public long? ReadAt => _broker?.Clients.ReadAt;
 
     /// <summary>Whether a linearizable read has just succeeded.</summary>
     public bool CanRead => _simulation.Now - ReadAt < TimeSpan.TicksPerSecond;
@@ -30,7 +30,11 @@ internal sealed partial class SimulatedNode
     public bool IsReady => IsUp && Health.Level != HealthLevel.Unhealthy;
 
     /// <summary>Begins the health check's read.</summary>
-    public void Probe() => _door?.Probe();
+    public void Probe()
+    {
+        _broker?.Clients.AddProbe();
+        _broker?.Gather();
+    }
 
     /// <summary>Begins to stop gracefully.</summary>
     public void Leave()

@@ -208,10 +208,10 @@ internal sealed partial class SimulatedNode
             Record.Crashed(_files.Log);
         }
 
-        RequestRouter? door = _door;
+        ClientConnections? clients = _broker?.Clients;
         Release();
         _lifetime++;
-        door?.ConnectionsLost();
+        clients?.Lose();
     }
 
     // As NodeLifecycle does, within the process.
@@ -303,7 +303,7 @@ internal sealed partial class SimulatedNode
         _log = new SimulatedLogDevice(_simulation, this, _files, _random);
         _store = new SimulatedStore(_simulation, this, _files, _random);
         _snapshots = new SimulatedSnapshots(_simulation, this, _files, _random);
-        _door = new RequestRouter(_simulation, this, _random);
+        _broker = new BrokerHost(_simulation, this, _settings, _random);
         _store.Begin();
         if (_simulation.Settings.Akka is not null)
         {

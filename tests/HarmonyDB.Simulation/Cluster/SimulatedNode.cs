@@ -9,7 +9,7 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// One whole node: its replica, its log and store on a simulated disk, and its request router. It executes the
+/// One whole node: its replica, its log and store on a simulated disk, and its request broker. It executes the
 /// replica's effects as RaftActor, LogActor and StorageActor do, each with its own latency.
 /// </summary>
 internal sealed partial class SimulatedNode : IDisposable
@@ -29,7 +29,7 @@ internal sealed partial class SimulatedNode : IDisposable
     private SimulatedLogDevice? _log;
     private SimulatedStore? _store;
     private SimulatedSnapshots? _snapshots;
-    private RequestRouter? _door;
+    private BrokerHost? _broker;
     private int _lifetime;
     private long _timerAt;
     private long _timerToken;
@@ -125,15 +125,19 @@ internal sealed partial class SimulatedNode : IDisposable
     /// <summary>How slow its disk and store are.</summary>
     public DeviceSpeed Speed { get; } = new();
 
-    /// <summary>Submits a client's request; false if the node is not listening.</summary>
+    /// <inheritdoc cref="BrokerHost.AwaitsReplica"/>
+    public bool OwesResponse => _broker is { AwaitsReplica: true };
+
+    /// <summary>Submits a client's request; false if the client must try another node.</summary>
     public bool TrySubmit(ClientOperation operation)
     {
-        if (_door is null)
+        if (_broker is null || !(operation.WaitsForLeader || Raft is { Leader.IsNone: false }))
         {
             return false;
         }
 
-        _door.Submit(operation);
+        _broker.Clients.Add(operation);
+        _broker.Gather();
         return true;
     }
 
@@ -254,7 +258,7 @@ internal sealed partial class SimulatedNode : IDisposable
         _replica = null;
         _log = null;
         _store = null;
-        _door = null;
+        _broker = null;
         IsPaused = false;
         _backlog.Clear();
         _timerAt = long.MaxValue;
@@ -273,6 +277,10 @@ internal sealed partial class SimulatedNode : IDisposable
                 _timerAt = long.MaxValue;
                 _replica!.Tick(Clock.At(_simulation.Now));
                 break;
+            case EventKind.HandOver or EventKind.BrokerTick or EventKind.SpaceChecked:
+            case EventKind.Deliver when happening.Payload is BrokerMessage:
+                _broker!.Handle(happening);
+                return;
             case EventKind.Deliver:
                 // The timer fires only at deadlines; a message must not be timestamped with the last firing.
                 _replica!.SetTime(Clock.At(_simulation.Now));
@@ -305,8 +313,9 @@ internal sealed partial class SimulatedNode : IDisposable
             case EventKind.StoreSpace:
                 _store!.LookForSpace(_replica!);
                 break;
-            case EventKind.HandOver:
-                _door!.HandOver(_replica!, Clock.At(_simulation.Now));
+            case EventKind.Request:
+                _replica!.SetTime(Clock.At(_simulation.Now));
+                ((Action<Replica>)happening.Payload!)(_replica);
                 break;
         }
 
@@ -319,6 +328,7 @@ internal sealed partial class SimulatedNode : IDisposable
         if (IsUp)
         {
             Checks?.AfterEvent(this);
+            _broker!.WatchLeader();
             ArmTimer();
         }
     }
@@ -361,14 +371,8 @@ internal sealed partial class SimulatedNode : IDisposable
                 case CompleteChangeEffect answer:
                     _simulation.Operators.Answered(this, answer);
                     break;
-                case CompleteBatchEffect answer:
-                    _door!.Answer(answer);
-                    break;
-                case CompleteForwardedEffect forwarded:
-                    _simulation.ForwardedBatches[(int)forwarded.Ticket](forwarded.Results);
-                    break;
-                case CompleteReadEffect answer:
-                    _door!.Answer(answer);
+                case CompleteBatchEffect or CompleteForwardedEffect or CompleteReadEffect:
+                    _broker!.Complete(effect);
                     break;
                 case NoticeEffect notice:
                     _simulation.Note(Number, notice.Text);

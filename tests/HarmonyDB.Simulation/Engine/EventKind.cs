@@ -36,8 +36,17 @@ internal enum EventKind
     /// <summary>A node's store looks whether there is space on the disk again.</summary>
     StoreSpace,
 
-    /// <summary>A node hands gathered requests to its replica.</summary>
+    /// <summary>A node hands gathered requests to its broker.</summary>
     HandOver,
+
+    /// <summary>A node's broker checks its deadlines.</summary>
+    BrokerTick,
+
+    /// <summary>A node's broker learns whether there is space for a batch.</summary>
+    SpaceChecked,
+
+    /// <summary>A broker's batch or ReadIndex request reaches its replica.</summary>
+    Request,
 
     /// <summary>A node gossips with the other members of its Akka.Cluster.</summary>
     Gossip,

@@ -54,7 +54,9 @@ internal sealed class SimulatedNetwork
                 return;
             }
 
-            if (_settings.DuplicatePermille > 0 && _random.Chance(_settings.DuplicatePermille))
+            // Akka.Remote delivers at most once. Raft does not rely on that, but forwarding does.
+            bool mayDouble = message is not BrokerMessage { Content: ForwardedBatch };
+            if (mayDouble && _settings.DuplicatePermille > 0 && _random.Chance(_settings.DuplicatePermille))
             {
                 _simulation.Faults.Count(FaultKind.Duplicate);
                 Carry(link, from, to, message);
