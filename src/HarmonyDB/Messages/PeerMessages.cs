@@ -32,6 +32,9 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
     /// </summary>
     public LogIndex MayEvictThrough { get; init; }
 
+    /// <summary>On a heartbeat's response: the sender's applied index; zero if it does not report it.</summary>
+    public LogIndex Applied { get; init; }
+
     /// <summary>On a heartbeat: whether authentication is enabled; null if the leader does not report it.</summary>
     public bool? IsAuthEnabled { get; init; }
 

@@ -61,6 +61,7 @@ internal static class RaftMessageCodec
             case HeartbeatResponse response:
                 wire.HeartbeatResponse =
                     new HeartbeatResponseMessage { Round = response.Round, Commit = response.Commit.Value };
+                wire.HeartbeatResponse.Applied = frame.Applied.Value;
                 break;
             case RequestVote vote:
                 wire.RequestVote = new RequestVoteMessage
@@ -186,6 +187,7 @@ internal static class RaftMessageCodec
             FullDisk = wire.FullDisk is { } full
                 ? new FullDiskReport(new LogIndex(full.Applied), full.RoomBytes, full.MaxSnapshotBytes)
                 : null,
+            Applied = new LogIndex(wire.HeartbeatResponse?.Applied ?? 0),
             MayEvictThrough = new LogIndex(wire.Heartbeat?.MayEvictThrough ?? 0),
             IsAuthEnabled = wire.Heartbeat is { HasIsAuthEnabled: true } ? wire.Heartbeat.IsAuthEnabled : null,
             Receipt = wire.AppendEntries is { ReceiptIndex: > 0 } entries

@@ -41,6 +41,7 @@ internal sealed partial class Replica
     private readonly RejoinWait? _rejoin;
     private readonly MajorityWait _majority;
     private readonly StoreLag _lag;
+    private readonly ReplayHandover _replay;
 
     private NodeIdentity _identity;
     private RaftNode? _node;
@@ -85,6 +86,7 @@ internal sealed partial class Replica
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum);
         _majority = new MajorityWait(options, restore);
         _lag = new StoreLag(raft.ElectionTimeoutMaximum / 2);
+        _replay = new ReplayHandover(Emit, raft.ElectionTimeoutMaximum / 2);
         if (!restore.Identity.IsBlank)
         {
             Begin(restore, mayBeOldCopy: true);
@@ -205,7 +207,11 @@ internal sealed partial class Replica
     }
 
     /// <inheritdoc cref="RaftNode.KeepLeader"/>
-    public void KeepLeader() => _node?.KeepLeader();
+    public void KeepLeader()
+    {
+        _node?.KeepLeader();
+        _replay.KeepLeader(_now);
+    }
 
     /// <summary>Event: the timer for <see cref="NextDeadline"/> fired, at this time on the monotonic clock.</summary>
     public void Tick(TimeSpan now)
@@ -489,6 +495,7 @@ internal sealed partial class Replica
         _sending.Heard(frame, node, _now);
         _monitor.Heard(frame, node, Configuration, _now);
         _fullPeers.Heard(frame, node, _now);
+        _replay.Heard(frame, node, _now);
         EvictIfPermitted(frame, node);
         _leaderHeardAt = message.From == node.Leader ? _now : _leaderHeardAt;
         _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
@@ -613,6 +620,7 @@ internal sealed partial class Replica
         Progress = _monitor.Attachment(message),
         Receipt = _clients.Forwarded.Attachment(message),
         FullDisk = ReportFullDisk(),
+        Applied = message is HeartbeatResponse ? _node!.Applied : LogIndex.Zero,
         MayEvictThrough = PermitEviction(message),
         IsAuthEnabled = message is Heartbeat ? _isAuthEnabledOnLeader : null,
     };
@@ -647,6 +655,11 @@ internal sealed partial class Replica
             _clients.LeadershipLost();
             _changes.LeadershipLost();
             _sending.End();
+        }
+
+        if (_node.Role == Role.Leader)
+        {
+            _replay.Elected(_node);
         }
 
         if (_node.Leader.IsNone)

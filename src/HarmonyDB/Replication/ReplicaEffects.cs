@@ -178,6 +178,9 @@ internal enum NoticeKind
 
     /// <summary>A node has another database, or another history of this one.</summary>
     Conflict,
+
+    /// <summary>The leader transfers leadership, since it must still replay its log.</summary>
+    Replay,
 }
 
 /// <summary>Stop the node: it cannot take part.</summary>

@@ -67,6 +67,9 @@ internal sealed partial class NodeLog
             case NoticeKind.Conflict:
                 OtherDatabase(notice.Text);
                 break;
+            case NoticeKind.Replay:
+                LeaderReplays(notice.Text);
+                break;
             case NoticeKind.Refusal:
                 PeerRefused(notice.Text);
                 break;
@@ -362,6 +365,9 @@ internal sealed partial class NodeLog
 
     [LoggerMessage(EventId = 8, Level = LogLevel.Information, Message = "As Akka.Cluster suggested: {Change}")]
     private partial void ChangeSuggested(string change);
+
+    [LoggerMessage(EventId = 100, Level = LogLevel.Information, Message = "{Text}")]
+    private partial void LeaderReplays(string text);
 
     [LoggerMessage(EventId = 43, Level = LogLevel.Error, Message = "{Text}")]
     private partial void OtherDatabase(string text);

@@ -95,6 +95,7 @@ internal static class MessageSamples
         new SnapshotAck(0xC1, From, To, 5, 9, SnapshotStatus.Receiving) { WindowBytes = 1 << 22, IsGap = true },
         new SnapshotAck(0xC1, From, To, 5, 0, SnapshotStatus.Receiving) { IsVerifying = true },
         new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1)) { IncomingSnapshot = new(1, 2, 3, 4) },
+        new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1)) { Applied = new LogIndex(5) },
         new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2))
         {
             Progress = [new(1, 2, null, IsDown: false, 3) { Snapshot = new(4, 5, 6, 7) }],
