@@ -126,6 +126,20 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     }
 
     [Fact]
+    public async Task LargeEntries_TakeANewLeaseAfterFourMebibytes()
+    {
+        IDistributedCache cache = Open(cluster.Member);
+        List<long> leases = [];
+        for (int i = 0; i < 5; i++)
+        {
+            await cache.SetAsync("k", new byte[1 << 20], Sliding);
+            leases.Add((await StoredAsync())!.Lease);
+        }
+
+        Assert.Equal([4, 1], leases.CountBy(lease => lease).Select(lease => lease.Value));
+    }
+
+    [Fact]
     public async Task BadInput_IsRejected_AndKeepsTheEntry()
     {
         IDistributedCache cache = Open(cluster.Member);

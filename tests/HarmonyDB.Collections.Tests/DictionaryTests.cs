@@ -203,6 +203,23 @@ public sealed class DictionaryTests
     }
 
     [Fact]
+    public async Task EntriesWithTheirOwnLifetimes_ShareBoundedLeases_WithTheirDeadlinesAndIndexEntries()
+    {
+        await _new.TransactAsync(async scope =>
+        {
+            for (int id = 0; id < 600; id++)
+            {
+                await scope.Open(_users).SetAsync(id, new User($"{id}", "Oslo"), TimeSpan.FromDays(30, seconds: id));
+            }
+        });
+
+        var keys = (await _shared.KeysAsync(_users.Name)).Where(key => key.Lease != 0);
+        var entries = await _shared.KeysAsync(_users.Name, "e/");
+        Assert.Equal([400, 1000, 1000], keys.CountBy(key => key.Lease).Select(lease => lease.Value).Order());
+        Assert.Equal([100, 250, 250], entries.CountBy(key => key.Lease).Select(lease => lease.Value).Order());
+    }
+
+    [Fact]
     public async Task OtherDefinition_IsAnErrorThatNamesCollectionAndKey()
     {
         await Users.SetAsync(1, new User("a"));

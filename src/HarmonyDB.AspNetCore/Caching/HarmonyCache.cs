@@ -17,7 +17,8 @@ internal sealed class HarmonyCache(
 
     private readonly ConcurrentDictionary<long, bool> _extendingRevisions = [];
 
-    private ExpiryLeases Leases => field ??= new ExpiryLeases(database.Value);
+    // A lease only frees the space, so it may end much later than its entries.
+    private ExpiryLeases Leases => field ??= new ExpiryLeases(database.Value, slack: 0.25);
 
     private long Now => time.GetUtcNow().UtcTicks;
 
@@ -123,7 +124,7 @@ internal sealed class HarmonyCache(
         {
             try
             {
-                put = put with { Lease = await LeaseAsync(expiry.Deadline - Now, token).ConfigureAwait(false) };
+                put = put with { Lease = await LeaseAsync(put, expiry.Deadline - Now, token).ConfigureAwait(false) };
                 await database.Value.TxnAsync(new() { Compares = [guard], Success = [put] }, token)
                     .ConfigureAwait(false);
                 return;
@@ -143,18 +144,15 @@ internal sealed class HarmonyCache(
         }
     }
 
-    // The lifetime is rounded up by at most a quarter, so that entries with similar ones share a lease.
-    private async ValueTask<long> LeaseAsync(long ticks, CancellationToken token)
+    private async ValueTask<long> LeaseAsync(PutRequest put, long ticks, CancellationToken token)
     {
         if (ticks > MaxLeaseTicks)
         {
             return 0;
         }
 
-        long seconds = Math.Max(0, ticks / TimeSpan.TicksPerSecond) + 1;
-        long step = 1L << Math.Max(0, (int)long.Log2(seconds) - 2);
-        var timeToLive = TimeSpan.FromSeconds(((seconds / step) + 1) * step);
-        return (await Leases.GrantAsync(timeToLive).WaitAsync(token).ConfigureAwait(false)).Id;
+        Task<LeaseResult> lease = Leases.GrantAsync(new TimeSpan(ticks), keys: 1, put.Key.Length + put.Value.Length);
+        return (await lease.WaitAsync(token).ConfigureAwait(false)).Id;
     }
 
     private byte[] KeyOf(string key)

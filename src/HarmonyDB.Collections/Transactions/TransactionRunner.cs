@@ -36,8 +36,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 {
     private const int MaxBackoffMilliseconds = 256;
     private const int MaxSmallCommitBytes = 512 << 10;
+    private const int MaxConcurrentGrants = 128;
 
-    private readonly ExpiryLeases _leases = new(database);
+    private readonly ExpiryLeases _leases = new(database, slack: 0.01);
     private volatile bool _areLinesDenied;
 
     public IHarmonyDb Database => database;
@@ -190,14 +191,22 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private async ValueTask<Dictionary<TimeSpan, long>?> LeasesForAsync(
         WriteBuffer buffer, CancellationToken cancellationToken)
     {
-        Dictionary<TimeSpan, long>? leases = null;
-        foreach (BufferedWrite write in buffer.Writes)
+        if (buffer.MeasureExpiring() is not { } sizes)
         {
-            if (write.TimeToLive is { } timeToLive && !(leases ??= []).ContainsKey(timeToLive))
+            return null;
+        }
+
+        // An entry, its deadline and its index entries have one time to live, and so get the same lease.
+        // Grants that are requested together share log entries.
+        Dictionary<TimeSpan, long> leases = [];
+        foreach (TimeSpan[] times in sizes.Keys.Chunk(MaxConcurrentGrants))
+        {
+            LeaseResult[] granted = await Task
+                .WhenAll(times.Select(time => _leases.GrantAsync(time, sizes[time].Keys, sizes[time].Bytes)))
+                .WaitAsync(cancellationToken).ConfigureAwait(false);
+            for (int i = 0; i < times.Length; i++)
             {
-                LeaseResult lease =
-                    await _leases.GrantAsync(timeToLive).WaitAsync(cancellationToken).ConfigureAwait(false);
-                leases[timeToLive] = lease.Id;
+                leases[times[i]] = granted[i].Id;
             }
         }
 

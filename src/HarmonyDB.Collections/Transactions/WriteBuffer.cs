@@ -26,8 +26,6 @@ internal sealed class WriteBuffer
     /// <summary>The bytes of keys and values.</summary>
     public long Bytes { get; private set; }
 
-    public IReadOnlyList<BufferedWrite> Writes => _writes;
-
     public BufferedWrite? Find(byte[] key) => IndexOf(key) is >= 0 and var index ? _writes[index] : null;
 
     /// <summary>The first written key of a range in the given direction; null if there is none.</summary>
@@ -61,6 +59,22 @@ internal sealed class WriteBuffer
         }
 
         undo.Clear();
+    }
+
+    /// <summary>The keys and bytes that are written with each time to live; null if nothing expires.</summary>
+    public Dictionary<TimeSpan, (int Keys, long Bytes)>? MeasureExpiring()
+    {
+        Dictionary<TimeSpan, (int Keys, long Bytes)>? sizes = null;
+        for (int i = 0; i < Count; i++)
+        {
+            if (_writes[i].TimeToLive is { } timeToLive)
+            {
+                (int keys, long bytes) = (sizes ??= []).GetValueOrDefault(timeToLive);
+                sizes[timeToLive] = (keys + 1, bytes + SizeOf(_keys[i], _writes[i]));
+            }
+        }
+
+        return sizes;
     }
 
     /// <summary>The writes as puts and deletes.</summary>

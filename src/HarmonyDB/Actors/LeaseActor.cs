@@ -51,7 +51,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     {
         _settings = settings;
         _client = client;
-        _lessor = new Lessor(settings.Lessor);
+        _lessor = new Lessor(settings.Lessor, Measure);
         _requests = new LeaseRequests<IActorRef>(_lessor, settings.Limits.PendingRequestsMaximum);
         _pending = new PendingLeaseRequests(
             settings.Limits.PendingRequestsMaximum, 2 * settings.Lessor.FailoverExtension);
@@ -246,6 +246,19 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         }
     }
 
+    private LeaseSize Measure(long lease)
+    {
+        try
+        {
+            return _settings.MeasureLease(lease, _settings.Lessor.StepSize);
+        }
+        catch (TooManyReadersException)
+        {
+            // A lease of unknown size fills the step.
+            return _settings.Lessor.StepSize;
+        }
+    }
+
     // A proposal that was not rejected is in this leader's log: it will be applied, or the leadership ends.
     private void Settled(ForwardedBatchResponse response)
     {
@@ -342,4 +355,7 @@ internal sealed record LeaseActorSettings(
     /// Whether this node's state was found corrupt. From then on it neither reports nor revokes leases.
     /// </summary>
     public Func<bool> WasFoundCorrupt { get; init; } = () => false;
+
+    /// <summary>Measures the keys of a lease in the replicated state, up to a limit.</summary>
+    public Func<long, LeaseSize, LeaseSize> MeasureLease { get; init; } = (_, _) => default;
 }

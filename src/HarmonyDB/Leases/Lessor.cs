@@ -20,6 +20,7 @@ namespace HarmonyDB.Leases;
 internal sealed class Lessor
 {
     private readonly LessorOptions _options;
+    private readonly Func<long, LeaseSize>? _measure;
     private readonly Dictionary<long, LeaseTimer> _leases = [];
     private readonly LeaseQueue _queue = new();
     private readonly Queue<LeaseTimer> _resets = new();
@@ -29,9 +30,12 @@ internal sealed class Lessor
     private bool _isProposing;
 
     /// <summary>Creates it without leases, on a node that does not lead.</summary>
-    public Lessor(LessorOptions options)
+    /// <param name="options">The settings.</param>
+    /// <param name="measure">Measures a lease's keys; null counts every lease as empty.</param>
+    public Lessor(LessorOptions options, Func<long, LeaseSize>? measure = null)
     {
         _options = options;
+        _measure = measure;
     }
 
     /// <summary>Whether it is timing leases: between <see cref="Promote"/> and <see cref="Demote"/>.</summary>
@@ -238,9 +242,9 @@ internal sealed class Lessor
         var batch = new CommandBatch();
         var checkpoints = new LeaseCheckpointCommand();
         TakeResets(checkpoints);
-        if (now >= _dueFrom && TakeDue(now, batch, checkpoints))
+        if (now >= _dueFrom)
         {
-            _dueFrom = now + _options.ProposalInterval;
+            _dueFrom = now + TakeDue(now, batch, checkpoints);
         }
 
         if (checkpoints.Leases.Count > 0)
@@ -328,9 +332,11 @@ internal sealed class Lessor
         }
     }
 
-    private bool TakeDue(TimeSpan now, CommandBatch batch, LeaseCheckpointCommand checkpoints)
+    // Returns the pause before the next leases are taken.
+    private TimeSpan TakeDue(TimeSpan now, CommandBatch batch, LeaseCheckpointCommand checkpoints)
     {
         int before = _proposed.Count;
+        LeaseSize deleted = default;
         while (_queue.First is { } lease && lease.Due <= now)
         {
             if (lease.Expiry <= now && batch.Commands.Count < _options.RevokesMaximum)
@@ -340,6 +346,12 @@ internal sealed class Lessor
                     LeaseRevoke = new LeaseRevokeCommand { Id = lease.Id, GrantedAt = lease.GrantedAt },
                 });
                 Begin(lease, LeaseProposal.Revoke);
+                deleted += _measure?.Invoke(lease.Id) ?? default;
+                if (deleted.Reaches(_options.StepSize))
+                {
+                    // Other writes pass between the steps. A full pause would let writers outrun the expiry.
+                    return _options.ProposalInterval * batch.Commands.Count / _options.RevokesMaximum;
+                }
             }
             else if (lease.Expiry > now && lease.CheckpointAt <= now
                 && checkpoints.Leases.Count < _options.CheckpointsMaximum)
@@ -363,7 +375,7 @@ internal sealed class Lessor
             }
         }
 
-        return _proposed.Count > before;
+        return _proposed.Count > before ? _options.ProposalInterval : TimeSpan.Zero;
     }
 
     private void Begin(LeaseTimer lease, LeaseProposal proposal)

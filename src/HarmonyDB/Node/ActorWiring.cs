@@ -79,6 +79,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             lessor, Settings.Limits, ClusterId, node.Clock, node.Paths.Part("leases"), ReadLeases)
         {
             WasFoundCorrupt = WasFoundCorrupt,
+            MeasureLease = MeasureLease,
         };
         return LeaseActor.Props(settings, client);
     }
@@ -146,6 +147,12 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
     {
         using ReadTransaction read = _files.BeginRead();
         return (new LogIndex(read.Mark), LeaseReader.All(read));
+    }
+
+    private LeaseSize MeasureLease(long lease, LeaseSize limit)
+    {
+        using ReadTransaction read = _files.BeginRead();
+        return LeaseReader.Measure(read, lease, limit);
     }
 
     private MemberHealth Health()

@@ -46,6 +46,7 @@ public sealed class LeaseActorTests : TestKit
                 () => _isCrowded ? throw new TooManyReadersException(1) : (new LogIndex(10), _stored))
             {
                 WasFoundCorrupt = () => _wasFoundCorrupt,
+                MeasureLease = (_, _) => _isCrowded ? throw new TooManyReadersException(1) : default,
             },
             _client.Ref));
     }
@@ -67,6 +68,16 @@ public sealed class LeaseActorTests : TestKit
         Assert.False(_user.HasMessages);
         Confirm();
         Assert.Equal((LeaseOutcome.NotFound, 0L), Answered());
+    }
+
+    [Fact]
+    public void Expiry_OfLeasesThatCannotBeMeasured_TakesOneAtATime()
+    {
+        Lead(3, (7, 60, 0), (8, 61, 0));
+        _isCrowded = true;
+        Pass(70);
+        Prove();
+        ExpectRevoke(7);
     }
 
     [Fact]

@@ -29,6 +29,25 @@ public sealed class LeaseTests : IDisposable
         Assert.Equal(1, _keyspace.StateMachine.Revision);
     }
 
+    [Theory]
+    [InlineData(100, 100_000, 3)]
+    [InlineData(2, 100_000, 2)]
+    [InlineData(100, 1000, 1)]
+    public void Measure_Lease_CountsItsOwnKeysUpToTheLimit(int maxKeys, int maxBytes, int keys)
+    {
+        Grant(7, 60);
+        Grant(8, 60);
+        for (var i = 0; i < 6; i++)
+        {
+            _keyspace.Put($"{i}", new string('v', 10_000), lease: 7 + (i % 2));
+        }
+
+        using var read = _keyspace.Store.BeginRead();
+        var size = LeaseReader.Measure(read, 7, new LeaseSize(maxKeys, maxBytes));
+
+        Assert.Equal((keys, keys), (size.Keys, size.Bytes / 10_000));
+    }
+
     [Fact]
     public void Revoke_Lease_DeletesItsKeysInOneRevision()
     {

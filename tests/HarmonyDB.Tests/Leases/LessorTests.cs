@@ -29,6 +29,27 @@ public sealed class LessorTests
         Assert.Equal((0, TimeSpan.MaxValue), (_lessor.Count, _lessor.NextDeadline));
     }
 
+    [Theory]
+    [InlineData(1, 100, 250)]
+    [InlineData(100, 100, 10)]
+    [InlineData(1, 1 << 20, 4)]
+    [InlineData(100_000, 1 << 30, 1)]
+    public void TakeProposal_LeasesWithManyKeysOrBytes_EndInSmallStepsAtTheSameRate(int keys, int bytes, int perStep)
+    {
+        var lessor = new Lessor(new LessorOptions(At(60), Extension), _ => new LeaseSize(keys, bytes));
+        lessor.Promote([.. Enumerable.Range(1, 500).Select(id => ((long)id, new LeaseRecord(10, 0)))], At(0));
+        TimeSpan now = default;
+        for (int step = 0; step < 500 / perStep; step++)
+        {
+            now = lessor.NextDeadline;
+            Assert.Equal(perStep, lessor.TakeProposal(now)!.Commands.Count);
+            lessor.Settled(true, now);
+        }
+
+        Assert.Equal(TimeSpan.MaxValue, lessor.NextDeadline);
+        Assert.InRange(now - Extension, At(10.04), At(10.1));
+    }
+
     [Fact]
     public void Renew_Lease_GivesItAllOfItsTimeAgain()
     {

@@ -73,6 +73,27 @@ internal static class LeaseReader
         return found;
     }
 
+    /// <summary>Measures the keys attached to a lease, and stops once they reach a limit.</summary>
+    public static LeaseSize Measure(ReadTransaction transaction, long lease, LeaseSize limit)
+    {
+        LeaseSize size = default;
+        if (transaction.TryOpenTree(KeyspaceLayout.LeaseKeysTree, out var keys)
+            && transaction.TryOpenTree(KeyspaceLayout.LatestTree, out var latest))
+        {
+            Span<byte> id = stackalloc byte[KeyspaceLayout.LeaseIdBytes];
+            KeyspaceLayout.WriteLeaseId(id, lease);
+            using var cursor = keys.OpenCursor();
+            var isAt = cursor.SeekCeiling(id);
+            for (; isAt && cursor.Key.StartsWith(id) && !size.Reaches(limit); isAt = cursor.Next())
+            {
+                var key = cursor.Key[id.Length..];
+                size += new LeaseSize(1, key.Length + (latest.TryGet(key, out var stored) ? stored.Length : 0));
+            }
+        }
+
+        return size;
+    }
+
     /// <summary>Adds leases and their keys to a hash of the content.</summary>
     public static void AddTo(ref StateHash hash, ReadTransaction transaction)
     {
