@@ -13,6 +13,10 @@ tests:
       - { series: 'harmonydb_raft_proposals_committed{job="harmony"}', values: 9000x30 }
       - { series: 'harmonydb_raft_proposals_applied{job="harmony"}', values: 8990x30 }
       - { series: 'harmonydb_disk_full_total{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_alarm_nospace{job="harmony"}', values: 0x30 }
+      - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 0x30 }
+      - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 500000000x30 }
+      - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
       - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 10x30 }
       - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 0x30 }
@@ -38,6 +42,10 @@ tests:
       - { series: 'harmonydb_raft_proposals_committed{job="harmony"}', values: 9000x30 }
       - { series: 'harmonydb_raft_proposals_applied{job="harmony"}', values: 10x30 }
       - { series: 'harmonydb_disk_full_total{job="harmony"}', values: _x25 1x4 }
+      - { series: 'harmonydb_alarm_nospace{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 100000000x30 }
+      - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
       - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 90x30 }
       - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 1x30 }
@@ -58,6 +66,9 @@ tests:
           - { labels: '{alertname="HarmonyDBSlowFlushes"}', value: 1 }
           - { labels: '{alertname="HarmonyDBApplyBacklog"}', value: 1 }
           - { labels: '{alertname="HarmonyDBDiskFull"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBNoSpace"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBCorruptAlarm"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBDiskNearlyFull"}', value: 1 }
           - { labels: '{alertname="HarmonyDBQuotaNearlyReached"}', value: 1 }
           - { labels: '{alertname="HarmonyDBFilesQuarantined"}', value: 1 }
           - { labels: '{alertname="HarmonyDBPeerCertificateExpires"}', value: 1 }

@@ -60,6 +60,30 @@ groups:
           summary: "The disk of {{ $labels.instance }} was found full."
           description: Free space; harmony alarm list shows whether it still is.
 
+      - alert: HarmonyDBNoSpace
+        expr: harmonydb_alarm_nospace == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} sees a NOSPACE alarm, so writes may be refused."
+          description: A disk or a quota is full. harmony alarm list names the member; see docs/disk-space.md.
+
+      - alert: HarmonyDBCorruptAlarm
+        expr: harmonydb_alarm_corrupt == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} sees a CORRUPT alarm."
+          description: harmony alarm list names the member; see docs/recovery.md.
+
+      - alert: HarmonyDBDiskNearlyFull
+        expr: harmonydb_disk_free_bytes < 0.15 * harmonydb_store_size_bytes or harmonydb_disk_free_bytes < 32 * 2^20
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The volume of {{ $labels.instance }} has little space left."
+          description: Compact and defragment, or add space.
+
       - alert: HarmonyDBQuotaNearlyReached
         expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.85
         for: 10m

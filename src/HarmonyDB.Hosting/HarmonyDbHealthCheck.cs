@@ -6,7 +6,7 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>
 /// Makes a linearizable read, and reports what the node's <see cref="Readiness"/> says for its outcome. A node that has
-/// stopped is Unhealthy.
+/// stopped is Unhealthy. An alarm is only Degraded: all nodes share it, and reads continue.
 /// </summary>
 internal sealed class HarmonyDbHealthCheck : IHealthCheck
 {
@@ -44,6 +44,12 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         {
             await _database.GetAsync(AnyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
             HealthVerdict report = Readiness.IfReadable;
+            if (report.Level != HealthLevel.Unhealthy
+                && await FindAlarmAsync(cancellationToken).ConfigureAwait(false) is { } alarm)
+            {
+                report = new(HealthLevel.Degraded, $"{alarm} {report.Text}".TrimEnd());
+            }
+
             return new HealthCheckResult(StatusOf(report.Level), report.Text);
         }
         catch (NodeStoppedException stopped)
@@ -59,6 +65,20 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
                 ? HealthCheckResult.Degraded(failure.Message, failure)
                 : new HealthCheckResult(StatusOf(report.Level), report.Text ?? _shortage() ?? failure.Message, failure);
         }
+    }
+
+    private async Task<string?> FindAlarmAsync(CancellationToken token)
+    {
+        IReadOnlyList<Alarm> alarms =
+            _member?.KnownAlarms ?? (await _database.AlarmsAsync(token).ConfigureAwait(false)).Alarms;
+        return alarms switch
+        {
+            [] => null,
+            [{ Kind: AlarmKind.NoSpace } full, ..] => $"Member {full.MemberId:x} has a NOSPACE alarm, so writes may be "
+                + "refused. Delete data and compact, or add space (docs/disk-space.md).",
+            [var corrupt, ..] =>
+                $"Member {corrupt.MemberId:x} has a CORRUPT alarm, so writes may be refused (docs/recovery.md).",
+        };
     }
 
     private static HealthStatus StatusOf(HealthLevel level) => level switch

@@ -52,8 +52,8 @@ public static class HarmonyDbServices
     }
 
     /// <summary>
-    /// Adds a check: healthy when this node can serve a linearizable read, degraded when only local ones, unhealthy
-    /// when it has stopped.
+    /// Adds a check: healthy when this node can serve a linearizable read, degraded when only local ones or under an
+    /// alarm, unhealthy when it has stopped.
     /// </summary>
     /// <param name="builder">The host's health checks.</param>
     /// <param name="name">The name of the check.</param>

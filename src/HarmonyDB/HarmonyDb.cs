@@ -103,6 +103,9 @@ public sealed class HarmonyDb
     /// <summary>What the node's health check reports.</summary>
     internal Readiness Readiness => _node.Readiness;
 
+    /// <summary>The alarms that this node knows, without a request.</summary>
+    internal IReadOnlyList<Alarm> KnownAlarms => AlarmAdministration.KnownTo(_node.Incarnation, _node.View);
+
     /// <inheritdoc cref="LocalNode.Serving"/>
     internal ServingState Serving => _node.Serving;
 

@@ -52,6 +52,19 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Handler_FailsForLackOfSpace_ItsItemKeepsTheAttempt()
+    {
+        await EnqueueAsync(1);
+        using IHost host = await StartAsync(Limit);
+
+        (await NextAsync()).Done.SetException(new IOException("not saved", new DiskSpaceException("full")));
+        await host.StopAsync();
+
+        QueueItem<int>? item = await Jobs.PeekAsync("1");
+        Assert.Equal((0, _time.GetUtcNow().AddSeconds(1)), (item?.Attempts, item?.Due));
+    }
+
+    [Fact]
     public async Task Claim_IsRenewedAcrossAChangeOfLeader_AndAStopWaitsForItsHandler()
     {
         await EnqueueAsync(1);

@@ -120,6 +120,23 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
         Assert.Equal(1, (await ScrapeAsync())["etcd_server_proposals_failed_total"]);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Metrics_ShowFreeSpace_AndAnAlarmWhileItLasts()
+    {
+        string node = (await Leader.Database.StatusAsync()).Name;
+        var alarm = new Alarm(1, AlarmKind.NoSpace);
+        await Leader.Database.RaiseAlarmAsync(alarm);
+        var raised = await ScrapeAsync();
+        await Leader.Database.DisarmAsync(alarm);
+        var cleared = await ScrapeAsync();
+
+        Assert.Equal((1, 0), (ValueOf(raised, "alarm_nospace"), ValueOf(raised, "alarm_corrupt")));
+        Assert.Equal(0, ValueOf(cleared, "alarm_nospace"));
+        Assert.InRange(ValueOf(cleared, "disk_free_bytes"), 1, new DriveInfo(_directory).TotalSize);
+
+        double ValueOf(Dictionary<string, double> page, string name) => page[$"harmonydb_{name}{{node=\"{node}\"}}"];
+    }
+
     [PromtoolFact(Timeout = 120_000)]
     public async Task Metrics_PassPromtool()
     {

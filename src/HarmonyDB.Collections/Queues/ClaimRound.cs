@@ -33,6 +33,7 @@ internal sealed class ClaimRound(QueueStore store)
     private KeyValue? _descriptor;
     private int _contendedRounds;
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
+    private int _maxItems = QueueLimits.MaxBatchItems;
     private int _watches;
     private int _coveredWatches;
 
@@ -43,7 +44,7 @@ internal sealed class ClaimRound(QueueStore store)
     /// <returns>UTC ticks before which no item that was read or claimed is due.</returns>
     public async Task<long> RunAsync(IReadOnlyList<Demand> demands, CancellationToken token)
     {
-        int wanted = Math.Min(QueueLimits.MaxBatchItems, demands.Sum(demand => demand.MaxItems));
+        int wanted = Math.Min(_maxItems, demands.Sum(demand => demand.MaxItems));
         RangeResult head = await ReadHeadAsync(wanted, token).ConfigureAwait(false);
         if (_descriptor is null)
         {
@@ -76,8 +77,7 @@ internal sealed class ClaimRound(QueueStore store)
             Success = [.. parts.Select(part => part.Request)],
         };
 
-        // Not cancelled: claims whose consumer has left are given back, which needs the result.
-        TxnResult result = await store.Runner.Database.TxnAsync(request, CancellationToken.None).ConfigureAwait(false);
+        TxnResult result = await SendAsync(request).ConfigureAwait(false);
         if (!result.Succeeded)
         {
             _descriptor = null;
@@ -87,6 +87,23 @@ internal sealed class ClaimRound(QueueStore store)
         await DeliverAsync([.. parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded)], parts.Count, now)
             .ConfigureAwait(false);
         return parts.Count < due.Length ? 0 : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
+    }
+
+    private async Task<TxnResult> SendAsync(TxnRequest request)
+    {
+        try
+        {
+            // Not cancelled: claims whose consumer has left are given back, which needs the result.
+            TxnResult result = await store.Runner.Database.TxnAsync(request).ConfigureAwait(false);
+            _maxItems = Math.Min(QueueLimits.MaxBatchItems, _maxItems + 1);
+            return result;
+        }
+        catch (DiskSpaceException)
+        {
+            // A full store may still have room for fewer items.
+            _maxItems = 1;
+            throw;
+        }
     }
 
     private long DueOf(KeyValue item) => QueueRecord.DueOf(store.Keys, item.Key.Span);
@@ -122,7 +139,7 @@ internal sealed class ClaimRound(QueueStore store)
         long bytes = 0;
         foreach (KeyValue item in due)
         {
-            if (parts.Count == QueueLimits.MaxBatchItems || bytes >= MaxRequestBytes || turns.Count == 0)
+            if (parts.Count == _maxItems || bytes >= MaxRequestBytes || turns.Count == 0)
             {
                 break;
             }

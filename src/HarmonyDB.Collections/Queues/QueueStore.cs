@@ -116,28 +116,34 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         Keys.Entry(claim.Record.Id) is var key && tx.Writes.Find(key)?.Value is { } next && !claim.Matches(next)
         && await tx.GetStoredAsync(key, token).ConfigureAwait(false) is { } held && claim.Matches(held.Value.Span);
 
+    /// <summary>Gives back a few items in one transaction.</summary>
+    public async Task ReleaseOrThrowAsync(Claim[] claims)
+    {
+        await runner.RunAsync(
+            async tx =>
+            {
+                foreach (Claim claim in claims)
+                {
+                    if (await FindAsync(tx, claim, default).ConfigureAwait(false) is { } key
+                        && await tx.GetAsync(key, default).ConfigureAwait(false) is { } item)
+                    {
+                        var record = QueueRecord.ParseItem(stored.Name, Keys, item);
+                        tx.Delete(key);
+                        Put(tx, record with { Due = claim.WasDue, Attempts = claim.Record.Attempts - 1 });
+                    }
+                }
+
+                return true;
+            },
+            default).ConfigureAwait(false);
+        Array.ForEach(claims, Held.Remove);
+    }
+
     private async Task ReleaseBatchAsync(Claim[] claims)
     {
         try
         {
-            await runner.RunAsync(
-                async tx =>
-                {
-                    foreach (Claim claim in claims)
-                    {
-                        if (await FindAsync(tx, claim, default).ConfigureAwait(false) is { } key
-                            && await tx.GetAsync(key, default).ConfigureAwait(false) is { } item)
-                        {
-                            var record = QueueRecord.ParseItem(stored.Name, Keys, item);
-                            tx.Delete(key);
-                            Put(tx, record with { Due = claim.WasDue, Attempts = claim.Record.Attempts - 1 });
-                        }
-                    }
-
-                    return true;
-                },
-                default).ConfigureAwait(false);
-            Array.ForEach(claims, Held.Remove);
+            await ReleaseOrThrowAsync(claims).ConfigureAwait(false);
         }
         catch (Exception e) when (e is HarmonyException or ObjectDisposedException)
         {

@@ -35,6 +35,11 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
             await EndAsync(JobOutcome.Cancelled, null, isFinal: false).ConfigureAwait(false);
             throw;
         }
+        catch (Exception e) when (IsLackOfSpace(e))
+        {
+            await EndAsync(JobOutcome.Cancelled, Describe(e), isFinal: false).ConfigureAwait(false);
+            throw;
+        }
         catch (Exception e) when (attempt.Number < options.MaxAttempts)
         {
             await EndAsync(JobOutcome.Failed, Describe(e), isFinal: false).ConfigureAwait(false);

@@ -11,6 +11,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 {
     private static readonly RetryLoop RecordRetry = new() { MaxAttempts = 3 };
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SpacePause = TimeSpan.FromSeconds(1);
 
     private readonly Lock _counting = new();
     private TaskCompletionSource? _finished;
@@ -72,6 +73,10 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         queue.Store.Buried -= OnBuried;
     }
 
+    /// <summary>Whether a handler failed because the store is full, which is not its item's fault.</summary>
+    protected static bool IsLackOfSpace(Exception? failure) =>
+        failure is not null && (failure is DiskSpaceException || IsLackOfSpace(failure.InnerException));
+
     /// <summary>Handles an item. An exception fails the attempt.</summary>
     protected abstract Task HandleAsync(Delivery<T> delivery, CancellationToken token);
 
@@ -103,7 +108,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             }
 
             Interlocked.Add(ref _running, claims.Count);
-            claims.ForEach(claim => _ = ProcessAsync(queue.DeliveryOf(claim), abort));
+            claims.ForEach(claim => _ = ProcessAsync(queue.DeliveryOf(claim), stop, abort));
         }
     }
 
@@ -136,7 +141,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         }
     }
 
-    private async Task ProcessAsync(Delivery<T> delivery, CancellationToken abort)
+    private async Task ProcessAsync(Delivery<T> delivery, CancellationToken stop, CancellationToken abort)
     {
         bool isHandled = false;
         try
@@ -147,14 +152,23 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {
-                await RecordAsync(delivery, () => queue.Store.ReleaseAsync([delivery.Claim])).ConfigureAwait(false);
+                await RecordAsync(() => queue.Store.ReleaseAsync([delivery.Claim])).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e) when (IsLackOfSpace(e))
+            {
+                // The pause keeps the whole backlog from failing in a loop.
+                LogWarning(e, $"\"{delivery.Id}\" of {Name} waits for space, and keeps its attempt: {e.Message}");
+                Claim later = delivery.Claim with { WasDue = queue.Store.Now + SpacePause.Ticks };
+                await RecordAsync(() => queue.Store.ReleaseOrThrowAsync([later])).ConfigureAwait(false);
+                await Task.Delay(SpacePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 return;
             }
             catch (Exception e)
             {
                 string error = $"{e.GetType().Name}: {e.Message}";
                 LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
-                await RecordAsync(delivery, () => queue.RetryAsync(delivery, error, CancellationToken.None).AsTask())
+                await RecordAsync(() => queue.RetryAsync(delivery, error, CancellationToken.None).AsTask())
                     .ConfigureAwait(false);
                 return;
             }
@@ -166,7 +180,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 _finished?.TrySetResult();
             }
 
-            await RecordAsync(delivery, () => AcknowledgeAsync(delivery)).ConfigureAwait(false);
+            await RecordAsync(() => AcknowledgeAsync(delivery)).ConfigureAwait(false);
         }
         catch (DeliveryLostException)
         {
@@ -185,6 +199,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 _finished?.TrySetResult();
             }
         }
+
+        Task RecordAsync(Func<Task> write) => PersistOutcomeAsync(delivery, write, stop);
     }
 
     private async Task HandleAndRenewAsync(Delivery<T> delivery, CancellationToken abort)
@@ -239,6 +255,22 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     }
 
     // It is safe to repeat after an unknown outcome: if the write has committed, the claim is lost.
-    private static Task RecordAsync(Delivery<T> delivery, Func<Task> write) =>
-        RecordRetry.IdempotentAsync(() => delivery.IsSettled ? Task.CompletedTask : write(), CancellationToken.None);
+    // It waits for space until the stop, since a claim that runs out costs an attempt.
+    private static async Task PersistOutcomeAsync(Delivery<T> delivery, Func<Task> write, CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                await RecordRetry
+                    .IdempotentAsync(() => delivery.IsSettled ? Task.CompletedTask : write(), CancellationToken.None)
+                    .ConfigureAwait(false);
+                return;
+            }
+            catch (DiskSpaceException) when (!stop.IsCancellationRequested)
+            {
+                await Task.Delay(SpacePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
 }

@@ -406,10 +406,12 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// For a transaction that does not fit the file. Makes the newest commit durable in both meta pages, which frees
-    /// the pages of earlier states and those that every commit replaces.
+    /// For a full disk. Makes the newest commit durable in both meta pages, which frees the pages of earlier states and
+    /// those that every commit replaces. The store can then no longer fall back to an earlier state. For the writer's
+    /// thread.
     /// </summary>
-    private void MakeRoom()
+    /// <inheritdoc cref="Checkpoint()" path="/exception"/>
+    public void MakeRoom()
     {
         using (EnterDurability())
         {

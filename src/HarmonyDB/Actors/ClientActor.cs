@@ -17,6 +17,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     private readonly IClientHost _host;
     private readonly RequestBroker _broker;
     private readonly SlowOperations _slow;
+    private readonly SpaceGate? _gate;
 
     // The leader's ClientActor, which is cheaper to reach than a name. It serves one batch, so a retry goes by name.
     private IActorRef? _lastResponder;
@@ -37,6 +38,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
             (ulong)Random.Shared.NextInt64(),
             this,
             _slow);
+        _gate = host.Space is { } space
+            ? new SpaceGate(space, batch => _raft.Tell(batch), rejection => Self.Tell(rejection), WakeAfter)
+            : null;
 
         OnRequest<SubmitCommand>(_broker.Submit);
         OnRequest<SubmitRead>(_broker.Submit);
@@ -45,7 +49,11 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
             _isGathering = false;
             _broker.Send();
         });
-        OnOutcome<CompleteBatchEffect>(_broker.Complete);
+        OnOutcome<CompleteBatchEffect>(done =>
+        {
+            _broker.Complete(_gate!.Complete(done));
+            _gate.Advance(_broker.Now);
+        });
         On<CompleteReadEffect>(CompleteReads);
         On<HeldReads>(_ => ReleaseReads());
         On<ForwardedBatch>(batch => _broker.TakeForwarded(batch, Sender));
@@ -56,7 +64,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         });
         OnOutcome<CompleteForwardedEffect>(_broker.Complete);
         On<ProposeInTerm>(own => _broker.TakeDecision(own.Term, own.BatchId, own.Payload, Sender));
-        OnOutcome<SpaceChecked>(check => _broker.SpaceChecked(check.Fits.GetAwaiter().GetResult()));
+        On<SpaceChecked>(_ => _gate!.Advance(_broker.Now));
         On<LeaderKnown>(leader =>
         {
             (_raft, _lastResponder, _firstBatchToLeader) = (Sender, null, null);
@@ -66,6 +74,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         {
             _isTicking = false;
             TakeHeldReads();
+            _gate?.Advance(_broker.Now);
             _broker.Tick();
             _slow.Tick(_broker.Now);
         });
@@ -81,7 +90,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     void IBrokerOutput.Reply(object requester, object response) => ((IActorRef)requester).Tell(response, Self);
 
     void IBrokerOutput.Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn, BatchPlace? place) =>
-        _raft.Tell(new ProposeBatch(batchId, payload) { OnlyIn = onlyIn, Place = place });
+        _gate!.Add(new ProposeBatch(batchId, payload) { OnlyIn = onlyIn, Place = place }, _broker.Now);
 
     void IBrokerOutput.Forward(ForwardedBatch batch, string leaderAddress)
     {
@@ -95,16 +104,6 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     {
         _host.HeldReads.Hold();
         _raft.Tell(new AskReadIndex(requestId));
-    }
-
-    void IBrokerOutput.CheckSpace(ReadOnlyMemory<byte> payload)
-    {
-        IActorRef self = Self;
-        _host.FitsAsync(payload).ContinueWith(
-            done => self.Tell(new SpaceChecked(done), ActorRefs.NoSender),
-            CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
     }
 
     /// <inheritdoc/>
@@ -122,7 +121,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         handle(received);
 
         // The timer runs only while there are deadlines, so an idle node does not wake up.
-        if (!_isTicking && (!_broker.IsIdle || _slow.IsPending))
+        if (!_isTicking && (!_broker.IsIdle || _slow.IsPending || _gate is { IsIdle: false }))
         {
             _isTicking = true;
             Timers.StartSingleTimer("tick", ClockTick.Instance, RequestBroker.TickInterval);
@@ -184,5 +183,15 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         }
     }
 
-    private sealed record SpaceChecked(Task<bool> Fits) : ILocalMessage;
+    private void WakeAfter(Task check)
+    {
+        IActorRef self = Self;
+        check.ContinueWith(
+            _ => self.Tell(new SpaceChecked(), ActorRefs.NoSender),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+    }
+
+    private sealed record SpaceChecked : ILocalMessage;
 }

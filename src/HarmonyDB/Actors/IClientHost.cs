@@ -9,6 +9,9 @@ internal interface IClientHost
     /// <summary>Where callers' reads wait for the next ReadIndex request.</summary>
     HeldReads HeldReads { get; }
 
+    /// <summary>Judges the space for this node's batches as the leader; null on a node without data.</summary>
+    ISpaceAdmission? Space { get; }
+
     /// <summary>The monotonic clock.</summary>
     TimeSpan Clock();
 
@@ -17,7 +20,4 @@ internal interface IClientHost
 
     /// <summary>Finds the ClientActor at a peer's remoting address.</summary>
     ICanTell Locate(string address);
-
-    /// <summary>Whether this node, as the leader, has space for the deletes of a batch.</summary>
-    Task<bool> FitsAsync(ReadOnlyMemory<byte> batch);
 }

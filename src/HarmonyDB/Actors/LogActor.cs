@@ -181,6 +181,11 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         if (first is { } index)
         {
             _raft.Tell(new LogTruncated(index));
+            if (!_files.Reserve.IsHeld)
+            {
+                // Before the store grows into the space that the next segment needs.
+                LookForSpace();
+            }
 
             // More segments may be deletable. Continue after the queued appends.
             Self.Tell(truncate, _raft);

@@ -21,7 +21,7 @@ namespace HarmonyDB.Actors;
 /// </summary>
 internal sealed class StorageActor : ReceiveActor, IWithTimers
 {
-    private const int CheckpointsPerQuota = 32;
+    private const int CheckpointsPerLimit = 32;
     private const long CheckpointBytesMinimum = 1 << 20;
 
     private static readonly TimeSpan SpaceInterval = TimeSpan.FromMilliseconds(500);
@@ -74,6 +74,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             StartTimer();
             _files.CatchUp.Settle(_files.Store.DurableMark);
             _files.DeleteReplacedStores();
+            ReleaseOlderCheckpoint();
             Checkpoint();
         });
         Receive<CheckpointDone>(_ =>
@@ -118,11 +119,13 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
-    // Freed pages are reused only two checkpoints later. The writes until then must fit into the quota.
-    private long CheckpointBytes => _settings.QuotaBytes == 0
-        ? _settings.CheckpointBytes
-        : Math.Min(
-            _settings.CheckpointBytes, Math.Max(CheckpointBytesMinimum, _settings.QuotaBytes / CheckpointsPerQuota));
+    private long LimitBytes =>
+        Math.Min(_settings.QuotaBytes > 0 ? _settings.QuotaBytes : long.MaxValue, _files.VolumeBytes);
+
+    // Pages and log segments are freed only two checkpoints later. The writes until then must fit.
+    private long CheckpointBytes => Math.Min(
+        _settings.CheckpointBytes,
+        Math.Max(CheckpointBytesMinimum, _files.Reserve.IsHeld ? LimitBytes / CheckpointsPerLimit : 0));
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
     public static Props Props(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold) =>
@@ -256,8 +259,33 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
 
     // The interval starts at the last checkpoint, whatever caused it. Two in quick succession would write mostly the
     // same pages.
-    private void StartTimer() =>
-        Timers.StartSingleTimer("checkpoint", ClockTick.Instance, _settings.CheckpointInterval);
+    private void StartTimer() => Timers.StartSingleTimer(
+        "checkpoint",
+        ClockTick.Instance,
+        _files.Reserve.IsHeld || _settings.CheckpointInterval < SpaceInterval
+            ? _settings.CheckpointInterval
+            : SpaceInterval);
+
+    // A full disk may admit no write, and so no further checkpoint, until the log is truncated.
+    private void ReleaseOlderCheckpoint()
+    {
+        Store store = _files.Store;
+        if (_files.Reserve.IsHeld || _checkpointing || store.DurableMark != _files.Keyspace.AppliedIndex
+            || store.OlderDurableMark == store.DurableMark)
+        {
+            return;
+        }
+
+        try
+        {
+            _meter.Time("checkpoint of the store", store.MakeRoom);
+            _raft.Tell(new StoreCheckpointed(new LogIndex(store.OlderDurableMark)));
+        }
+        catch (DiskFullException)
+        {
+            // Some file systems need space even to overwrite. The next tick retries.
+        }
+    }
 
     // The flush runs on a pool thread while applying continues; the store keeps what the new durable state needs.
     private void Checkpoint()

@@ -25,6 +25,8 @@ internal sealed class NodeFiles : IDisposable
     private readonly IDisposable _lock;
     private readonly IDisposable _storeLock;
     private readonly StoreOptions _storeOptions;
+    private readonly SegmentSizes _allowedSizes;
+    private long _volumeBytes;
     private OpenStore _open;
     private bool _wasSwapped;
     private bool _mayHaveReplacedStores;
@@ -40,7 +42,7 @@ internal sealed class NodeFiles : IDisposable
         SpaceReserve reserve,
         SegmentSizes segmentSizes)
     {
-        SegmentSizes = segmentSizes;
+        _allowedSizes = segmentSizes;
         Reserve = reserve;
         _disk = disk;
         _directory = directory;
@@ -64,7 +66,10 @@ internal sealed class NodeFiles : IDisposable
     public SpaceReserve Reserve { get; }
 
     /// <summary>The sizes of new log segments.</summary>
-    public SegmentSizes SegmentSizes { get; }
+    public SegmentSizes SegmentSizes => _allowedSizes.Within(VolumeBytes);
+
+    /// <summary>Log, store and reserve plus the free space, at the last <see cref="TakeReserve"/>.</summary>
+    public long VolumeBytes => Volatile.Read(ref _volumeBytes);
 
     /// <summary>Marks a store that is behind the cluster, across restarts.</summary>
     public CatchUpMark CatchUp { get; }
@@ -155,6 +160,7 @@ internal sealed class NodeFiles : IDisposable
             var files = new NodeFiles(
                 disk, directory, (@lock, storeLock), identity, log, open, options, reserve, sizes);
             files.TakeReserve();
+            reserve.Trim(files.SegmentSizes.MaxBytes);
             return files;
         }
         catch (Exception e)
@@ -196,20 +202,15 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>
-    /// Allocates the reserve that log and store call for, as far as it fits. New segments grow only after the reserve
-    /// has, so a share always makes room for one. For the log's thread.
+    /// Allocates the reserve that the data and the volume call for, as far as it fits. New segments grow only after the
+    /// reserve has, so a share always makes room for one. For the log's thread.
     /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void TakeReserve()
     {
-        long dataBytes = Log.LengthBytes;
-        if (SegmentSizes.For(dataBytes) < SegmentSizes.MaxBytes)
-        {
-            StoreStatistics store = ReadStatistics();
-            dataBytes += store.UsedPageCount * store.PageSizeBytes;
-        }
-
-        Reserve.TryTake(SegmentSizes.For(dataBytes));
+        StoreSpace store = MeasureSpace();
+        Volatile.Write(ref _volumeBytes, store.CapacityBytes + Log.LengthBytes + Reserve.HeldBytes);
+        Reserve.TryTake(SegmentSizes.For(Log.LengthBytes + store.UsedBytes));
         Log.SegmentBytes = (int)Reserve.ShareBytes;
     }
 
@@ -229,9 +230,11 @@ internal sealed class NodeFiles : IDisposable
     public StoreSpace MeasureSpace()
     {
         StoreStatistics store = ReadStatistics();
-        long free = Math.Min(_disk.FreeBytesOf(_directory), long.MaxValue / 2);
-        return new StoreSpace(store.FileBytes, store.UsedPageCount * store.PageSizeBytes, free);
+        return new StoreSpace(store.FileBytes, store.UsedPageCount * store.PageSizeBytes, MeasureFreeBytes());
     }
+
+    /// <summary>Measures the volume's free space.</summary>
+    public long MeasureFreeBytes() => Math.Min(_disk.FreeBytesOf(_directory), long.MaxValue / 2);
 
     /// <summary>The store's statistics. If a snapshot replaces the store meanwhile, those of the new one.</summary>
     /// <exception cref="ObjectDisposedException">The directory was closed.</exception>

@@ -83,6 +83,19 @@ internal sealed class SpaceReserve : IDisposable
         }
     }
 
+    /// <summary>Releases what an earlier run has allocated beyond shares of this size.</summary>
+    /// <exception cref="DeviceFailedException">The device failed.</exception>
+    public void Trim(long maxShareBytes)
+    {
+        lock (_gate)
+        {
+            if (_file.LengthBytes > Shares * maxShareBytes)
+            {
+                _file.SetLength(Shares * maxShareBytes);
+            }
+        }
+    }
+
     /// <summary>Releases one share.</summary>
     /// <returns>Whether any space was released. Only then is a retry worthwhile.</returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>

@@ -9,13 +9,16 @@ internal static class CommandSpace
     /// <summary>Whether a command can add a key, a lease, an event or a snapshot.</summary>
     public static bool AddsData(Command command) => OperationTable.RuleOf(command).Effect == DataEffect.Adds;
 
-    /// <summary>Whether an encoded <see cref="CommandBatch"/> has commands, and none of them adds data.</summary>
+    /// <summary>Whether a full disk takes a command, as far as it has room left.</summary>
+    public static bool FitsOnFullDisk(Command command) => !AddsData(command) || QueueWork.Includes(command);
+
+    /// <summary>Whether an encoded <see cref="CommandBatch"/> has commands, and a full disk takes them all.</summary>
     public static bool FitsOnFullDisk(ReadOnlySpan<byte> batch)
     {
         try
         {
             return WireParser.Parse(CommandBatch.Parser, batch).Commands is { Count: > 0 } commands
-                && !commands.Any(AddsData);
+                && commands.All(FitsOnFullDisk);
         }
         catch (MalformedMessageException)
         {
@@ -29,6 +32,7 @@ internal static class CommandSpace
         : command.DeleteRange is { } delete ? [delete]
         : [];
 
-    private static IEnumerable<OperationCommand> Operations(TxnCommand txn) => txn.Success.Concat(txn.Failure)
+    /// <summary>The operations of a transaction and of those inside it, in any branch.</summary>
+    public static IEnumerable<OperationCommand> Operations(TxnCommand txn) => txn.Success.Concat(txn.Failure)
         .SelectMany(operation => operation.Txn is { } inner ? Operations(inner) : [operation]);
 }

@@ -23,6 +23,8 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
     private readonly NodeFiles _files = incarnation.Files;
     private readonly Func<string, ICanTell> _clients = node.Paths.Part("client");
 
+    ISpaceAdmission IClientHost.Space => field ??= new SpaceAdmission(node, _files);
+
     HeldReads IClientHost.HeldReads => node.Gateway.HeldReads;
 
     private HarmonySettings Settings => node.Settings;
@@ -57,8 +59,6 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
 
     ICanTell IClientHost.Locate(string address) => _clients(address);
 
-    Task<bool> IClientHost.FitsAsync(ReadOnlyMemory<byte> batch) => DeleteAdmission.FitsAsync(node, batch);
-
     NodeFacts IClientHost.Describe(TimeSpan now)
     {
         // A delegated commit suspends the leader's lease.
@@ -68,8 +68,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             view.Identity.ClusterId,
             incarnation.Serving,
             view.Configuration?.Version ?? ClusterVersion.V1,
-            delegates ? new MemberId(view.Identity.MemberId) : MemberId.None,
-            IsSpaceShort: view.IsDiskFull || view.QuorumRoomBytes is not null);
+            delegates ? new MemberId(view.Identity.MemberId) : MemberId.None);
     }
 
     private Props LeaseProps(IActorRef client)

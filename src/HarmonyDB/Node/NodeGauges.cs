@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Tree;
@@ -70,6 +71,18 @@ internal sealed class NodeGauges : IDisposable
         Gauge(
             "harmonydb.store.size.in_use", () => Store(files(), s => (s.PageCount - s.FreePageCount) * s.PageSizeBytes),
             "By", "The part of the store's file that holds live pages.");
+        _meter.CreateObservableGauge(
+            "harmonydb.disk.free", () => FreeBytes(files()), "By", "Free space of the volume, without the reserve.");
+        Gauge(
+            "harmonydb.alarm.nospace",
+            () => view().IsDiskFull || HasAlarm(files(), AlarmKind.NoSpace) ? 1 : 0,
+            null,
+            "1 while a member has a NOSPACE alarm, or this node's disk is full.");
+        Gauge(
+            "harmonydb.alarm.corrupt",
+            () => HasAlarm(files(), AlarmKind.Corrupt) ? 1 : 0,
+            null,
+            "1 while a member has a CORRUPT alarm.");
     }
 
     /// <summary>The replica's view has changed.</summary>
@@ -95,6 +108,13 @@ internal sealed class NodeGauges : IDisposable
 
     private void Gauge(string name, Func<long> read, string? unit, string description) =>
         _meter.CreateObservableGauge(name, () => new Measurement<long>(read(), _tags), unit, description);
+
+    // Closed files have no series, since 0 would mean a full disk.
+    private IEnumerable<Measurement<long>> FreeBytes(NodeFiles? files) =>
+        files is null ? [] : [new Measurement<long>(files.MeasureFreeBytes(), _tags)];
+
+    private static bool HasAlarm(NodeFiles? files, AlarmKind kind) =>
+        files is not null && files.Keyspace.Alarms.All.Any(alarm => alarm.Kind == kind);
 
     private static long Pending(ReplicaView view) =>
         (long)(view.LastIndex.Value - Math.Min(view.LastIndex.Value, view.Commit.Value));

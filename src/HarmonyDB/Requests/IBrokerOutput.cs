@@ -18,9 +18,6 @@ internal interface IBrokerOutput
 
     /// <inheritdoc cref="Replica.ReadIndex"/>
     void ReadIndex(ulong requestId);
-
-    /// <summary>Checks the room for a batch's deletes, for <see cref="RequestBroker.SpaceChecked"/>.</summary>
-    void CheckSpace(ReadOnlyMemory<byte> payload);
 }
 
 /// <summary>Learns what became of a broker's requests, for logs, metrics and traces.</summary>
@@ -50,10 +47,8 @@ internal interface IBrokerObserver
 /// <param name="Serving">How the node serves.</param>
 /// <param name="ClusterVersion">The cluster version at the end of its log.</param>
 /// <param name="Committer">This member, if it takes part in delegated commits; otherwise none.</param>
-/// <param name="IsSpaceShort">Whether its disk, or one that its majority needs, is full.</param>
 internal readonly record struct NodeFacts(
     ulong ClusterId,
     ServingState Serving,
     int ClusterVersion = Messages.ClusterVersion.Newest,
-    MemberId Committer = default,
-    bool IsSpaceShort = false);
+    MemberId Committer = default);

@@ -348,7 +348,7 @@ internal sealed class PendingWrites
 
     // Whether the batch may have been rejected because of its other commands.
     private static bool MayPassAlone(PendingCommand command, BatchOutcome outcome) => outcome == BatchOutcome.Invalid
-        || (outcome == BatchOutcome.DiskFull && !CommandSpace.AddsData(command.Command));
+        || (outcome == BatchOutcome.DiskFull && CommandSpace.FitsOnFullDisk(command.Command));
 
     // The first response counts.
     private void Repeat(InflightBatch batch)

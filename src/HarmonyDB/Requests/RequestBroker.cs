@@ -30,9 +30,6 @@ internal sealed class RequestBroker
     private readonly PendingWrites _writes;
     private readonly PendingReads _reads;
     private readonly ulong _firstTicket;
-
-    // The first waits for a check of the disks' space, and the others keep their order behind it.
-    private readonly Queue<Proposal> _unchecked = new();
     private LeaderKnown? _leader;
     private TimeSpan _sendFrom;
     private ulong _cluster;
@@ -119,7 +116,7 @@ internal sealed class RequestBroker
         {
             if (_leader.IsSelf)
             {
-                Propose(new Proposal(batchId, payload, default, new BatchPlace(this, batchId, after) { IsOwn = true }));
+                _output.Propose(batchId, payload, default, new BatchPlace(this, batchId, after) { IsOwn = true });
             }
             else
             {
@@ -199,7 +196,7 @@ internal sealed class RequestBroker
             {
                 Ticket = Committer.IsNone ? null : batch.Ticket,
             };
-            Propose(new Proposal(batchId, batch.Payload, default, place));
+            _output.Propose(batchId, batch.Payload, default, place);
         }
         else
         {
@@ -216,30 +213,11 @@ internal sealed class RequestBroker
         if (_leader is { IsSelf: true } && _leader.Term == term
             && _writes.TryTrack(sender, senderBatchId, payload.Length, Now, NoDeadline, _leader, out ulong batchId))
         {
-            Propose(new Proposal(batchId, payload, term, null));
+            _output.Propose(batchId, payload, term, null);
         }
         else
         {
             Reject(sender, senderBatchId, BatchOutcome.NotTaken);
-        }
-    }
-
-    /// <summary>Event: the result of <see cref="IBrokerOutput.CheckSpace"/>.</summary>
-    public void SpaceChecked(bool fits)
-    {
-        Proposal first = _unchecked.Dequeue();
-        if (fits)
-        {
-            _output.Propose(first.BatchId, first.Payload, first.OnlyIn, first.Place);
-        }
-        else
-        {
-            Complete(first.BatchId, BatchOutcome.DiskFull, [], null);
-        }
-
-        if (_unchecked.TryPeek(out Proposal next))
-        {
-            _output.CheckSpace(next.Payload);
         }
     }
 
@@ -291,23 +269,4 @@ internal sealed class RequestBroker
 
     private void Reject(object sender, ulong batchId, BatchOutcome outcome) =>
         _output.Reply(sender, new ForwardedBatchResponse(batchId, outcome, []));
-
-    // Every batch of a leader passes here, whichever node it comes from.
-    private void Propose(Proposal proposal)
-    {
-        if (!Node.IsSpaceShort && _unchecked.Count == 0)
-        {
-            _output.Propose(proposal.BatchId, proposal.Payload, proposal.OnlyIn, proposal.Place);
-            return;
-        }
-
-        _unchecked.Enqueue(proposal);
-        if (_unchecked.Count == 1)
-        {
-            _output.CheckSpace(proposal.Payload);
-        }
-    }
-
-    private readonly record struct Proposal(
-        ulong BatchId, ReadOnlyMemory<byte> Payload, Term OnlyIn, BatchPlace? Place);
 }

@@ -306,6 +306,13 @@ internal sealed partial class NodeLog
             + "Run harmony compact, harmony defrag and harmony alarm disarm, or raise the quota.")]
     public partial void QuotaExceeded(long fileBytes, long quotaBytes);
 
+    /// <summary>Queues and jobs have filled their allowance above the quota. Logged once for each alarm.</summary>
+    [LoggerMessage(
+        EventId = 105, Level = LogLevel.Warning,
+        Message = "Queues and jobs have grown the full store to their limit of {LimitBytes} bytes, and wait for a "
+            + "compaction. If none follows, run harmony compact, or raise harmony.store.quota-bytes.")]
+    public partial void AllowanceUsedUp(long limitBytes);
+
     /// <summary>A setting was accepted but may be a mistake.</summary>
     [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Text}")]
     public partial void DoubtfulSetting(string text);

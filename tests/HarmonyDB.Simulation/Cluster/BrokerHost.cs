@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using HarmonyDB.Actors;
 using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -11,7 +12,7 @@ namespace HarmonyDB.Simulation;
 /// Runs a node's <see cref="RequestBroker"/> as ClientActor does, and checks that the replica responds once to each of
 /// its requests.
 /// </summary>
-internal sealed class BrokerHost : IBrokerOutput
+internal sealed class BrokerHost : IBrokerOutput, ISpaceAdmission
 {
     private const int BatchesBetweenCompactions = 32;
     private const int RevisionsKept = 64;
@@ -20,10 +21,13 @@ internal sealed class BrokerHost : IBrokerOutput
     private readonly SimulatedNode _node;
     private readonly SimulatedRandom _random;
     private readonly RequestBroker _broker;
+    private readonly SpaceGate _gate;
     private readonly Dictionary<ulong, ReadOnlyMemory<byte>> _proposed = [];
     private readonly HashSet<ulong> _asked = [];
     private (MemberId Leader, Term Term) _seen;
     private LeaderKnown? _announced;
+    private TaskCompletionSource<SpaceVerdict>? _verdict;
+    private bool _isSpaceShort;
     private int _batchesSinceCompaction;
     private bool _isGathering;
     private bool _isTicking;
@@ -48,6 +52,11 @@ internal sealed class BrokerHost : IBrokerOutput
             maxResponseBytes: int.MaxValue,
             firstTicket: random.NextUInt64() >> 1,
             this);
+        _gate = new SpaceGate(
+            this,
+            Propose,
+            _broker.Complete,
+            _ => _node.Schedule(_simulation.Now + _random.Ticks(0, 1), EventKind.SpaceChecked));
     }
 
     public ClientConnections Clients { get; }
@@ -98,7 +107,8 @@ internal sealed class BrokerHost : IBrokerOutput
 
                 break;
             case { Kind: EventKind.SpaceChecked }:
-                _broker.SpaceChecked(fits: _random.Chance(900));
+                _verdict!.SetResult(new(_random.Chance(900) ? SpaceDecision.Admit : SpaceDecision.Reject));
+                _gate.Advance(_broker.Now);
                 AfterOutcome();
                 break;
             case { Payload: BrokerMessage { Content: ForwardedBatch batch } message }:
@@ -127,7 +137,7 @@ internal sealed class BrokerHost : IBrokerOutput
         {
             case CompleteBatchEffect done:
                 Check(done);
-                _broker.Complete(done);
+                _broker.Complete(_gate.Complete(done));
                 break;
             case CompleteForwardedEffect done:
                 _simulation.DelegatedCount++;
@@ -160,12 +170,8 @@ internal sealed class BrokerHost : IBrokerOutput
         }
     }
 
-    void IBrokerOutput.Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn, BatchPlace? place)
-    {
-        _batchesSinceCompaction++;
-        _proposed.Add(batchId, payload);
-        Tell(replica => replica.Propose(batchId, payload, onlyIn, place));
-    }
+    void IBrokerOutput.Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn, BatchPlace? place) =>
+        _gate.Add(new ProposeBatch(batchId, payload) { OnlyIn = onlyIn, Place = place }, _broker.Now);
 
     void IBrokerOutput.Forward(ForwardedBatch batch, string leaderAddress) =>
         _simulation.Network.Send(_node.Number, _simulation.NumberAt(leaderAddress), new BrokerMessage(this, batch));
@@ -176,8 +182,15 @@ internal sealed class BrokerHost : IBrokerOutput
         Tell(replica => replica.ReadIndex(requestId, _node.Clock.At(_simulation.Now)));
     }
 
-    void IBrokerOutput.CheckSpace(ReadOnlyMemory<byte> payload) =>
-        _node.Schedule(_simulation.Now + _random.Ticks(0, 1), EventKind.SpaceChecked);
+    ValueTask<SpaceVerdict> ISpaceAdmission.JudgeAsync(ReadOnlyMemory<byte> batch, long pendingBytes) =>
+        _isSpaceShort ? new((_verdict = new()).Task) : new(new SpaceVerdict(SpaceDecision.Admit));
+
+    private void Propose(ProposeBatch batch)
+    {
+        _batchesSinceCompaction++;
+        _proposed.Add(batch.BatchId, batch.Payload);
+        Tell(replica => replica.Propose(batch.BatchId, batch.Payload, batch.OnlyIn, batch.Place));
+    }
 
     private void Tell(Action<Replica> request) => _node.Schedule(_simulation.Now, EventKind.Request, payload: request);
 
@@ -188,8 +201,8 @@ internal sealed class BrokerHost : IBrokerOutput
             view.Identity.ClusterId,
             _broker.Node.Serving.Next(StoreCondition.Complete, view, restoresIfEmpty: false),
             view.Configuration?.Version ?? ClusterVersion.V1,
-            _simulation.Settings.DelegatesCommits ? new MemberId(view.Identity.MemberId) : MemberId.None,
-            IsSpaceShort: view.IsDiskFull || view.QuorumRoomBytes is not null);
+            _simulation.Settings.DelegatesCommits ? new MemberId(view.Identity.MemberId) : MemberId.None);
+        _isSpaceShort = view.IsDiskFull || view.QuorumRoomBytes is not null;
         return view;
     }
 

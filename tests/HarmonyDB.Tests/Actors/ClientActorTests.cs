@@ -461,18 +461,37 @@ public sealed class ClientActorTests : ClientScenario
     [Fact]
     public void Forwarded_WhileAnEarlierBatchWaitsForTheDisk_KeepsItsOrder_AndReadsContinue()
     {
-        var disk = new TaskCompletionSource<bool>();
-        Fits = batch => Keys(batch).Contains("slow") ? disk.Task : Task.FromResult(true);
+        var disk = new TaskCompletionSource<SpaceVerdict>();
+        var admit = new SpaceVerdict(SpaceDecision.Admit);
+        Judge = (batch, _) => Keys(batch).Contains("slow") ? new(disk.Task) : new(admit);
         Lead();
         Peer.Send(Client, new ForwardedBatch(ClusterId, 1, Batch("slow")));
         Peer.Send(Client, new ForwardedBatch(ClusterId, 2, Batch("next")));
         Read();
         Raft.ExpectMsg<AskReadIndex>();
 
-        disk.SetResult(true);
+        disk.SetResult(admit);
 
         Assert.Equal(["slow"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
         Assert.Equal(["next"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
+    }
+
+    [Fact]
+    public void Forwarded_WithoutRoomBesideAnEarlierBatch_WaitsForItsOutcome_ButNotForever()
+    {
+        Judge = (_, pending) => new(new SpaceVerdict(pending > 0 ? SpaceDecision.Wait : SpaceDecision.Admit, 1));
+        Lead();
+        Peer.Send(Client, new ForwardedBatch(ClusterId, 1, Batch("first")));
+        Peer.Send(Client, new ForwardedBatch(ClusterId, 2, Batch("second")));
+        Peer.Send(Client, new ForwardedBatch(ClusterId, 3, Batch("third")));
+
+        AnswerApplied(Client, Raft.ExpectMsg<ProposeBatch>());
+        Assert.Equal(BatchOutcome.Applied, Peer.ExpectMsg<ForwardedBatchResponse>().Outcome);
+        Assert.Equal(["second"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
+        Pass(SpaceGate.MaxWait);
+
+        ForwardedBatchResponse rejected = Peer.ExpectMsg<ForwardedBatchResponse>();
+        Assert.Equal((3ul, BatchOutcome.DiskFull), (rejected.BatchId, rejected.Outcome));
     }
 
     [Fact]

@@ -15,7 +15,7 @@ namespace HarmonyDB.Tests.Actors;
 /// <summary>
 /// A ClientActor with probes for RaftActor and for the leader's ClientActor. The test advances the clock.
 /// </summary>
-public abstract class ClientScenario : TestKit, IClientHost
+public abstract class ClientScenario : TestKit, IClientHost, ISpaceAdmission
 {
     internal const ulong ClusterId = 0xC1;
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
@@ -44,10 +44,12 @@ public abstract class ClientScenario : TestKit, IClientHost
     internal bool WasFoundCorrupt { get; set; }
 
     /// <summary>Whether the disks have room for a batch.</summary>
-    internal Func<ReadOnlyMemory<byte>, Task<bool>>? Fits { get; set; }
+    internal Func<ReadOnlyMemory<byte>, long, ValueTask<SpaceVerdict>>? Judge { get; set; }
 
     /// <summary>Not connected unless the test does so.</summary>
     internal RequestGateway Gateway { get; }
+
+    ISpaceAdmission IClientHost.Space => this;
 
     HeldReads IClientHost.HeldReads => Gateway.HeldReads;
 
@@ -84,11 +86,12 @@ public abstract class ClientScenario : TestKit, IClientHost
     TimeSpan IClientHost.Clock() => Time;
 
     NodeFacts IClientHost.Describe(TimeSpan now) => new(
-        ClusterId, WasFoundCorrupt ? new(ServingMode.Corrupt) : ServingState.Current, IsSpaceShort: Fits is not null);
+        ClusterId, WasFoundCorrupt ? new(ServingMode.Corrupt) : ServingState.Current);
 
     ICanTell IClientHost.Locate(string address) => Peer.Ref;
 
-    Task<bool> IClientHost.FitsAsync(ReadOnlyMemory<byte> batch) => Fits!(batch);
+    ValueTask<SpaceVerdict> ISpaceAdmission.JudgeAsync(ReadOnlyMemory<byte> batch, long pendingBytes) =>
+        Judge?.Invoke(batch, pendingBytes) ?? new(new SpaceVerdict(SpaceDecision.Admit));
 
     internal IActorRef Create(HarmonySettings settings) => Sys.ActorOf(ClientActor.Props(settings, this));
 

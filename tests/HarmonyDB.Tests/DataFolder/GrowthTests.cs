@@ -67,6 +67,20 @@ public sealed class GrowthTests : IDisposable
     public void ReserveCannotGrow_TheDiskIsFull_AndEachShareStillHoldsASegment()
     {
         using NodeFiles files = Open();
+
+        // Only a volume of this size lets the reserve grow. The store's free pages fill it.
+        using (WriteTransaction write = files.Store.BeginWrite())
+        {
+            write.OpenTree("large"u8).Put("key"u8, new byte[116 * MiB]);
+            write.Commit(Durability.Flushed);
+        }
+
+        using (WriteTransaction write = files.Store.BeginWrite())
+        {
+            write.OpenTree("large"u8).Delete("key"u8);
+            write.Commit(Durability.Flushed);
+        }
+
         _disk.CapacityBytes = _disk.UsedBytes + (4 * MiB);
 
         Append(files, 5);
@@ -92,6 +106,18 @@ public sealed class GrowthTests : IDisposable
         using NodeFiles files = Open();
 
         Assert.Equal((8 << 20, 16 * MiB), (files.Log.SegmentBytes, files.Reserve.HeldBytes));
+    }
+
+    [Fact]
+    public void SmallVolume_LimitsSegments_AndALargerReserveOfAnEarlierRun()
+    {
+        _disk.CapacityBytes = 100 * MiB;
+        Open("harmony.log.segment-bytes = 16MiB").Dispose();
+
+        using NodeFiles files = Open();
+        Append(files, 18);
+
+        Assert.Equal((4 << 20, 8 * MiB, true), (files.Log.SegmentBytes, files.Reserve.HeldBytes, files.Reserve.IsHeld));
     }
 
     private static void Append(NodeFiles files, int entries)

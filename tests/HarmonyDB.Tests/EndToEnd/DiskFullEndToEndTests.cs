@@ -21,12 +21,7 @@ public sealed class DiskFullEndToEndTests : IDisposable
     {
         using SmallDisk disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 64)
             ?? throw new SkipException(SmallDisk.Requirement);
-        EmbeddedNode node = await EmbeddedNode.StartAsync(TestSettings.Parse($$"""
-            harmony {
-              data-dir = {{HoconPath.Quote(_folder.File("data"))}}
-              cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
-            }
-            """));
+        EmbeddedNode node = await StartWithDefaultsAsync();
         await node.PutAsync("first", "1");
         long freeBytes = new DriveInfo(_folder.FullPath).AvailableFreeSpace;
         await File.WriteAllBytesAsync(_folder.File("ballast"), new byte[freeBytes - (256 << 10)]);
@@ -42,6 +37,45 @@ public sealed class DiskFullEndToEndTests : IDisposable
         await node.PutAsync("again", "written");
         Assert.False((await node.StopAsync()).Failed);
         Assert.InRange(freeBytes >> 20, 48, 64);
+    }
+
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
+    public async Task AnotherProgramFillsTheDisk_ABurstIsAppliedOrRejected_AndReadsContinue()
+    {
+        using SmallDisk disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 64)
+            ?? throw new SkipException(SmallDisk.Requirement);
+        EmbeddedNode node = await StartWithDefaultsAsync();
+        await node.PutAsync("first", "1");
+        long freeBytes = new DriveInfo(_folder.FullPath).AvailableFreeSpace;
+        await File.WriteAllBytesAsync(_folder.File("ballast"), new byte[freeBytes - (256 << 10)]);
+
+        byte[] value = new byte[1_400_000];
+        Exception?[] failures = await Task.WhenAll(Enumerable.Range(0, 16)
+            .Select(i => Record.ExceptionAsync(() => node.Database.PutAsync(Bytes($"k{i}"), value))));
+
+        Assert.All(failures.OfType<Exception>(), failure => Assert.IsType<DiskSpaceException>(failure));
+        RangeResult stored = await node.Database.RangeAsync(new RangeRequest(Bytes("k"), Bytes("l")));
+        Assert.Equal(failures.Count(failure => failure is null), stored.KeyValues.Count);
+        await node.Database.CompactAsync(new CompactRequest(stored.Header.Revision));
+        Assert.False((await node.StopAsync()).Failed);
+    }
+
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
+    public async Task LittleLiveData_CompactedConstantly_NeverFillsASmallVolume()
+    {
+        using SmallDisk disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 128)
+            ?? throw new SkipException(SmallDisk.Requirement);
+        EmbeddedNode node = await StartWithDefaultsAsync();
+
+        byte[] value = new byte[1_000_000];
+        for (int i = 0; i < 150; i++)
+        {
+            PutResult put = await node.Database.PutAsync(Bytes("key"), value);
+            await node.Database.CompactAsync(new CompactRequest(put.Header.Revision) { Physical = true });
+        }
+
+        Assert.False((await node.Database.StatusAsync()).IsDiskFull);
+        Assert.False((await node.StopAsync()).Failed);
     }
 
     [SkippableFact(Timeout = TestTimeoutMilliseconds)]
@@ -159,4 +193,11 @@ public sealed class DiskFullEndToEndTests : IDisposable
             Assert.Equal(value, Text(Assert.Single(found.KeyValues).Value));
         }
     }
+
+    private Task<EmbeddedNode> StartWithDefaultsAsync() => EmbeddedNode.StartAsync(TestSettings.Parse($$"""
+        harmony {
+          data-dir = {{HoconPath.Quote(_folder.File("data"))}}
+          cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}" }]
+        }
+        """));
 }

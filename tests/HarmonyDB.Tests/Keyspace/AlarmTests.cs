@@ -36,6 +36,29 @@ public sealed class AlarmTests : IDisposable
     }
 
     [Fact]
+    public void Exemption_LetsOnlyQueueWorkPass_AndLeavesTheAlarmsAsTheyWere()
+    {
+        Change(AlarmKind.NoSpace);
+        Change(AlarmKind.NoSpace, isOwn: true);
+        Change(AlarmKind.NoSpace, member: 2);
+        Change(AlarmKind.NoSpace, member: 3, isOwn: true);
+        AlarmSet before = _keyspace.StateMachine.Alarms;
+        var take = new OperationCommand { DeleteRange = new() { Key = "/harmony/collections/a/q/1"u8.ToBytes() } };
+        OperationCommand item = Put("/harmony/collections/a/q/2");
+        OperationCommand job = Put("/harmony/collections/harmony.jobs/e/a");
+        OperationCommand[][] transactions = [[take, item], [item], [job, item], [job]];
+
+        var exemption = new AlarmExemption(
+            [.. transactions.Select(each => new Command { Txn = new() { Success = { each } } })], before);
+        CommandResult[] results =
+            exemption.ResultsOf([.. _keyspace.Apply([CommandBatch.Parser.ParseFrom(exemption.Payload.Span)])]);
+
+        Assert.Equal([false, true, true, false], results.Select(result => result.Refusal == CommandRefusal.NoSpace));
+        Assert.Equal([2L, 2, 2, 3], results.Select(result => result.Revision));
+        Assert.Equal(before.All, _keyspace.StateMachine.Alarms.All);
+    }
+
+    [Fact]
     public void Corrupt_RaisedByRequest_RefusesEveryChangeAndLetsTheSweepGoOn()
     {
         _keyspace.Put("a", "1");

@@ -140,8 +140,6 @@ public sealed class AdmissionTests : IBrokerOutput
 
     void IBrokerOutput.ReadIndex(ulong requestId) => Assert.Fail("A follower only forwards.");
 
-    void IBrokerOutput.CheckSpace(ReadOnlyMemory<byte> payload) => Assert.Fail("A follower only forwards.");
-
     private static ByteString Value(int bytes) => UnsafeByteOperations.UnsafeWrap(Data.AsMemory(0, bytes));
 
     private static SubmitCommand Chunk() =>

@@ -70,6 +70,8 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     /// <inheritdoc/>
     public int KnownVersion => (int)Math.Max(ClusterVersion.V1, _cluster.ClusterVersion);
 
+    ISpaceAdmission? IClientHost.Space => null;
+
     HeldReads IClientHost.HeldReads => Gateway.HeldReads;
 
     /// <inheritdoc/>
@@ -78,8 +80,6 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     NodeFacts IClientHost.Describe(TimeSpan now) => new(_cluster.ClusterId, ServingState.Current);
 
     ICanTell IClientHost.Locate(string address) => _clients(address);
-
-    Task<bool> IClientHost.FitsAsync(ReadOnlyMemory<byte> batch) => Task.FromResult(true);
 
     /// <summary>Makes calls on the members, each with this timeout.</summary>
     public RemoteCaller Caller(TimeSpan timeout, bool isAnonymous = false) =>

@@ -25,7 +25,6 @@ internal sealed class AlarmSet
     /// <summary>Sets <see cref="Tree"/> apart in the <see cref="StateHash"/>.</summary>
     public const ulong HashPart = 5;
 
-    private readonly bool _isNoSpace;
     private readonly bool _isCorrupt;
 
     /// <summary>Creates a set of alarms.</summary>
@@ -33,7 +32,7 @@ internal sealed class AlarmSet
     public AlarmSet(IReadOnlyList<StoredAlarm> alarms)
     {
         All = alarms;
-        _isNoSpace = alarms.Any(a => a.Kind == AlarmKind.NoSpace && a.By.HasFlag(AlarmSources.Request));
+        ForbidsNewData = alarms.Any(a => a.ForbidsNewData);
         _isCorrupt = alarms.Any(a => a.Kind == AlarmKind.Corrupt && a.By.HasFlag(AlarmSources.Request));
     }
 
@@ -42,6 +41,9 @@ internal sealed class AlarmSet
 
     /// <summary>All alarms.</summary>
     public IReadOnlyList<StoredAlarm> All { get; }
+
+    /// <summary>Whether a NOSPACE alarm binds all members.</summary>
+    public bool ForbidsNewData { get; }
 
     /// <summary>Reads the alarms of a snapshot.</summary>
     /// <exception cref="KeyspaceCorruptException">A record is corrupt.</exception>
@@ -92,7 +94,7 @@ internal sealed class AlarmSet
             return isAdmitted ? CommandRefusal.NotRefused : CommandRefusal.Corrupt;
         }
 
-        return _isNoSpace && CommandSpace.AddsData(command) ? CommandRefusal.NoSpace : CommandRefusal.NotRefused;
+        return ForbidsNewData && CommandSpace.AddsData(command) ? CommandRefusal.NoSpace : CommandRefusal.NotRefused;
     }
 }
 
@@ -100,7 +102,11 @@ internal sealed class AlarmSet
 /// <param name="Member">The member it is about.</param>
 /// <param name="Kind">What is wrong with it.</param>
 /// <param name="By">Its sources.</param>
-internal readonly record struct StoredAlarm(ulong Member, AlarmKind Kind, AlarmSources By);
+internal readonly record struct StoredAlarm(ulong Member, AlarmKind Kind, AlarmSources By)
+{
+    /// <summary>Whether it is a NOSPACE alarm that binds all members.</summary>
+    public bool ForbidsNewData => Kind == AlarmKind.NoSpace && By.HasFlag(AlarmSources.Request);
+}
 
 /// <summary>The sources of an alarm. Part of the file format.</summary>
 [Flags]

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 
-namespace HarmonyDB.Tests.EndToEnd;
+namespace HarmonyDB.Testing;
 
 /// <summary>A tmpfs of a fixed size, mounted until it is disposed.</summary>
-internal sealed class SmallDisk(string path) : IDisposable
+public sealed class SmallDisk(string path) : IDisposable
 {
     /// <summary>Why a test is skipped if <see cref="TryMount"/> fails.</summary>
     public const string Requirement = "Needs root on Linux, to mount a small tmpfs.";
@@ -18,6 +18,7 @@ internal sealed class SmallDisk(string path) : IDisposable
                 : null;
     }
 
+    /// <inheritdoc/>
     public void Dispose() => Run("umount", "--lazy", path);
 
     private static bool Run(string program, params string[] arguments)
