@@ -135,8 +135,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         await Poll.UntilAsync("the fourth learns", () => MembersAsync(_nodes[3], voters: 3, learners: 1));
         await _nodes[1].Database.StopAsync();
         string spare = $"127.0.0.1:{_ports[3]}";
-        await Poll.UntilAsync("the fourth votes", async () =>
-            (await _nodes[3].Database.StatusAsync()).Members.Any(m => m.RaftAddress == spare && !m.IsLearner));
+        await Poll.UntilAsync("the fourth votes", () => HasStatusAsync(
+            _nodes[3], status => status.Members.Any(m => m.RaftAddress == spare && !m.IsLearner)));
         await Poll.UntilAsync("the one without a database does not", async () =>
             (await _nodes[3].Database.StatusAsync())
                 .Members.All(m => m.RaftAddress != $"127.0.0.1:{_ports[1]}" || m.IsLearner));
@@ -271,14 +271,16 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         }
     }
 
-    private static async Task<bool> MembersAsync(EmbeddedNode node, int voters, int learners)
+    private static Task<bool> MembersAsync(EmbeddedNode node, int voters, int learners) =>
+        HasStatusAsync(node, status => status.Leader != 0
+            && status.Members.Count(m => !m.IsLearner) == voters
+            && status.Members.Count(m => m.IsLearner) == learners);
+
+    private static async Task<bool> HasStatusAsync(EmbeddedNode node, Func<NodeStatus, bool> condition)
     {
         try
         {
-            NodeStatus status = await node.Database.StatusAsync();
-            return status.Leader != 0
-                && status.Members.Count(m => !m.IsLearner) == voters
-                && status.Members.Count(m => m.IsLearner) == learners;
+            return condition(await node.Database.StatusAsync());
         }
         catch (RequestTimeoutException)
         {
