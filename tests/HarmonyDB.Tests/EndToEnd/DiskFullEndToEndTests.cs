@@ -1,4 +1,7 @@
+using Akka.Actor;
+using Google.Protobuf;
 using HarmonyDB.Client;
+using HarmonyDB.Messages;
 using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
@@ -49,13 +52,19 @@ public sealed class DiskFullEndToEndTests : IDisposable
         long freeBytes = new DriveInfo(_folder.FullPath).AvailableFreeSpace;
         await File.WriteAllBytesAsync(_folder.File("ballast"), new byte[freeBytes - (256 << 10)]);
 
-        byte[] value = new byte[1_400_000];
-        Exception?[] failures = await Task.WhenAll(Enumerable.Range(0, 16)
-            .Select(i => Record.ExceptionAsync(() => node.Database.PutAsync(Bytes($"k{i}"), value))));
+        // As from 16 nodes: one node's own window would spread the burst.
+        ulong cluster = (await node.Database.StatusAsync()).Header.ClusterId;
+        var value = ByteString.CopyFrom(new byte[1_400_000]);
+        ForwardedBatch[] burst = [.. Enumerable.Range(0, 16)
+            .Select(i => new Command { Put = new() { Key = ByteString.CopyFromUtf8($"k{i}"), Value = value } })
+            .Select(put => new ForwardedBatch(cluster, 1, new CommandBatch { Commands = { put } }.ToByteArray()))];
+        ActorSelection leader = node.System.ActorSelection("/user/harmony/client");
+        ForwardedBatchResponse[] responses = await Task.WhenAll(
+            burst.Select(batch => leader.Ask<ForwardedBatchResponse>(batch, TimeSpan.FromSeconds(60))));
 
-        Assert.All(failures.OfType<Exception>(), failure => Assert.IsType<DiskSpaceException>(failure));
+        Assert.Equal([BatchOutcome.Applied, BatchOutcome.DiskFull], responses.Select(r => r.Outcome).Distinct());
         RangeResult stored = await node.Database.RangeAsync(new RangeRequest(Bytes("k"), Bytes("l")));
-        Assert.Equal(failures.Count(failure => failure is null), stored.KeyValues.Count);
+        Assert.Equal(responses.Count(r => r.Outcome == BatchOutcome.Applied), stored.KeyValues.Count);
         await node.Database.CompactAsync(new CompactRequest(stored.Header.Revision));
         Assert.False((await node.StopAsync()).Failed);
     }
