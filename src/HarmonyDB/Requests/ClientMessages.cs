@@ -23,13 +23,15 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
     /// <summary>How long that client still waits, if it has said so.</summary>
     public TimeSpan? ClientTimeout { get; init; }
 
-    /// <summary>How long load may hold it back. A second, or half of a short timeout, is left for its commit.</summary>
+    /// <summary>How long load may hold it back. The rest of its timeout is left for its commit.</summary>
+    /// <remarks>Large writes give up sooner, so that a small one behind them starts in time.</remarks>
     public TimeSpan MaxWait
     {
         get
         {
             long ticks = Math.Min(Timeout.Ticks, ClientTimeout?.Ticks ?? long.MaxValue);
-            return TimeSpan.FromTicks(ticks - Math.Min(ticks / 2, TimeSpan.TicksPerSecond));
+            var rest = TimeSpan.FromSeconds(Bytes < WriteLanes.LargeBytes ? 1 : 1.5);
+            return TimeSpan.FromTicks(ticks - Math.Min(ticks / 2, rest.Ticks));
         }
     }
 

@@ -41,6 +41,7 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
     private const int Actors = 1_000;
     private const int SmallCallers = 1_000;
     private const int LargeCallers = 8;
+    private const int MaxWarmUpRounds = 10;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
@@ -122,11 +123,22 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
     private Task WriteSmallAsync() =>
         database?.PutAsync("bystander"u8.ToArray(), _small) ?? (Task)Writer.Ask<long>(Ledger.Command.Persist);
 
+    // The processes are new, so it measures until the rate has not risen by a tenth in two rounds.
+    private async Task<double> PeakAsync(StartCall start, int callers)
+    {
+        List<double> rates = [];
+        while (rates.Count < 3 || (rates.Count < MaxWarmUpRounds && rates[^1] > 1.1 * rates[^3]))
+        {
+            rates.Add((await Arrivals.ClosedAsync(start, callers, _duration / 2)).Goodput);
+        }
+
+        return rates[^2..].Average();
+    }
+
     private async Task<BurstResult> FloodAsync(StartCall start, int callers)
     {
         await WriteSmallAsync();
-        await Arrivals.ClosedAsync(start, callers, _duration);
-        double before = (await Arrivals.ClosedAsync(start, callers, _duration / 2)).Goodput;
+        double before = await PeakAsync(start, callers);
         Task<Arrivals> flood = Arrivals.OpenAsync(start, arguments.Number("--times", 5, 2, 100) * before, _duration);
         BurstResult result = await ObserveAsync(flood);
         double after = (await Arrivals.ClosedAsync(start, callers, _duration / 2)).Goodput;
@@ -151,8 +163,7 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
         StartCall set = Arrivals.Of(n => cache.SetAsync($"{n}", _small, lifetime));
 
         // All end at one time, which a trial's rate puts after the last write.
-        await Arrivals.ClosedAsync(set, SmallCallers, _duration);
-        double rate = (await Arrivals.ClosedAsync(set, SmallCallers, _duration / 2)).Goodput;
+        double rate = await PeakAsync(set, SmallCallers);
         DateTimeOffset end = DateTimeOffset.UtcNow.AddSeconds(2 + (1.5 * entries / rate));
         lifetime = new() { AbsoluteExpiration = end };
         Arrivals calls = await Arrivals.ClosedAsync(set, SmallCallers, TimeSpan.MaxValue, entries);

@@ -106,6 +106,17 @@ public sealed class AdmissionTests : IBrokerOutput
     }
 
     [Fact]
+    public void SmallWrite_BehindMoreLargeOnesThanCanFinish_Succeeds()
+    {
+        Submit(600, () => Put(Large));
+        Submit(1, () => Put(10));
+        RunUntilIdle();
+
+        Assert.NotNull(_calls[^2].Failure);
+        Assert.Null(_calls[^1].Failure);
+    }
+
+    [Fact]
     public void LostBatches_ThatCannotBeResent_DoNotHoldTheWindowUntilTheirDeadline()
     {
         _losesBatches = true;
