@@ -10,18 +10,6 @@ internal sealed class BurstActor(string id, byte[] data, bool savesSnapshots) : 
 
     public override string PersistenceId => id;
 
-    /// <summary>Starts actors, and returns the call that goes to them in turn.</summary>
-    public static async Task<StartCall> StartAsync(ActorSystem system, int count, byte[] data, bool savesSnapshots)
-    {
-        IActorRef[] actors =
-        [
-            .. Enumerable.Range(0, count)
-                .Select(_ => system.ActorOf(Props.Create<BurstActor>($"{Guid.NewGuid():N}", data, savesSnapshots))),
-        ];
-        await Task.WhenAll(actors.Select(actor => actor.Ask("ready")));
-        return (number, ended) => actors[number % count].Tell(ended);
-    }
-
     protected override void OnRecover(object message)
     {
         // Its id is new.

@@ -99,8 +99,8 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
         "small" => await FloodAsync(SmallWrites(), SmallCallers),
         "large" => await FloodAsync(
             Arrivals.Of(n => database!.PutAsync(BitConverter.GetBytes(n % 100), _large)), LargeCallers),
-        "persist" => await FloodAsync(await BurstActor.StartAsync(system!, Actors, _small, false), SmallCallers),
-        "snapshots" => await FloodAsync(await BurstActor.StartAsync(system!, Actors, _large, true), LargeCallers),
+        "persist" => await FloodAsync(await StartActorsAsync(_small, false), SmallCallers),
+        "snapshots" => await FloodAsync(await StartActorsAsync(_large, true), LargeCallers),
         "expiry" => await ExpireAsync(),
         _ => throw new FormatException($"'{command}' is no load."),
     };
@@ -118,6 +118,17 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
         return Arrivals.Of(n => system is null
             ? database!.PutAsync(BitConverter.GetBytes(n % SmallKeys), _small)
             : rows.SetAsync(n % SmallKeys, _small).AsTask());
+    }
+
+    private async Task<StartCall> StartActorsAsync(byte[] data, bool savesSnapshots)
+    {
+        IActorRef[] actors =
+        [
+            .. Enumerable.Range(0, Actors)
+                .Select(i => system!.ActorOf(Props.Create<BurstActor>($"actor-{i}", data, savesSnapshots))),
+        ];
+        await Task.WhenAll(actors.Select(actor => actor.Ask("ready")));
+        return (number, ended) => actors[number % Actors].Tell(ended);
     }
 
     private Task WriteSmallAsync() =>

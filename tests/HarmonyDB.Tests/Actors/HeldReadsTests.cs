@@ -1,7 +1,6 @@
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Replication;
-using HarmonyDB.Requests;
 using Xunit;
 
 namespace HarmonyDB.Tests.Actors;

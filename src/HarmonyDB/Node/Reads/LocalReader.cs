@@ -1,5 +1,4 @@
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
