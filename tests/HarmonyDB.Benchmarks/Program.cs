@@ -45,7 +45,7 @@ const string Usage = """
                 --keys N (1000000)  --value-bytes N (256)  --seconds N (20)  --check
       overload  calls that arrive at several times the peak rate, beside etcd and PostgreSQL if installed (30 minutes)
                 --seconds N (5)  --times N (5)  --value-bytes N (256)  --keys N (1000000) entries that expire
-                --rounds N (3) of generator  --transport sockets|dotnetty (both)  --check
+                --warm-up N (60) seconds  --rounds N (3) of generator  --transport sockets|dotnetty (both)  --check
                 --only small,persist,large,snapshots,expiry,generator and leader,follower,dataless,server,peer
       bulk-elections
                 elections during a bulk load, while a fourth node joins and gets a snapshot

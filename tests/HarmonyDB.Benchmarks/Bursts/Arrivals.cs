@@ -9,6 +9,9 @@ internal delegate void StartCall(long number, Action<Exception?> ended);
 /// <summary>One run of calls. It keeps nothing for a call, so that the process's memory is the database's.</summary>
 internal sealed class Arrivals
 {
+    // One thread would get too little of a busy machine to overload it.
+    private const int Threads = 4;
+
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private long _started;
     private long _succeeded;
@@ -48,7 +51,9 @@ internal sealed class Arrivals
     {
         var run = new Arrivals();
         Action<Exception?> ended = run.Count;
-        await Task.Factory.StartNew(Offer, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        await Task.WhenAll(Enumerable.Range(0, Threads).Select(
+            _ => Task.Factory.StartNew(Offer, default, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+        run.Offered = run._started / duration.TotalSeconds;
         while (Volatile.Read(ref run._succeeded) + Volatile.Read(ref run._failed) < run._started)
         {
             await Task.Delay(5);
@@ -63,15 +68,13 @@ internal sealed class Arrivals
             {
                 if (run._started < elapsed.TotalSeconds * perSecond)
                 {
-                    start(++run._started, ended);
+                    start(Interlocked.Increment(ref run._started), ended);
                 }
                 else
                 {
                     Thread.Sleep(1);
                 }
             }
-
-            run.Offered = run._started / duration.TotalSeconds;
         }
     }
 

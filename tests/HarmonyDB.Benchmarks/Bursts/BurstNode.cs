@@ -41,7 +41,6 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
     private const int Actors = 1_000;
     private const int SmallCallers = 1_000;
     private const int LargeCallers = 8;
-    private const int MaxWarmUpRounds = 10;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
@@ -96,6 +95,7 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
     {
         "term" => database is null ? 0 : (await StatusAsync()).Header.RaftTerm,
         "leads" => await StatusAsync() is var status && status.Leader == status.Header.MemberId,
+        "warm-up" => await WarmUpAsync(),
         "small" => await FloodAsync(SmallWrites(), SmallCallers),
         "large" => await FloodAsync(
             Arrivals.Of(n => database!.PutAsync(BitConverter.GetBytes(n % 100), _large)), LargeCallers),
@@ -125,7 +125,7 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
         IActorRef[] actors =
         [
             .. Enumerable.Range(0, Actors)
-                .Select(i => system!.ActorOf(Props.Create<BurstActor>($"actor-{i}", data, savesSnapshots))),
+                .Select(_ => system!.ActorOf(Props.Create<BurstActor>($"{Guid.NewGuid():N}", data, savesSnapshots))),
         ];
         await Task.WhenAll(actors.Select(actor => actor.Ask("ready")));
         return (number, ended) => actors[number % Actors].Tell(ended);
@@ -134,16 +134,17 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
     private Task WriteSmallAsync() =>
         database?.PutAsync("bystander"u8.ToArray(), _small) ?? (Task)Writer.Ask<long>(Ledger.Command.Persist);
 
-    // The processes are new, so it measures until the rate has not risen by a tenth in two rounds.
-    private async Task<double> PeakAsync(StartCall start, int callers)
-    {
-        List<double> rates = [];
-        while (rates.Count < 3 || (rates.Count < MaxWarmUpRounds && rates[^1] > 1.1 * rates[^3]))
-        {
-            rates.Add((await Arrivals.ClosedAsync(start, callers, _duration / 2)).Goodput);
-        }
+    private async Task<double> PeakAsync(StartCall start, int callers) =>
+        (await Arrivals.ClosedAsync(start, callers, _duration / 2)).Goodput;
 
-        return rates[^2..].Average();
+    // Few callers, so that the JIT compiler gets its share of the CPUs.
+    private async Task<bool> WarmUpAsync()
+    {
+        var duration = TimeSpan.FromSeconds(arguments.Number("--warm-up", 60, 0, 3600));
+        StartCall?[] loads =
+            [database is null ? null : SmallWrites(), system is null ? null : await StartActorsAsync(_small, false)];
+        await Task.WhenAll(loads.OfType<StartCall>().Select(start => Arrivals.ClosedAsync(start, 1, duration)));
+        return true;
     }
 
     private async Task<BurstResult> FloodAsync(StartCall start, int callers)
@@ -152,7 +153,7 @@ internal sealed class BurstNode(Arguments arguments, ActorSystem? system, IHarmo
         double before = await PeakAsync(start, callers);
         Task<Arrivals> flood = Arrivals.OpenAsync(start, arguments.Number("--times", 5, 2, 100) * before, _duration);
         BurstResult result = await ObserveAsync(flood);
-        double after = (await Arrivals.ClosedAsync(start, callers, _duration / 2)).Goodput;
+        double after = await PeakAsync(start, callers);
         Arrivals calls = await flood;
         return result with
         {

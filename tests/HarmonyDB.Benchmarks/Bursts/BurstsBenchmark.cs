@@ -5,7 +5,7 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Bursts;
 
-/// <summary><c>overload</c>: each load at several times its peak, from each place, on a new cluster.</summary>
+/// <summary><c>overload</c>: each load at several times its peak, from each place.</summary>
 internal sealed class BurstsBenchmark(Arguments arguments, string[] only, CancellationToken cancellationToken)
 {
     public const string Verb = "overload";
@@ -13,7 +13,7 @@ internal sealed class BurstsBenchmark(Arguments arguments, string[] only, Cancel
     /// <summary>The item of <c>--only</c> for the flood of <see cref="Overload"/>.</summary>
     public const string Generator = "generator";
 
-    private static readonly string[] Loads = ["small", "persist", "large", "snapshots", "expiry", Generator];
+    private static readonly string[] Loads = ["small", "persist", "expiry", "snapshots", "large", Generator];
     private static readonly string[] Places = ["leader", "follower", "dataless", "server", "peer"];
 
     private static readonly ClusterFigure[] Targets =
@@ -38,25 +38,22 @@ internal sealed class BurstsBenchmark(Arguments arguments, string[] only, Cancel
             throw new FormatException($"'--only {unknown}': there are {string.Join(", ", [.. Loads, .. Places])}.");
         }
 
-        foreach (string load in Chosen(Loads).Except([Generator]))
+        string[] loads = [.. Chosen(Loads).Except([Generator])];
+        foreach (string transport in arguments.Text("--transport", "sockets,dotnetty").Split(','))
         {
-            foreach (string transport in arguments.Text("--transport", "sockets,dotnetty").Split(','))
-            {
-                foreach (string place in Chosen(Places))
-                {
-                    await (place switch
-                    {
-                        "server" when load is "small" or "large" => OnServersAsync(load, transport),
-                        "server" or "peer" => Task.CompletedTask,
-                        _ => EmbeddedAsync(load, transport, place),
-                    });
-                }
-            }
-
-            await (Chosen(Places).Contains("peer") ? OnPeerAsync(load) : Task.CompletedTask);
+            await EmbeddedAsync(loads, transport, [.. Chosen(Places).Except(["server", "peer"])]);
+            await OnServersAsync(LoadsAt("server", "small", "large"), transport);
         }
 
+        await OnEtcdAsync(LoadsAt("peer", "small", "large"));
+        await OnPostgresAsync(LoadsAt("peer", "persist", "snapshots"));
         return _rows.Count == 0 ? 0 : ClusterFigure.Report(Worst(), check, Targets);
+    }
+
+    private static bool IsInstalled(string peer, string? found)
+    {
+        Console.WriteLine(found is null ? $"skipped: {peer} is not installed" : $"{peer}: {found}");
+        return found is not null;
     }
 
     private static long PrivateMiB(int process) => long.Parse(
@@ -66,15 +63,28 @@ internal sealed class BurstsBenchmark(Arguments arguments, string[] only, Cancel
     private static async Task<T> AskAsync<T>(LineProcess process, string command) =>
         JsonSerializer.Deserialize<T>(await process.AskAsync(command))!;
 
-    private static async Task<Row> MeasureAsync(string load, string label, LineProcess caller, int[] nodes)
+    private static async Task<List<Row>> MeasureAsync(string[] loads, string label, LineProcess caller, int[] nodes)
+    {
+        await caller.AskAsync("warm-up");
+        Dictionary<int, long> before = nodes.ToDictionary(node => node, PrivateMiB);
+        List<Row> rows = [];
+        foreach (string load in loads)
+        {
+            rows.Add(await MeasureAsync(load, label, caller, before));
+        }
+
+        return rows;
+    }
+
+    private static async Task<Row> MeasureAsync(
+        string load, string label, LineProcess caller, Dictionary<int, long> memoryBefore)
     {
         long term = await AskAsync<long>(caller, "term");
-        long[] idle = Array.ConvertAll(nodes, PrivateMiB);
         long growth = 0;
         Task<BurstResult> run = AskAsync<BurstResult>(caller, load);
         while (await Task.WhenAny(run, Task.Delay(100)) != run)
         {
-            growth = nodes.Select((node, i) => PrivateMiB(node) - idle[i]).Append(growth).Max();
+            growth = memoryBefore.Select(node => PrivateMiB(node.Key) - node.Value).Append(growth).Max();
         }
 
         BurstResult r = await run;
@@ -85,26 +95,39 @@ internal sealed class BurstsBenchmark(Arguments arguments, string[] only, Cancel
         Console.WriteLine(
             $"{load,-9} {label,-17} {rates}{r.Failed} failed, {r.Unknown} unknown, {elections} elections; bystander "
             + $"p99 {r.BystanderP99:F0} ms, {r.BystandersFailed} failed; recovery {r.RecoverySeconds:F1} s"
-            + (nodes.Length > 0 ? $"; +{growth} MiB" : ""));
+            + (memoryBefore.Count > 0 ? $"; +{growth} MiB" : ""));
         return new Row(load, r, elections, growth);
     }
 
     private string[] Chosen(string[] all) => all.Intersect(only).ToArray() is [_, ..] some ? some : all;
 
-    private async Task EmbeddedAsync(string load, string transport, string place)
+    private string[] LoadsAt(string place, params string[] possible) =>
+        Chosen(Places).Contains(place) ? [.. Chosen(Loads).Intersect(possible)] : [];
+
+    private async Task EmbeddedAsync(string[] loads, string transport, string[] places)
     {
+        if (loads is [] || places is [])
+        {
+            return;
+        }
+
         using var folder = new TemporaryFolder();
         string[] shared = ["--ports", string.Join(',', FreePorts.Take(4)), "--hocon", $"transport = {transport}"];
         LineProcess[] nodes =
         [
-            .. Enumerable.Range(0, place == "dataless" ? 4 : 3)
+            .. Enumerable.Range(0, places.Contains("dataless") ? 4 : 3)
                 .Select(i => Start([.. shared, "--member", $"{i}", "--dir", folder.File($"{i}")])),
         ];
         try
         {
-            bool[] leads = await Task.WhenAll(nodes.Take(3).Select(node => AskAsync<bool>(node, "leads")));
-            LineProcess caller = nodes[place == "dataless" ? 3 : Array.IndexOf(leads, place == "leader")];
-            _rows.Add(await MeasureAsync(load, $"{transport} {place}", caller, [.. nodes.Select(node => node.Id)]));
+            await Task.WhenAll(nodes.Select(node => node.AskAsync("warm-up")));
+            Dictionary<int, long> before = nodes.Select(node => node.Id).ToDictionary(id => id, PrivateMiB);
+            foreach ((string load, string place) in loads.SelectMany(load => places.Select(place => (load, place))))
+            {
+                bool[] leads = await Task.WhenAll(nodes.Take(3).Select(node => AskAsync<bool>(node, "leads")));
+                LineProcess caller = nodes[place == "dataless" ? 3 : Array.IndexOf(leads, place == "leader")];
+                _rows.Add(await MeasureAsync(load, $"{transport} {place}", caller, before));
+            }
         }
         finally
         {
@@ -112,34 +135,38 @@ internal sealed class BurstsBenchmark(Arguments arguments, string[] only, Cancel
         }
     }
 
-    private async Task OnServersAsync(string load, string transport)
+    private async Task OnServersAsync(string[] loads, string transport)
     {
-        await using var servers =
-            new HarmonyServers(new() { ExtraConfiguration = $"harmony.transport = {transport}" });
-        await servers.StartAsync(cancellationToken);
-        NodeProcess follower = servers.Nodes.First(node => node.Endpoint != servers.Endpoint);
-        using LineProcess client = Start("--of", $"{follower.Endpoint}");
-        _rows.Add(await MeasureAsync(load, $"{transport} server", client, [.. servers.Nodes.Select(n => n.ProcessId)]));
+        if (loads is not [])
+        {
+            await using var servers =
+                new HarmonyServers(new() { ExtraConfiguration = $"harmony.transport = {transport}" });
+            await servers.StartAsync(cancellationToken);
+            NodeProcess follower = servers.Nodes.First(node => node.Endpoint != servers.Endpoint);
+            using LineProcess client = Start("--of", $"{follower.Endpoint}");
+            int[] nodes = [.. servers.Nodes.Select(node => node.ProcessId)];
+            _rows.AddRange(await MeasureAsync(loads, $"{transport} server", client, nodes));
+        }
     }
 
-    private async Task OnPeerAsync(string load)
+    private async Task OnEtcdAsync(string[] loads)
     {
-        if (load is "small" or "large" && EtcdServers.TryVersion() is not null)
+        if (loads is not [] && IsInstalled("etcd", EtcdServers.TryVersion()))
         {
             await using var etcd = new EtcdServers();
             await etcd.StartAsync(cancellationToken);
             using LineProcess client = Start("--of", $"{etcd.Endpoints.First(member => member != etcd.Endpoint)}");
-            await MeasureAsync(load, "etcd", client, []);
+            await MeasureAsync(loads, "etcd", client, []);
         }
-        else if (load is "persist" or "snapshots" && PostgresServer.Programs is not null)
+    }
+
+    private async Task OnPostgresAsync(string[] loads)
+    {
+        if (loads is not [] && IsInstalled("PostgreSQL", PostgresServer.Programs))
         {
             using var postgres = new PostgresServer(Path.GetTempPath(), standbys: 2);
             using LineProcess application = Start("--of", postgres.ConnectionString);
-            await MeasureAsync(load, "PostgreSQL", application, [application.Id]);
-        }
-        else if (load != "expiry")
-        {
-            Console.WriteLine($"{load,-9} skipped: its peer is not installed");
+            await MeasureAsync(loads, "PostgreSQL", application, [application.Id]);
         }
     }
 
@@ -147,7 +174,8 @@ internal sealed class BurstsBenchmark(Arguments arguments, string[] only, Cancel
         cancellationToken,
         [
             typeof(BurstNode).Assembly.Location, BurstNode.Verb, .. options,
-            .. arguments.Options.Where(option => option.Key is "--seconds" or "--times" or "--value-bytes" or "--keys")
+            .. arguments.Options
+                .Where(option => option.Key is "--warm-up" or "--seconds" or "--times" or "--value-bytes" or "--keys")
                 .SelectMany(option => (string[])[option.Key, option.Value]),
         ]);
 
