@@ -26,7 +26,7 @@ internal sealed class PluginStore
     private readonly CallDeadline _deadline;
     private readonly WriteGate _gate;
     private readonly CallOrder _order = new();
-    private readonly ByteSemaphore _inFlight = new(MaxBytesInFlight);
+    private readonly WeightedSemaphore _inFlight = new(MaxBytesInFlight);
 
     // Cancelled while the node shuts down without a quorum.
     private volatile CancellationTokenSource _abandoned = new();

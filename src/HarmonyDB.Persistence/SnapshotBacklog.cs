@@ -8,7 +8,7 @@ internal sealed class SnapshotBacklog
     /// <summary>From this many bytes on, further snapshots wait to be serialized.</summary>
     public const int MaxBytes = 64 << 20;
 
-    private readonly ByteSemaphore _bytes = new(MaxBytes);
+    private readonly WeightedSemaphore _bytes = new(MaxBytes);
     private Task _last = Task.CompletedTask;
 
     /// <summary>

@@ -35,7 +35,7 @@ public sealed class SnapshotBacklogTests
     [Fact]
     public async Task Semaphore_AWaiterLeaves_AndAPermitIsDisposedTwice_KeepsItsCount()
     {
-        var semaphore = new ByteSemaphore(10);
+        var semaphore = new WeightedSemaphore(10);
         using var leave = new CancellationTokenSource();
         IDisposable first = await semaphore.AcquireAsync(99, default);
         Task leaver = semaphore.AcquireAsync(10, leave.Token).AsTask();

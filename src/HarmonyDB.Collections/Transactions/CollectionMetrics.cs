@@ -14,6 +14,9 @@ internal static class CollectionMetrics
     private static readonly Histogram<double> Duration = Meter.CreateDuration(
         "harmonydb.collections.transaction.duration", "Time of a transaction that wrote, with its retries.");
 
+    private static readonly Histogram<double> AdmissionWait = Meter.CreateDuration(
+        "harmonydb.collections.admission.wait", "Time that a transaction was held back by others in progress.");
+
     private static readonly Counter<long> Items = Meter.CreateCounter<long>(
         "harmonydb.queue.items", "{item}", "What happened to the items of a queue in this process, by event.");
 
@@ -23,6 +26,8 @@ internal static class CollectionMetrics
     public static void Commit(string outcome) => Commits.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
     public static void Transaction(TimeSpan duration) => Duration.Record(duration.TotalSeconds);
+
+    public static void Held(TimeSpan wait) => AdmissionWait.Record(wait.TotalSeconds);
 
     public static void Item(string queue, string what) => Items.Add(1, new("queue", queue), new("event", what));
 

@@ -54,6 +54,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     public ReadConsistency Optimistic { get; } =
         database is IInPlaceDatabase ? ReadConsistency.Local : ReadConsistency.Linearizable;
 
+    public TransactionAdmission Admission =>
+        field ?? Interlocked.CompareExchange(ref field, new(Timeout), null) ?? field;
+
     public UpdateCombiner Updates =>
         field ?? Interlocked.CompareExchange(ref field, new(this, options.CombineUpdates), null) ?? field;
 

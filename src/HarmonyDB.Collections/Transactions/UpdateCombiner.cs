@@ -66,7 +66,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_lanes)
             {
-                if (lane.Attempts == attempts || left < Patience || call.Token.IsCancellationRequested)
+                bool isStalled = lane.Attempts == attempts && !lane.AwaitsAdmission;
+                if (isStalled || left < Patience || call.Token.IsCancellationRequested)
                 {
                     if (!served.IsCompleted && lane.Waiting.Remove(call))
                     {
@@ -85,6 +86,10 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         ExceptionDispatchInfo? failure = null;
         try
         {
+            // Other processes wait for a turn, so its holder does not wait here.
+            using IDisposable? permit = turns.Current is not null
+                ? null
+                : runner.Admission.TryEnter() ?? await EnterAsync(lane, batch).ConfigureAwait(false);
             await runner.RunAsync(tx => AttemptAsync(tx, lane, batch), PlanFrom(started), turns, default)
                 .ConfigureAwait(false);
         }
@@ -119,6 +124,19 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         }
     }
 
+    // The first call joins the batch now, so that it gets a failure of the wait.
+    private Task<IDisposable> EnterAsync(Lane lane, List<Call> batch)
+    {
+        lock (_lanes)
+        {
+            batch.AddRange(lane.Waiting.Take(1));
+            lane.Waiting.RemoveRange(0, batch.Count);
+            lane.AwaitsAdmission = true;
+        }
+
+        return runner.Admission.EnterAsync(CancellationToken.None);
+    }
+
     // Calls join only before the first read, which must not precede them. Returns how many it has run.
     private async ValueTask<int> AttemptAsync(Transaction tx, Lane lane, List<Call> batch)
     {
@@ -128,6 +146,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
             batch.AddRange(lane.Waiting.Take(joining));
             lane.Waiting.RemoveRange(0, joining);
             lane.Attempts++;
+            lane.AwaitsAdmission = false;
         }
 
         int done = 0;
@@ -160,6 +179,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         public List<Call> Waiting { get; } = [];
 
         public long Attempts { get; set; }
+
+        public bool AwaitsAdmission { get; set; }
     }
 
     private sealed class Call(Func<Transaction, Task> operation, CancellationToken token)

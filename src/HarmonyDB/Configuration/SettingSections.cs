@@ -194,7 +194,7 @@ public sealed record LimitSettings
     /// <summary>How long a request without a deadline of its own waits.</summary>
     public required TimeSpan RequestTimeout { get; init; }
 
-    /// <summary>Most requests a node holds at a time. By default more of the application's calls may wait.</summary>
+    /// <summary>Most requests a node holds at a time. By default more of the application's writes may wait.</summary>
     public required int PendingRequestsMaximum { get; init; }
 
     /// <summary>Most bytes of them.</summary>
@@ -206,8 +206,8 @@ public sealed record LimitSettings
     /// <summary>Most comparisons, and most operations of a branch, in one transaction and those inside it.</summary>
     public required int TxnOperationsMaximum { get; init; }
 
-    /// <summary>Most writes, and most reads, that wait for the leader. They cost less than a server's calls.</summary>
-    internal int MaxWaitingCalls
+    /// <summary>Most writes that wait for the leader. They cost less than a server's calls.</summary>
+    internal int MaxWaitingWrites
     {
         get => field == 0 ? PendingRequestsMaximum : field;
         init;
@@ -223,7 +223,7 @@ public sealed record LimitSettings
         RequestTimeout = reader.Duration(
             "harmony.limits.request-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),
         PendingRequestsMaximum = pendingRequests ?? 10_000,
-        MaxWaitingCalls = pendingRequests ?? 50_000,
+        MaxWaitingWrites = pendingRequests ?? 50_000,
         PendingBytesMaximum = reader.Bytes("harmony.limits.max-pending-bytes", 1 << 20, 16L << 30),
         BatchCommandsMaximum = reader.Number("harmony.limits.max-batch-commands", 1, 65536),
         TxnOperationsMaximum = reader.Number("harmony.limits.max-txn-operations", 1, 65536),

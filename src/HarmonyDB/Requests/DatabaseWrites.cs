@@ -146,16 +146,9 @@ internal sealed class DatabaseWrites
     /// <summary>Waits until an upload may begin, for a number of request timeouts.</summary>
     public async Task<IDisposable> BeginUploadAsync(int bytes, int timeouts, CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(TimeSpan.FromDays(Math.Min(1, _options.Timeout.TotalDays * timeouts)));
-        try
-        {
-            return await _gateway.Uploads.AcquireAsync(bytes, limit.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw WriteOutcomes.NotStarted();
-        }
+        var limit = TimeSpan.FromDays(Math.Min(1, _options.Timeout.TotalDays * timeouts));
+        return await _gateway.Uploads.TryAcquireAsync(bytes, limit, cancellationToken).ConfigureAwait(false)
+            ?? throw WriteOutcomes.NotStarted();
     }
 
     /// <summary>Commits a mark of the archive.</summary>

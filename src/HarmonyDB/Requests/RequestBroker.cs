@@ -53,7 +53,7 @@ internal sealed class RequestBroker
 
         // A batch is one log entry, so it must fit the log's entry limit, which follows from the request limit.
         var writeLimits = new PendingWriteLimits(
-            limits.MaxWaitingCalls,
+            limits.MaxWaitingWrites,
             limits.PendingBytesMaximum,
             limits.BatchCommandsMaximum,
             Math.Min(raft.AppendBytesMaximum, limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes),
@@ -61,7 +61,7 @@ internal sealed class RequestBroker
             2 * raft.ElectionTimeoutMaximum,
             Math.Max(WriteWindow.MinSize, 2 * raft.InflightBytesMaximum));
         _writes = new PendingWrites(writeLimits, output.Reply) { Failed = command => observer?.Failed(command, Now) };
-        _reads = new PendingReads(limits.MaxWaitingCalls, 2 * raft.HeartbeatInterval, output.Reply);
+        _reads = new PendingReads(limits.PendingRequestsMaximum, 2 * raft.HeartbeatInterval, output.Reply);
     }
 
     /// <summary>The monotonic clock.</summary>

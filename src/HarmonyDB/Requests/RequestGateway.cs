@@ -52,8 +52,8 @@ internal sealed class RequestGateway
         _limits = limits;
         _time = time;
         HeldReads = new HeldReads(_completions);
-        _writes = new AdmissionLimit(limits.MaxWaitingCalls, limits.PendingBytesMaximum);
-        _reads = new AdmissionLimit(limits.MaxWaitingCalls);
+        _writes = new AdmissionLimit(limits.MaxWaitingWrites, limits.PendingBytesMaximum);
+        _reads = new AdmissionLimit(limits.PendingRequestsMaximum);
         _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -70,7 +70,7 @@ internal sealed class RequestGateway
     public long WrittenRevision => Volatile.Read(ref _writtenRevision);
 
     /// <summary>Lets a few large writes to event streams upload at a time, so that each ends soon.</summary>
-    public ByteSemaphore Uploads { get; } = new(MaxUploadBytes);
+    public WeightedSemaphore Uploads { get; } = new(MaxUploadBytes);
 
     /// <summary>Why a write of this size would be rejected now; null if it is worth copying.</summary>
     public TooManyRequestsException? CheckRoom(long bytes) => bytes <= _limits.RequestBytesMaximum && _stopped is null
