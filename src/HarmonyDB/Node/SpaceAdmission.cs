@@ -83,7 +83,8 @@ internal sealed class SpaceAdmission(LocalNode node, NodeFiles files) : ISpaceAd
         if (!commands.All(CommandSpace.FitsOnFullDisk))
         {
             // The replica rejects it or leaves it to the next leader, once it knows of the full disk.
-            return new(RejectsNewData(view) ? SpaceDecision.Admit : SpaceDecision.Wait, cost);
+            // It may have space again by then, which covers only one batch.
+            return new(RejectsNewData(view) && pendingBytes == 0 ? SpaceDecision.Admit : SpaceDecision.Wait, cost);
         }
 
         bool puts = commands.Any(CommandSpace.AddsData);

@@ -48,6 +48,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
             ["BeginWrite"] = () => _store.BeginWrite(),
             ["Checkpoint"] = _store.Checkpoint,
             ["CheckpointSteadily"] = () => _store.CheckpointSteadily(static _ => { }, TimeSpan.Zero),
+            ["MakeRoom"] = _store.MakeRoom,
             ["Check"] = () => _store.Check(),
             ["OustReader"] = () => _store.OustReader(1),
             ["CompactStep"] = () => _store.CompactStep(1),
