@@ -61,7 +61,7 @@ internal sealed class ExpiryLeases(Func<GrantLeaseRequest, Task<LeaseResult>> gr
         int at = FirstEndingFrom(now + seconds);
         while (at < _open.Count && _open[at].End <= now + seconds + maxDelay)
         {
-            // The monotonic clock stands still while a machine is suspended, so the wall clock must agree.
+            // The monotonic clock stops while a machine is suspended, so the wall clock must agree.
             SharedLease lease = _open[at];
             double age = (time.GetUtcNow() - lease.RequestedAt).TotalSeconds;
             if (lease.TakesEntries(now) && age + seconds <= lease.Length)
