@@ -239,6 +239,29 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    public async Task Claimer_ThatLostARace_LeavesNewItemsToTheWinner_UntilItWins()
+    {
+        var link = CountedDatabase.Of(shared.Database);
+        var collections = new HarmonyCollections(link.Database, new CollectionOptions { TimeProvider = _time });
+        var round = new ClaimRound(collections.Open(_jobs).Store);
+        var demand = new Demand(Minute, () => 1);
+        await Jobs.EnqueueAsync(1);
+        link.BeforeWrite = _ => Jobs.ReceiveAsync(Minute).FirstAsync(_limit.Token).AsTask();
+        await round.RunAsync([demand], long.MaxValue, _limit.Token);
+        link.BeforeWrite = _ => Task.CompletedTask;
+
+        long paused = _time.GetUtcNow().UtcTicks;
+        _time.Advance(Second);
+        await Jobs.EnqueueAsync(2);
+        long next = await round.RunAsync([demand], paused, _limit.Token);
+        Assert.False(demand.Done.Task.IsCompleted);
+        Assert.InRange(round.Pause.TotalMilliseconds, 4, 600);
+
+        await round.RunAsync([demand], next, _limit.Token);
+        Assert.Equal((true, TimeSpan.Zero), (demand.Done.Task.IsCompleted, round.Pause));
+    }
+
+    [Fact]
     public async Task LargeItems_AreClaimedWithinARequest_AndLargerOnesAreRejected()
     {
         HarmonyQueue<byte[]> queue = Collections.Open(new QueueDefinition<byte[]>(NewName(), ValueCodec.Bytes));

@@ -14,9 +14,9 @@ public sealed class WorkerTests(SharedCluster shared)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    private readonly QueueDefinition<int> _jobs = new(NewName()) { MaxAttempts = 1 };
     private readonly FakeTimeProvider _time = new();
     private readonly Channel<Handler> _begun = Channel.CreateUnbounded<Handler>();
+    private QueueDefinition<int> _jobs = new(NewName()) { MaxAttempts = 1 };
 
     private HarmonyCollections Collections
     {
@@ -148,6 +148,31 @@ public sealed class WorkerTests(SharedCluster shared)
         await stopped;
 
         Assert.Equal(3, await Jobs.CountAsync());
+    }
+
+    [Fact]
+    public async Task QuickHandlers_GetItemsInAdvance_WhichASlowOneGivesBack()
+    {
+        _jobs = new(NewName());
+        await EnqueueAsync(12);
+        using IHost host = await StartAsync(TimeSpan.Zero, concurrency: 1);
+        for (int i = 0; i < 12; i++)
+        {
+            (await NextAsync()).Done.SetResult();
+        }
+
+        await Poll.UntilAsync("all are acknowledged", async () => await Jobs.CountAsync() == 0);
+        await Collections.TransactAsync(_ => EnqueueAsync(6));
+        await NextAsync();
+        Assert.Equal((4, 0), (await ClaimedAsync(), _begun.Reader.Count));
+
+        await Poll.UntilAsync("only the running item is claimed", async () =>
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(100));
+            return await ClaimedAsync() == 1;
+        });
+
+        ValueTask<int> ClaimedAsync() => Jobs.ScanAsync("", default).CountAsync(item => item.Attempts > 0);
     }
 
     private HarmonyCollections With(IHarmonyDb db) => new(db, new CollectionOptions { TimeProvider = _time });

@@ -1,21 +1,7 @@
+using System.Diagnostics;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
-
-/// <summary>A consumer that waits for items.</summary>
-/// <param name="claimFor">How long it may take for an item.</param>
-/// <param name="maxItems">How many items it can take now.</param>
-/// <param name="bufferFor">How long all but the first may wait; zero if it begins all at once.</param>
-internal sealed class Demand(TimeSpan claimFor, Func<int> maxItems, TimeSpan bufferFor = default)
-{
-    public TimeSpan ClaimFor => claimFor;
-
-    public int MaxItems => Math.Clamp(maxItems(), 1, QueueLimits.MaxBatchItems);
-
-    public TimeSpan BufferFor => bufferFor;
-
-    public TaskCompletionSource<List<Claim>> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-}
 
 /// <summary>
 /// Reads the head of a queue and claims its due items for waiting consumers in one request. Each item is a nested
@@ -26,23 +12,22 @@ internal sealed class ClaimRound(QueueStore store)
     private const int MaxRequestBytes = 512 * 1024;
     private const int MaxHeadBytes = 2 << 20;
 
-    // After a lost race, choose at random among this many times more items, for this many rounds.
-    private const int ContendedSpread = 4;
-    private const int ContendedRounds = 32;
-
+    private readonly ClaimContention _contention = new();
     private KeyValue? _descriptor;
-    private int _contendedRounds;
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
     private int _maxItems = QueueLimits.MaxBatchItems;
     private int _watches;
     private int _coveredWatches;
 
+    /// <inheritdoc cref="ClaimContention.Pause"/>
+    public TimeSpan Pause => _contention.Pause;
+
     /// <summary>Makes the next read linearizable, so that it finds all that precedes a watch. Thread-safe.</summary>
     public void NoteNewWatch() => Interlocked.Increment(ref _watches);
 
-    /// <summary>Serves the demands that it can.</summary>
+    /// <summary>Serves the demands that it can, with items that were due by a time in UTC ticks.</summary>
     /// <returns>UTC ticks before which no item that was read or claimed is due.</returns>
-    public async Task<long> RunAsync(IReadOnlyList<Demand> demands, CancellationToken token)
+    public async Task<long> RunAsync(IReadOnlyList<Demand> demands, long dueBy, CancellationToken token)
     {
         int wanted = Math.Min(_maxItems, demands.Sum(demand => demand.MaxItems));
         RangeResult head = await ReadHeadAsync(wanted, token).ConfigureAwait(false);
@@ -54,7 +39,7 @@ internal sealed class ClaimRound(QueueStore store)
         }
 
         long now = store.Now;
-        KeyValue[] due = [.. head.KeyValues.TakeWhile(item => DueOf(item) <= now)];
+        KeyValue[] due = [.. head.KeyValues.TakeWhile(item => DueOf(item) <= Math.Min(now, dueBy))];
         long next = due.Length < head.KeyValues.Count ? DueOf(head.KeyValues[due.Length])
             : head.More ? 0
             : long.MaxValue;
@@ -64,9 +49,8 @@ internal sealed class ClaimRound(QueueStore store)
             return due.Length == 0 ? next : long.MaxValue;
         }
 
-        if (_contendedRounds > 0)
+        if (_contention.IsContended)
         {
-            _contendedRounds--;
             Random.Shared.Shuffle(due);
         }
 
@@ -77,6 +61,7 @@ internal sealed class ClaimRound(QueueStore store)
             Success = [.. parts.Select(part => part.Request)],
         };
 
+        long sent = Stopwatch.GetTimestamp();
         TxnResult result = await SendAsync(request).ConfigureAwait(false);
         if (!result.Succeeded)
         {
@@ -84,8 +69,9 @@ internal sealed class ClaimRound(QueueStore store)
             return 0;
         }
 
-        await DeliverAsync([.. parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded)], parts.Count, now)
-            .ConfigureAwait(false);
+        List<Part> won = [.. parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded)];
+        _contention.Record(parts.Count, won.Count, Stopwatch.GetElapsedTime(sent));
+        await DeliverAsync(won, now).ConfigureAwait(false);
         return parts.Count < due.Length ? 0 : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
     }
 
@@ -112,7 +98,7 @@ internal sealed class ClaimRound(QueueStore store)
     private async Task<RangeResult> ReadHeadAsync(int wanted, CancellationToken token)
     {
         var all = KeyRange.Of(store.Keys.Due);
-        int limit = Math.Min(wanted * (_contendedRounds > 0 ? ContendedSpread : 1), MaxHeadBytes / _largestItemBytes);
+        int limit = Math.Min(_contention.Choices(wanted), MaxHeadBytes / _largestItemBytes);
         int watches = Volatile.Read(ref _watches);
         var request = new RangeRequest(all.Start, all.End)
         {
@@ -145,17 +131,17 @@ internal sealed class ClaimRound(QueueStore store)
             }
 
             var record = QueueRecord.ParseItem(store.Stored.Name, store.Keys, item);
+            bool isPrefetched = turns.Peek().Taken >= turns.Peek().Demand.FreeSlots;
             if (record.Attempts >= store.Retries.MaxAttempts)
             {
                 parts.Add(new Part(Bury(item, record with { Due = now }), record, null, null));
                 bytes += (2 * item.Key.Length) + item.Value.Length;
             }
-            else if (turns.Peek().Taken == 0 || turns.Peek().Demand.BufferFor == TimeSpan.Zero
-                || record.Attempts < store.Retries.MaxAttempts / 2)
+            else if (!isPrefetched || record.Attempts < store.Retries.MaxAttempts / 2)
             {
                 // The later half of an item's attempts is never prefetched, so crashes cannot spend it in a buffer.
                 (Demand demand, int taken) = turns.Dequeue();
-                parts.Add(Take(item, record, demand, taken == 0 ? now : now + demand.BufferFor.Ticks));
+                parts.Add(Take(item, record, demand, now, isPrefetched));
                 if (taken + 1 < demand.MaxItems)
                 {
                     turns.Enqueue((demand, taken + 1));
@@ -168,10 +154,10 @@ internal sealed class ClaimRound(QueueStore store)
         return parts;
     }
 
-    private Part Take(KeyValue item, QueueRecord record, Demand demand, long from)
+    private Part Take(KeyValue item, QueueRecord record, Demand demand, long now, bool isPrefetched)
     {
         int attempt = record.Attempts + 1;
-        long until = from + demand.ClaimFor.Ticks;
+        long until = now + demand.ClaimFor.Ticks + (isPrefetched ? demand.BufferFor.Ticks : 0);
         long backoff = attempt < store.Retries.MaxAttempts ? store.Retries.TicksAfter(attempt) : 0;
         QueueRecord claimed = record with { Due = until + backoff, Attempts = attempt };
         byte[] receipt = claimed.NewReceipt();
@@ -179,7 +165,8 @@ internal sealed class ClaimRound(QueueStore store)
             item,
             new PutRequest(claimed.Key(store.Keys), claimed.ToBytes()) { IsImmutable = true },
             new PutRequest(store.Keys.Entry(record.Id), receipt) { IsImmutable = true });
-        return new Part(request, record, demand, new Claim(claimed, receipt, record.Due, until));
+        var claim = new Claim(claimed, receipt, record.Due, until) { IsPrefetched = isPrefetched };
+        return new Part(request, record, demand, claim);
     }
 
     private TxnRequest Bury(KeyValue item, QueueRecord record) => Replace(
@@ -198,9 +185,8 @@ internal sealed class ClaimRound(QueueStore store)
         Success = [new DeleteRangeRequest(item.Key), first, second],
     };
 
-    private async Task DeliverAsync(List<Part> won, int planned, long now)
+    private async Task DeliverAsync(List<Part> won, long now)
     {
-        _contendedRounds = won.Count < planned ? ContendedRounds : _contendedRounds;
         foreach (Part part in won)
         {
             if (part.Claim is not { } claim)

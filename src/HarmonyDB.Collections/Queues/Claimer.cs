@@ -106,10 +106,20 @@ internal sealed class Claimer : IDisposable
     private async Task ClaimAsync(ClaimRound round)
     {
         Demand[] demands = await WaitForWorkAsync().ConfigureAwait(false);
+        long dueBy = long.MaxValue;
+        if (round.Pause > TimeSpan.Zero)
+        {
+            // What becomes due meanwhile has not been left to the others yet. A test's clock would not end the pause.
+            dueBy = _store.Now;
+            await Task.Delay(round.Pause, _stop.Token).ConfigureAwait(false);
+            Expect(0);
+            demands = await WaitForWorkAsync().ConfigureAwait(false);
+        }
+
         long next = 0;
         try
         {
-            next = await round.RunAsync(demands, _stop.Token).ConfigureAwait(false);
+            next = await round.RunAsync(demands, dueBy, _stop.Token).ConfigureAwait(false);
         }
         finally
         {

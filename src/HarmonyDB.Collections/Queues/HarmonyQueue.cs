@@ -294,7 +294,8 @@ public sealed class HarmonyQueue<T>
         {
             for (int wanted = prefetch; ;)
             {
-                Task<List<Claim>> taking = claimer.TakeAsync(new Demand(claimFor, () => wanted, bufferFor), stop.Token);
+                var demand = new Demand(claimFor, () => 1) { Prefetch = wanted - 1, BufferFor = bufferFor };
+                Task<List<Claim>> taking = claimer.TakeAsync(demand, stop.Token);
                 await ((Task)taking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (taking.IsCanceled)
                 {
@@ -310,10 +311,10 @@ public sealed class HarmonyQueue<T>
                 }
 
                 int handled = 0;
-                var buffer = new PrefetchBuffer(_store, claims, claimFor);
+                var buffer = new PrefetchBuffer(_store, claims[1..], claimFor);
                 await using (buffer.ConfigureAwait(false))
                 {
-                    for (Claim? next = buffer.First; next is not null; handled++)
+                    for (Claim? next = claims[0]; next is not null; handled++)
                     {
                         yield return DeliveryOf(next);
                         next = stop.IsCancellationRequested ? null : buffer.Take();

@@ -13,22 +13,19 @@ internal sealed class PrefetchBuffer : IAsyncDisposable
     private Task? _released;
 
     /// <param name="store">The queue.</param>
-    /// <param name="claims">The claims of one round. The first is for immediate use.</param>
+    /// <param name="claims">The prefetched claims of one round.</param>
     /// <param name="claimFor">The time that a claim must have left when it is taken.</param>
     public PrefetchBuffer(QueueStore store, List<Claim> claims, TimeSpan claimFor)
     {
         _store = store;
         _waiting = new Queue<Claim>(claims);
-        _expires = claims[^1].Until - claimFor.Ticks;
-        First = _waiting.Dequeue();
-        if (_waiting.Count > 0)
+        if (claims.Count > 0)
         {
+            _expires = claims[^1].Until - claimFor.Ticks;
             var left = TimeSpan.FromTicks(Math.Clamp(_expires - store.Now, 0, QueueLimits.MaxBufferTime.Ticks));
             _timer = store.Runner.Time.CreateTimer(state => _ = ReleaseAsync(), null, left, Timeout.InfiniteTimeSpan);
         }
     }
-
-    public Claim First { get; }
 
     /// <summary>The next claim; null if there is none, or if the rest have waited too long.</summary>
     public Claim? Take()

@@ -98,5 +98,8 @@ internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, lo
     /// <summary>Whether the database's stop gives the item back although its consumer has not ended.</summary>
     public bool IsReleasedAtStop { get; init; } = true;
 
+    /// <summary>Whether it has extra time to wait in a <see cref="PrefetchBuffer"/>.</summary>
+    public bool IsPrefetched { get; init; }
+
     public bool Matches(ReadOnlySpan<byte> receipt) => receipt.EndsWith(Receipt.AsSpan(QueueRecord.DueKeyBytes));
 }

@@ -1,3 +1,5 @@
+using HarmonyDB.Collections;
+
 namespace HarmonyDB.Hosting;
 
 /// <summary>How a hosted worker handles its queue.</summary>
@@ -36,6 +38,9 @@ public sealed class HarmonyWorkerOptions
         get;
         set => field = Valid(value, TimeSpan.Zero, nameof(DrainTimeout));
     } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Three items for each slot, within what one request claims.</summary>
+    internal int MaxPrefetch => 3 * Math.Min(MaxConcurrency, QueueLimits.MaxBatchItems / 4);
 
     private static TimeSpan Valid(TimeSpan value, TimeSpan least, string name)
     {

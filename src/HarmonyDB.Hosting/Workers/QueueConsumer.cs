@@ -4,16 +4,17 @@ using HarmonyDB.Collections;
 namespace HarmonyDB.Hosting;
 
 /// <summary>
-/// Handles a queue's items concurrently. It claims only what it can begin at once, renews the claims, and records each
+/// Handles a queue's items concurrently. It claims only what it can begin soon, renews the claims, and records each
 /// outcome.
 /// </summary>
-internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFor)
+internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFor, int maxPrefetch = 0)
 {
     private static readonly RetryLoop RecordRetry = new() { MaxAttempts = 3 };
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SpacePause = TimeSpan.FromSeconds(1);
 
     private readonly Lock _counting = new();
+    private readonly PrefetchWindow _prefetch = new(maxPrefetch);
     private TaskCompletionSource? _finished;
     private int _running;
     private int _acknowledging;
@@ -21,6 +22,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     protected HarmonyQueue<T> Queue => queue;
 
     protected string Name => queue.Store.Stored.Name;
+
+    protected TimeProvider Time => queue.Store.Runner.Time;
 
     protected int Running => Volatile.Read(ref _running);
 
@@ -100,15 +103,45 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         while (true)
         {
             await WaitUntilAsync(() => FreeSlots() > 0, stop).ConfigureAwait(false);
-            List<Claim> claims = await claimer.TakeAsync(new Demand(claimFor, FreeSlots), stop).ConfigureAwait(false);
+            Demand demand = new(claimFor, FreeSlots)
+            {
+                Prefetch = _prefetch.Size,
+                BufferFor = PrefetchWindow.BufferFor,
+            };
+            List<Claim> claims = await claimer.TakeAsync(demand, stop).ConfigureAwait(false);
             if (stop.IsCancellationRequested)
             {
                 await queue.Store.ReleaseAsync(claims).ConfigureAwait(false);
                 return;
             }
 
-            Interlocked.Add(ref _running, claims.Count);
-            claims.ForEach(claim => _ = ProcessAsync(queue.DeliveryOf(claim), stop, abort));
+            claims.FindAll(claim => !claim.IsPrefetched).ForEach(Begin);
+            await BeginInTurnAsync(claims.FindAll(claim => claim.IsPrefetched)).ConfigureAwait(false);
+        }
+
+        async Task BeginInTurnAsync(List<Claim> prefetched)
+        {
+            var buffer = new PrefetchBuffer(queue.Store, prefetched, claimFor);
+            await using (buffer.ConfigureAwait(false))
+            {
+                for (int left = prefetched.Count; left > 0; left--)
+                {
+                    await WaitUntilAsync(() => FreeSlots() > 0, stop).ConfigureAwait(false);
+                    if (buffer.Take() is not { } claim)
+                    {
+                        _prefetch.Close();
+                        return;
+                    }
+
+                    Begin(claim);
+                }
+            }
+        }
+
+        void Begin(Claim claim)
+        {
+            Interlocked.Increment(ref _running);
+            _ = ProcessAsync(queue.DeliveryOf(claim), stop, abort);
         }
     }
 
@@ -116,7 +149,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     {
         lock (_counting)
         {
-            return Limit - Running + Math.Min(_acknowledging, MaxUnacknowledged);
+            return Limit - Running + Math.Min(_acknowledging, MaxUnacknowledged + _prefetch.Size);
         }
     }
 
@@ -148,7 +181,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         {
             try
             {
+                long started = Time.GetTimestamp();
                 await HandleAndRenewAsync(delivery, abort).ConfigureAwait(false);
+                _prefetch.Succeeded(Time.GetElapsedTime(started));
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {
@@ -158,6 +193,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             catch (Exception e) when (IsLackOfSpace(e))
             {
                 // The pause keeps the whole backlog from failing in a loop.
+                _prefetch.Close();
                 LogWarning(e, $"\"{delivery.Id}\" of {Name} waits for space, and keeps its attempt: {e.Message}");
                 Claim later = delivery.Claim with { WasDue = queue.Store.Now + SpacePause.Ticks };
                 await RecordAsync(() => queue.Store.ReleaseOrThrowAsync([later])).ConfigureAwait(false);
@@ -166,6 +202,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             }
             catch (Exception e)
             {
+                _prefetch.Close();
                 string error = $"{e.GetType().Name}: {e.Message}";
                 LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
                 await RecordAsync(() => queue.RetryAsync(delivery, error, CancellationToken.None).AsTask())
@@ -217,7 +254,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         for (bool holds = true, isRenewed = true; holds;)
         {
             TimeSpan pause = IsExclusive && !isRenewed ? claimFor / 15 : claimFor / 3;
-            await work.WaitAsync(pause, queue.Store.Runner.Time, endRenewal)
+            await work.WaitAsync(pause, Time, endRenewal)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (work.IsCompleted || delivery.IsSettled || endRenewal.IsCancellationRequested)
             {

@@ -7,8 +7,8 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>A consumer whose handler is a scoped service. It logs under the handler's name.</summary>
 internal abstract partial class ScopedConsumer<TItem, THandler>(
-    IServiceProvider services, HarmonyQueue<TItem> queue, TimeSpan claimFor)
-    : QueueConsumer<TItem>(queue, claimFor)
+    IServiceProvider services, HarmonyQueue<TItem> queue, TimeSpan claimFor, int maxPrefetch = 0)
+    : QueueConsumer<TItem>(queue, claimFor, maxPrefetch)
     where THandler : class
 {
     protected ILogger Logger { get; } = services.GetRequiredService<ILogger<THandler>>();
