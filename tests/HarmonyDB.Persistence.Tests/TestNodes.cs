@@ -113,7 +113,10 @@ internal sealed class TestNodes : IAsyncDisposable
         string[] changes =
             [.. _hosts.SelectMany(host => AkkaChanges.SeenIn(host.Services.GetRequiredService<ActorSystem>()))];
         _hosts.ForEach(host => host.Dispose());
-        Directory.Delete(Root, recursive: true);
+
+        // A query of Akka.Persistence.Sql can outlive its system, and SQLite would create its file again.
+        Directory.Move(Root, $"{Root}-ended");
+        Directory.Delete($"{Root}-ended", recursive: true);
         Assert.True(changes.Length == ExpectedAkkaChanges, $"Changes of Akka.NET: [{string.Join("; ", changes)}]");
     }
 }
