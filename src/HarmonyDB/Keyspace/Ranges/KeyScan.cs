@@ -5,11 +5,15 @@ namespace HarmonyDB.Keyspace;
 /// <summary>
 /// Iterates over the keys of a range at a revision, ascending or descending. At the newest revision it walks the latest
 /// versions. At an older one it merges them with the keys deleted since; a key with many versions costs little more
-/// than one with few.
+/// than one with few. Once it has passed many tombstones in vain, it takes those keys from the history instead.
 /// </summary>
 /// <remarks>For one thread, inside its transaction; in a write transaction nothing may be changed meanwhile.</remarks>
 internal ref struct KeyScan
 {
+    // The history is tried after this many misses, and again whenever they have doubled.
+    private const int MissesBeforeHistory = 32;
+    private const int MissesPerEvent = 4;
+
     private readonly KeyspaceView _view;
     private readonly RangeBounds _range;
     private readonly long _revision;
@@ -20,6 +24,8 @@ internal ref struct KeyScan
     private bool _isOnDeleted;
     private bool _hasBegun;
     private bool _isCurrentDeleted;
+    private long _misses;
+    private Queue<byte[]>? _recentDeletes;
 
     /// <summary>Creates a scan that is positioned before the first key.</summary>
     /// <param name="view">What is read.</param>
@@ -77,7 +83,7 @@ internal ref struct KeyScan
         }
         else if (_isCurrentDeleted)
         {
-            _isOnDeleted = TryAdvance(ref _deleted);
+            _isOnDeleted = _recentDeletes is null ? TryAdvance(ref _deleted) : TrySeekDeleted(_recentDeletes);
         }
         else
         {
@@ -108,12 +114,31 @@ internal ref struct KeyScan
         ? cursor.Previous() && cursor.Key.SequenceCompareTo(_range.Start) >= 0
         : cursor.Next() && _range.IsBeforeEnd(cursor.Key);
 
+    private bool TrySeekDeleted(Queue<byte[]> keys)
+    {
+        while (keys.TryDequeue(out var key))
+        {
+            if (_deleted.SeekExact(key))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private bool TryRead()
     {
         var isThere = _isCurrentDeleted
             ? _view.TryGetDeleted(_deleted.Value, _revision, out var record)
             : _view.TryGetLatest(_latest.Value, _revision, out record);
         Record = record;
+        if (!isThere && _isCurrentDeleted && ++_misses >= MissesBeforeHistory && long.IsPow2(_misses))
+        {
+            _recentDeletes ??=
+                RecentDeletes.TryList(_view, _range, _revision, _deleted.Key, _isDescending, _misses / MissesPerEvent);
+        }
+
         return isThere;
     }
 }
