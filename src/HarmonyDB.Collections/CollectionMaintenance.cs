@@ -29,13 +29,22 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         long total = 0;
         for (KeyRange rest = KeyRange.Of(stored.Keys.Entries); !rest.IsEmpty && (isBuilt || duplicate is null);)
         {
-            IndexFill.Step step = await runner.RunAsync(
-                async tx =>
-                {
-                    StateOf(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
-                    return await fill.StepAsync(tx, rest).ConfigureAwait(false);
-                },
-                token).ConfigureAwait(false);
+            IndexFill.Step step;
+            try
+            {
+                step = await runner.RunAsync(
+                    async tx =>
+                    {
+                        StateOf(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
+                        return await fill.StepAsync(tx, rest).ConfigureAwait(false);
+                    },
+                    token).ConfigureAwait(false);
+            }
+            catch (TransactionTooLargeException) when (fill.TryShrink())
+            {
+                continue;
+            }
+
             (rest, total, duplicate) = (step.Rest, total + step.Entries, duplicate ?? step.Duplicate);
             progress?.Report(total);
         }

@@ -4,8 +4,8 @@ namespace HarmonyDB.Collections;
 
 /// <summary>Adds the index keys that a dictionary's entries lack, one transaction at a time.</summary>
 /// <remarks>
-/// Only the entries that need a write are guarded. In a build, a concurrent write indexes its entry itself, so each
-/// conflict leaves less to do. In a repair it may not, so a retry takes a single entry.
+/// Only the entries that need a write are guarded. A step shrinks after a conflict, down to a single entry, so that
+/// writers cannot starve it. It doubles after a success.
 /// </remarks>
 /// <param name="stored">The dictionary.</param>
 /// <param name="index">The index.</param>
@@ -13,18 +13,25 @@ namespace HarmonyDB.Collections;
 /// <param name="token">Cancels it.</param>
 internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, bool isRepair, CancellationToken token)
 {
-    // An entry takes one guard, and one more in a unique index.
-    private const int MaxWrites = (CommitRequest.MaxPlainGuards - 1) / 2;
-    private const int MaxCheckedEntries = 256;
+    private const int MinCheckedEntries = 256;
+    private const int MaxReadBytes = 4 << 20;
     private const int MaxBytes = 256 * 1024;
+    private const int ConflictDivisor = 8;
+
+    // An entry takes one guard, and up to two more in a unique index.
+    private int _maxWrites = 1000;
+    private int _writes = 1000;
+
+    /// <summary>Halves all later steps, after one that was too large; false if it had a single entry.</summary>
+    public bool TryShrink() => (_maxWrites = _writes / 2) > 0;
 
     public async ValueTask<Step> StepAsync(Transaction tx, KeyRange range)
     {
+        _writes = Math.Clamp(tx.IsRetry ? _writes / ConflictDivisor : 2 * _writes, 1, _maxWrites);
         List<(KeyValue Entry, byte[][] Keys)> page = await ReadPageAsync(tx, range).ConfigureAwait(false);
-        int maxWrites = isRepair && tx.IsRetry ? 1 : MaxWrites;
         var step = new Step(page is [] ? range with { Start = range.End } : range, 0, null);
         foreach ((KeyValue entry, byte[][] keys) in
-            page.TakeWhile(_ => tx.Writes.Count < maxWrites && tx.Writes.Bytes < MaxBytes))
+            page.TakeWhile(_ => tx.Writes.Count < _writes && tx.Writes.Bytes < MaxBytes))
         {
             foreach (byte[] indexKey in keys)
             {
@@ -51,10 +58,11 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
         List<(KeyValue, byte[][])> page = [];
         var entries = new RangeCursor(tx, range, guards: ScanGuards.None);
         long bytes = 0;
-        while (page.Count < (isRepair ? MaxCheckedEntries : MaxWrites) && bytes < RangeCursor.MaxPageBytes
+        while (page.Count < (isRepair ? Math.Max(MinCheckedEntries, _writes) : _writes) && bytes < MaxReadBytes
             && await entries.NextAsync(token).ConfigureAwait(false) is { } entry)
         {
-            bool hasExpired = await stored.Keys.HasExpiredAsync(tx, entry, [], token).ConfigureAwait(false);
+            var following = entries.Following.Select(other => other.Key[stored.Keys.Entries.Length..]);
+            bool hasExpired = await stored.Keys.HasExpiredAsync(tx, entry, following, token).ConfigureAwait(false);
             page.Add((entry, hasExpired ? [] : KeysOf(entry)));
             bytes += entry.Value.Length;
         }

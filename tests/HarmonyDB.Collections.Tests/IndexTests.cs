@@ -51,6 +51,33 @@ public sealed class IndexTests(SharedCluster shared)
         Assert.Equal([999], await KeysAsync(users.FindAsync(lower, "ada")));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Build_CommitsAThousandEntriesAtATime(bool unique) =>
+        Assert.Equal(2 + 2, await BuildAsync(2000, unique, _ => Task.CompletedTask));
+
+    [Fact]
+    public async Task Build_OnAServerThatTakes96Guards_ShrinksItsStepsOnce()
+    {
+        int commits = await BuildAsync(300, unique: true, guards => guards.Count > 96
+            ? throw new InvalidRequestException(InvalidRequestReason.TooManyOperations, "Too many.")
+            : Task.CompletedTask);
+
+        // The descriptor twice, five rejections, and steps of 31.
+        Assert.Equal(2 + 5 + 10, commits);
+    }
+
+    [Fact]
+    public async Task Build_ThatLosesEveryLargeStepToAWriter_TakesSmallerOnes()
+    {
+        int commits = await BuildAsync(600, unique: false, guards => guards.Count > 200
+            ? shared.Database.PutAsync(new PutRequest(guards[^1].Key, default) { IgnoreValue = true })
+            : Task.CompletedTask);
+
+        Assert.InRange(commits, 6, 15);
+    }
+
     [Fact]
     public async Task ThrowingSelector_IsNamed_AndTheEntryCanBeReplaced()
     {
@@ -123,6 +150,25 @@ public sealed class IndexTests(SharedCluster shared)
 
     private static Task<List<int>> KeysAsync(IAsyncEnumerable<KeyValuePair<int, User>> entries) =>
         entries.Select(entry => entry.Key).ToListAsync().AsTask();
+
+    // Returns the number of commits that the build has attempted.
+    private async Task<int> BuildAsync(int entries, bool unique, Func<IReadOnlyList<TxnCompare>, Task> beforeCommit)
+    {
+        await Open().LoadAsync(Enumerable.Range(0, entries).ToDictionary(id => id, id => new User($"u{id:d4}")));
+        var index = Index(user => user.Email, unique);
+        var counted = CountedDatabase.Of(shared.Database);
+        int commits = 0;
+        counted.BeforeWrite = request =>
+        {
+            commits++;
+            return beforeCommit(request.Success is [TxnRequest nested] ? nested.Compares : request.Compares);
+        };
+
+        await new HarmonyCollections(counted.Database, index).BuildIndexAsync(index);
+
+        Assert.Equal(Enumerable.Range(0, entries), await KeysAsync(Open(index).FindAsync(index)));
+        return commits;
+    }
 
     private IndexDefinition<User, string?> Index(Func<User, string?> select, bool unique = false) =>
         new(_users, "by", select, unique);
