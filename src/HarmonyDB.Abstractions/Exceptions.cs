@@ -206,6 +206,13 @@ public sealed class CompactedRevisionException : HarmonyException
 
     /// <summary>The oldest revision that can be asked for; 0 when that is not known.</summary>
     public long OldestRevision { get; internal init; }
+
+    /// <summary>The same error with a sentence that names the remedy. A member may have added that already.</summary>
+    internal CompactedRevisionException WithRemedy(string remedy) =>
+        new(Message.EndsWith(remedy, StringComparison.Ordinal) ? Message : $"{Message.TrimEnd('.')}. {remedy}", this)
+        {
+            OldestRevision = OldestRevision,
+        };
 }
 
 /// <summary>A read or a compaction asked for a revision that is still to come. Nothing happened.</summary>

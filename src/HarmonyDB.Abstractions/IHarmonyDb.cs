@@ -158,7 +158,7 @@ public interface IHarmonyDb
     /// <param name="request">What to read. An invalid request throws when the first page is requested.</param>
     /// <param name="cancellationToken">Ends the scan.</param>
     /// <exception cref="CompactedRevisionException">
-    /// Its revision is compacted, or became so meanwhile: begin again.
+    /// Its revision is compacted, or became so meanwhile without <see cref="ScanRequest.ContinueAfterCompaction"/>.
     /// </exception>
     /// <exception cref="FutureRevisionException">
     /// It asks for a revision that is still to come, or that the node has not applied yet.

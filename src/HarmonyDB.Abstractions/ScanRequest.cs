@@ -9,9 +9,15 @@ public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> 
 {
     /// <summary>
     /// The revision to read at; 0 for the newest when it begins. It must not be compacted, nor become so before the
-    /// scan has ended.
+    /// scan has ended, unless <see cref="ContinueAfterCompaction"/> is set.
     /// </summary>
     public long Revision { get; init; }
+
+    /// <summary>
+    /// Whether a scan whose revision is compacted between two pages continues after its last key, at the current
+    /// revision. Each key that exists throughout comes once, but the result is no longer the state of one revision.
+    /// </summary>
+    public bool ContinueAfterCompaction { get; init; }
 
     /// <summary>How the first page is read; the others are of its revision, and need no more proof than that.</summary>
     public ReadConsistency Consistency { get; init; }
@@ -54,8 +60,9 @@ public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> 
 
 /// <summary>A page of a scan.</summary>
 /// <param name="Header">
-/// Where and when; the revision is that of the whole scan, so a watch from the next one on misses nothing.
+/// Where and when; the revision is that of the whole scan, so a watch from the next one on misses nothing. With
+/// <see cref="ScanRequest.ContinueAfterCompaction"/> it is that of this page.
 /// </param>
-/// <param name="KeyValues">The next keys, in key order; none only if the range is empty.</param>
+/// <param name="KeyValues">The next keys, in key order; none only if the rest of the range is empty.</param>
 /// <param name="More">Whether another page follows.</param>
 public sealed record ScanPage(ResponseHeader Header, IReadOnlyList<KeyValue> KeyValues, bool More);

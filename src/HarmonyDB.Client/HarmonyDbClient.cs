@@ -94,9 +94,9 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public IAsyncEnumerable<ScanPage> ScanPagesAsync(ScanRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return PagedScan.RunAsync(
-            this,
+        return ContinuedScan.RunAsync(
             request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() },
+            (rest, token) => PagedScan.RunAsync(this, rest, token),
             cancellationToken);
     }
 

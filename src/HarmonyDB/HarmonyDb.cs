@@ -281,7 +281,7 @@ public sealed class HarmonyDb
     {
         ArgumentNullException.ThrowIfNull(request);
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-        IAsyncEnumerable<ScanPage> pages = _reads.ScanAsync(request, cancellationToken);
+        IAsyncEnumerable<ScanPage> pages = ContinuedScan.RunAsync(request, _reads.ScanAsync, cancellationToken);
         return _guard?.Guard(request, pages) ?? pages;
     }
 

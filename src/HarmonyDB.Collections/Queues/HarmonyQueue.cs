@@ -197,17 +197,17 @@ public sealed class HarmonyQueue<T>
 
     /// <summary>Reads the items that used up their attempts, by id. They stay until requeued or discarded.</summary>
     public IAsyncEnumerable<QueueItem<T>> DeadLettersAsync(CancellationToken cancellationToken = default) =>
-        _scope.ScanAsync<QueueItem<T>>(
-            async (tx, token) =>
+        _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item)>(
+            async (tx, last, token) =>
             {
                 await _store.Stored.OpenAsync(tx, null, token).ConfigureAwait(false);
-                var cursor = new RangeCursor(tx, KeyRange.Of(_store.Keys.DeadLetters));
+                var cursor = new RangeCursor(tx, KeyRange.Of(_store.Keys.DeadLetters).After(last?.Key));
                 return async () => await cursor.NextAsync(token).ConfigureAwait(false) is { } next
-                    ? (true, ItemOf(next.Key[_store.Keys.DeadLetters.Length..].ToArray(), next))
+                    ? (true, (next.Key, ItemOf(next.Key[_store.Keys.DeadLetters.Length..].ToArray(), next)))
                     : default;
             },
             null,
-            cancellationToken);
+            cancellationToken).Select(found => found.Item);
 
     /// <summary>Moves a dead letter back into the queue under its item's id, due now and with no attempts.</summary>
     /// <returns>False if there is no such dead letter, or if the queue has a newer item with its id.</returns>
@@ -219,13 +219,13 @@ public sealed class HarmonyQueue<T>
         RemoveDeadLetterAsync(id, requeues: false, cancellationToken);
 
     /// <summary>Reads the items whose ids start with a prefix, by id.</summary>
-    internal IAsyncEnumerable<QueueItem<T>> ScanAsync(string prefix, CancellationToken cancellationToken) =>
-        _scope.ScanAsync<QueueItem<T>>(
-            async (tx, token) =>
+    internal CollectionScan<QueueItem<T>> ScanAsync(string prefix, CancellationToken cancellationToken) =>
+        _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item)>(
+            async (tx, last, token) =>
             {
                 await _store.Stored.OpenAsync(tx, null, token).ConfigureAwait(false);
                 byte[] start = _store.Keys.Entry(KeyEncoding.Encode(prefix).AsSpan(..^KeyEncoding.TerminatorBytes));
-                var cursor = new RangeCursor(tx, KeyRange.Of(start));
+                var cursor = new RangeCursor(tx, KeyRange.Of(start).After(last?.Key));
                 return async () =>
                 {
                     while (await cursor.NextAsync(token).ConfigureAwait(false) is { } receipt)
@@ -234,7 +234,7 @@ public sealed class HarmonyQueue<T>
                         byte[] key = QueueRecord.ItemKey(_store.Stored.Name, _store.Keys, id, receipt.Value.Span);
                         if (await tx.GetAsync(key, token).ConfigureAwait(false) is { } item)
                         {
-                            return (true, ItemOf(id, item));
+                            return (true, (receipt.Key, ItemOf(id, item)));
                         }
                     }
 
@@ -242,7 +242,7 @@ public sealed class HarmonyQueue<T>
                 };
             },
             null,
-            cancellationToken);
+            cancellationToken).Select(found => found.Item);
 
     /// <summary>Makes a transaction depend on a claim, and leaves the item as it is.</summary>
     internal async ValueTask ThrowIfLostAsync(Delivery<T> delivery) =>

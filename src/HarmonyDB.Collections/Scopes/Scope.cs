@@ -6,9 +6,15 @@ namespace HarmonyDB.Collections;
 /// <summary>Reads the next item of a scan; <c>Found</c> is false at its end.</summary>
 internal delegate ValueTask<(bool Found, T Item)> ScanStep<T>();
 
+/// <summary>Begins a scan; after <paramref name="last"/> if it continues one whose revision was compacted.</summary>
+internal delegate ValueTask<ScanStep<T>> ScanOpener<T>(Transaction tx, T? last, CancellationToken token)
+    where T : struct;
+
 /// <summary>Gives the operations of handles a transaction to run in.</summary>
 internal abstract class Scope(Catalog catalog) : ICollectionScope
 {
+    private const int MaxRevisionsPerItem = 4;
+
     public Catalog Catalog => catalog;
 
     /// <summary>Not null if the scope's handles outlive a transaction.</summary>
@@ -50,29 +56,49 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
         RunAsync(operation, cancellationToken);
 
     /// <summary>Runs a scan at one revision. Other operations may run between its items.</summary>
-    public async IAsyncEnumerable<T> ScanAsync<T>(
-        Func<Transaction, CancellationToken, ValueTask<ScanStep<T>>> open,
-        int? limit,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        Scope scope = Snapshot();
-        ScanStep<T> next = await scope.RunAsync(tx => open(tx, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
-        for (long count = 0; limit is null || count < limit; count++)
-        {
-            (bool found, T item) = await scope.RunAsync(_ => next(), cancellationToken).ConfigureAwait(false);
-            if (!found)
-            {
-                break;
-            }
-
-            yield return item;
-        }
-    }
+    public CollectionScan<T> ScanAsync<T>(ScanOpener<T> open, int? limit, CancellationToken cancellationToken)
+        where T : struct => new(continues => RunScanAsync(open, limit, continues, cancellationToken));
 
     /// <summary>The same scope with another consistency for reads outside of transactions.</summary>
     protected virtual Scope With(ReadConsistency wanted) => this;
 
     /// <summary>A scope whose operations all read the same revision.</summary>
     protected virtual Scope Snapshot() => this;
+
+    /// <summary>This snapshot at the current revision; null if it belongs to a transaction.</summary>
+    protected virtual Scope? Renewed() => null;
+
+    private async IAsyncEnumerable<T> RunScanAsync<T>(
+        ScanOpener<T> open, int? limit, bool continues, [EnumeratorCancellation] CancellationToken token)
+        where T : struct
+    {
+        Scope scope = Snapshot();
+        ScanStep<T>? next = null;
+        T? last = null;
+        long count = 0;
+        for (int revisions = 1; ; revisions++)
+        {
+            try
+            {
+                next ??= await scope.RunAsync(tx => open(tx, last, token), token).ConfigureAwait(false);
+                if (count == limit
+                    || await scope.RunAsync(_ => next(), token).ConfigureAwait(false) is not (true, var item))
+                {
+                    break;
+                }
+
+                (last, count, revisions) = (item, count + 1, 0);
+            }
+            catch (CompactedRevisionException e) when (revisions < MaxRevisionsPerItem && scope.Renewed() is { } newer)
+            {
+                scope = continues ? newer : throw e.WithRemedy(
+                    "The scan outlasted the retention of history. To continue at the current revision, call "
+                    + "ContinueAfterCompaction() on it.");
+                next = null;
+                continue;
+            }
+
+            yield return last.Value;
+        }
+    }
 }

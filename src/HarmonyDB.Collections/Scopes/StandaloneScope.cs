@@ -63,8 +63,7 @@ internal sealed class StandaloneScope(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
         UserTransaction.ScopeOf(runner)?.RunAsync(operation, cancellationToken) ?? operation(BeginRead());
 
-    protected override Scope Snapshot() =>
-        UserTransaction.ScopeOf(runner) ?? new TransactionScope(Catalog, BeginRead());
+    protected override Scope Snapshot() => UserTransaction.ScopeOf(runner) ?? new ScanScope(this);
 
     protected override Scope With(ReadConsistency wanted)
     {
@@ -88,4 +87,9 @@ internal sealed class StandaloneScope(
     // A transaction that this scope cannot join may still write what it reads here.
     private Transaction BeginRead() =>
         runner.BeginRead(UserTransaction.IsRunning ? ReadConsistency.Linearizable : consistency);
+
+    private sealed class ScanScope(StandaloneScope owner) : TransactionScope(owner.Catalog, owner.BeginRead())
+    {
+        protected override Scope Renewed() => new ScanScope(owner);
+    }
 }

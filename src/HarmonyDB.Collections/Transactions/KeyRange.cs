@@ -13,6 +13,9 @@ internal readonly record struct KeyRange(byte[] Start, byte[] End)
     public bool Contains(byte[] key) =>
         key.AsSpan().SequenceCompareTo(Start) >= 0 && key.AsSpan().SequenceCompareTo(End) < 0;
 
+    /// <summary>The keys after one; all for null.</summary>
+    public KeyRange After(ReadOnlyMemory<byte>? key) => key is { } last ? Past(last.Span, descending: false) : this;
+
     /// <summary>What is left of the range after a scan has passed a key.</summary>
     public KeyRange Past(ReadOnlySpan<byte> key, bool descending) => descending
         ? this with { End = key.SequenceCompareTo(End) < 0 ? key.ToArray() : End }

@@ -52,6 +52,10 @@ public readonly record struct Bounds<T>
 
     internal Bounds<T> Unbounded() => this with { Start = null, End = null };
 
+    /// <summary>What is left after a scan has returned an entry; all for null.</summary>
+    internal Bounds<T> Past(ScannedEntry? last) =>
+        last is { } entry ? this with { Continuation = Base64Url.EncodeToString(entry.Position.Span) } : this;
+
     /// <summary>Judges a local time. Bounds are made without a collection, so that waits for their use.</summary>
     internal void CheckFor(StoredCollection stored)
     {

@@ -212,7 +212,9 @@ public sealed class HarmonyDictionary<TKey, TValue>
         cancellationToken);
 
     /// <summary>Reads entries in key order, all at one revision, with one page in memory at a time.</summary>
-    /// <exception cref="CompactedRevisionException">The scan outlasted the retention of history.</exception>
+    /// <exception cref="CompactedRevisionException">
+    /// It outlasted the retention of history, without <see cref="CollectionScanExtensions.ContinueAfterCompaction"/>.
+    /// </exception>
     public IAsyncEnumerable<KeyValuePair<TKey, TValue>> ScanAsync(
         Bounds<TKey> bounds = default, CancellationToken cancellationToken = default) =>
         Scan(null, bounds, cancellationToken);
@@ -224,7 +226,9 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     /// <summary>Reads entries in the order of an index, and then of their keys, all at one revision.</summary>
     /// <exception cref="CollectionDefinitionException">The index is not built.</exception>
-    /// <exception cref="CompactedRevisionException">The scan outlasted the retention of history.</exception>
+    /// <exception cref="CompactedRevisionException">
+    /// It outlasted the retention of history, without <see cref="CollectionScanExtensions.ContinueAfterCompaction"/>.
+    /// </exception>
     public IAsyncEnumerable<KeyValuePair<TKey, TValue>> FindAsync<T>(
         IndexDefinition<TValue, T> by, Bounds<T> bounds = default, CancellationToken cancellationToken = default) =>
         Scan(Own(by), bounds, cancellationToken);
@@ -245,6 +249,14 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     internal KeyValuePair<TKey, TValue> Decode(ScannedEntry entry) =>
         new(_stored.DecodeKey<TKey>(entry.Key.Span), _stored.Decode(_codec, entry.Key.Span, entry.Value.Span));
+
+    internal CollectionScan<KeyValuePair<TKey, TValue>> Scan<T>(
+        IndexDefinition? index, Bounds<T> bounds, CancellationToken cancellationToken) => _scope
+        .ScanAsync<ScannedEntry>(
+            (tx, last, token) => _stored.OpenScanAsync(tx, index, bounds.Past(last), token),
+            bounds.Limit,
+            cancellationToken)
+        .Select(Decode);
 
     /// <summary>Removes the first entry in the order of the keys or of an index; null if there is none.</summary>
     internal ValueTask<KeyValuePair<TKey, TValue>?> PopAsync(
@@ -333,11 +345,6 @@ public sealed class HarmonyDictionary<TKey, TValue>
             return (true, value);
         }
     }
-
-    private IAsyncEnumerable<KeyValuePair<TKey, TValue>> Scan<T>(
-        IndexDefinition? index, Bounds<T> bounds, CancellationToken cancellationToken) => _scope
-        .ScanAsync((tx, token) => _stored.OpenScanAsync(tx, index, bounds, token), bounds.Limit, cancellationToken)
-        .Select(Decode);
 
     private IndexDefinition Own(IndexDefinition by)
     {

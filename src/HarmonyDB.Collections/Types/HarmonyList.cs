@@ -68,18 +68,20 @@ public sealed class HarmonyList<T>
     /// <param name="range">The positions, such as <c>..10</c> or <c>^10..</c>, clamped; null for all.</param>
     /// <param name="cancellationToken">Ends the scan.</param>
     public IAsyncEnumerable<T> RangeAsync(Range? range = null, CancellationToken cancellationToken = default) =>
-        _scope.ScanAsync<T>(
-            async (tx, token) =>
+        _scope.ScanAsync<(KeyValue Item, KeyRange Keys)>(
+            async (tx, last, token) =>
             {
+                // A continued scan keeps the keys that it began with, even if the ends have moved.
                 Ends part = Select(await EndsAsync(tx, token).ConfigureAwait(false), range ?? Range.All);
+                KeyRange keys = last?.Keys.After(last?.Item.Key) ?? new(KeyOf(part.Start), KeyOf(part.End));
 
                 // Every write changes the ends, so their guard covers the items.
-                var cursor = new RangeCursor(tx, new(KeyOf(part.Start), KeyOf(part.End)), guards: ScanGuards.None);
+                var cursor = new RangeCursor(tx, keys, guards: ScanGuards.None);
                 return async () =>
-                    await cursor.NextAsync(token).ConfigureAwait(false) is { } next ? (true, Decode(next)) : default;
+                    await cursor.NextAsync(token).ConfigureAwait(false) is { } next ? (true, (next, keys)) : default;
             },
             null,
-            cancellationToken);
+            cancellationToken).Select(found => Decode(found.Item));
 
     /// <summary>Removes all items outside a range, and returns how many.</summary>
     /// <remarks>

@@ -51,7 +51,7 @@ public sealed class HarmonySet<T>
 
     /// <summary>Reads members in order, all at one revision.</summary>
     public IAsyncEnumerable<T> ScanAsync(Bounds<T> bounds = default, CancellationToken cancellationToken = default) =>
-        _members.ScanAsync(bounds, cancellationToken).Select(entry => entry.Key);
+        _members.Scan(null, bounds, cancellationToken).Select(entry => entry.Key);
 
     /// <summary>Reads one page of members in order.</summary>
     public ValueTask<Page<T>> ScanPageAsync(
@@ -72,17 +72,18 @@ public sealed class HarmonySet<T>
 
     private T Decode(ScannedEntry entry) => _stored.DecodeKey<T>(entry.Key.Span);
 
-    private IAsyncEnumerable<T> Merge(
+    private CollectionScan<T> Merge(
         SetDefinition<T> other, Func<bool, bool, bool> keeps, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return _scope.ScanAsync(OpenAsync, null, cancellationToken).Select(Decode);
+        return _scope.ScanAsync<ScannedEntry>(OpenAsync, null, cancellationToken).Select(Decode);
 
-        async ValueTask<ScanStep<ScannedEntry>> OpenAsync(Transaction tx, CancellationToken token)
+        async ValueTask<ScanStep<ScannedEntry>> OpenAsync(Transaction tx, ScannedEntry? last, CancellationToken token)
         {
             StoredCollection second = _scope.Catalog.Of(other);
-            var nextLeft = await _stored.OpenScanAsync<T>(tx, null, default, token).ConfigureAwait(false);
-            var nextRight = await second.OpenScanAsync<T>(tx, null, default, token).ConfigureAwait(false);
+            Bounds<T> rest = default(Bounds<T>).Past(last);
+            var nextLeft = await _stored.OpenScanAsync(tx, null, rest, token).ConfigureAwait(false);
+            var nextRight = await second.OpenScanAsync(tx, null, rest, token).ConfigureAwait(false);
             (bool Found, ScannedEntry Item) left = default;
             (bool Found, ScannedEntry Item) right = default;
             int order = 0;

@@ -86,7 +86,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     {
         ArgumentNullException.ThrowIfNull(request);
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
-        return _reader.ScanAsync(request, cancellationToken);
+        return ContinuedScan.RunAsync(request, _reader.ScanAsync, cancellationToken);
     }
 
     /// <inheritdoc/>
