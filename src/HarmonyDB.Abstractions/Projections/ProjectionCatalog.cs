@@ -19,12 +19,14 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     // The checkpoint may stay as it is when the awaited event is deleted.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
 
+    // With time for the commit.
+    private static readonly TimeSpan MaxDeferredLag = 1.5 * ProjectionCheckpoint.MaxDeferral;
+
     /// <summary>Lists every version of every projection that has started and was not dropped.</summary>
     public async IAsyncEnumerable<ProjectionStatus> ListAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var scan = new ScanRequest(ProjectionKeys.AllStates, RangeEnd.OfPrefix(ProjectionKeys.AllStates));
-        await foreach (KeyValue found in database.ScanAsync(scan, cancellationToken).ConfigureAwait(false))
+        await foreach (KeyValue found in ScanAsync(ProjectionKeys.AllStates, cancellationToken).ConfigureAwait(false))
         {
             if (ProjectionKeys.OfStateKey(found.Key.Span) is { } keys && found.Key.Span.SequenceEqual(keys.Checkpoint))
             {
@@ -34,33 +36,21 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     }
 
     /// <summary>Describes a projection. One that has never run is <see cref="ProjectionState.Stopped"/>.</summary>
+    /// <remarks>An owner that has deferred its checkpoint is asked for it, and gets a second to respond.</remarks>
     public async Task<ProjectionStatus> StatusAsync(
         string name, int version, CancellationToken cancellationToken = default)
     {
         var keys = new ProjectionKeys(name, version);
         StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
-        var status = new ProjectionStatus(name, version)
+        ProjectionStatus status = await DescribeAsync(stored, cancellationToken).ConfigureAwait(false);
+        if (stored.IsDeferred && status.Lag > TimeSpan.Zero
+            && await WaitForCheckpointAsync(stored, cancellationToken).ConfigureAwait(false))
         {
-            Owner = stored.Owner is { } owner ? Encoding.UTF8.GetString(owner.Value.Span) : null,
-            State = ProjectionState.CatchingUp,
-        };
-        try
-        {
-            status = await AddProgressAsync(status, keys, stored, cancellationToken).ConfigureAwait(false);
-        }
-        catch (InvalidDataException e)
-        {
-            status = status with { Failure = new ProjectionFailure(e.Message, 0, DateTimeOffset.UtcNow) };
+            stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+            status = await DescribeAsync(stored, cancellationToken).ConfigureAwait(false);
         }
 
-        return status with
-        {
-            State = stored.Dropping is not null ? ProjectionState.Dropping
-                : stored.Paused is not null ? ProjectionState.Paused
-                : status.Failure is not null ? ProjectionState.Failing
-                : stored.Owner is null ? ProjectionState.Stopped
-                : status.State,
-        };
+        return status;
     }
 
     /// <summary>
@@ -77,8 +67,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         string name, int version, CancellationToken cancellationToken = default)
     {
         byte[] prefix = new ProjectionKeys(name, version).Parked;
-        return database.ScanAsync(new ScanRequest(prefix, RangeEnd.OfPrefix(prefix)), cancellationToken)
-            .Select(ProjectionJson.DecodeFailure);
+        return ScanAsync(prefix, cancellationToken).Select(ProjectionJson.DecodeFailure);
     }
 
     /// <summary>
@@ -149,6 +138,14 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         return true;
     }
 
+    /// <summary>A status for periodic callers, which writes nothing. Lag that a deferral explains is zero.</summary>
+    internal async Task<ProjectionStatus> SampleAsync(ProjectionKeys keys, CancellationToken cancellationToken)
+    {
+        StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+        ProjectionStatus status = await DescribeAsync(stored, cancellationToken).ConfigureAwait(false);
+        return stored.IsDeferred && status.Lag < MaxDeferredLag ? status with { Lag = TimeSpan.Zero } : status;
+    }
+
     /// <summary>Waits as the public method does, and lets the caller reject each checkpoint that it reads.</summary>
     internal async Task WaitAsync(
         string name, int version, Action<ProjectionCheckpoint>? check, CancellationToken cancellationToken)
@@ -182,9 +179,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
 
             // A long wait would otherwise begin traces for every batch.
             BackgroundWork.Begin();
-            bool hasChanged = await stored
-                .WaitForChangeAsync(database, keys.Checkpoint, keys.Checkpoint, RecheckInterval, cancellationToken)
-                .ConfigureAwait(false);
+            bool hasChanged = await WaitForCheckpointAsync(stored, cancellationToken).ConfigureAwait(false);
 
             // Silence may also mean that the member is cut off.
             barrier = hasChanged ? barrier : await PassBarrierAsync(cancellationToken).ConfigureAwait(false);
@@ -241,6 +236,53 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         return barrier;
     }
 
+    // The request is not awaited: a commit that is under way may end the wait sooner.
+    private Task<bool> WaitForCheckpointAsync(StoredProjection stored, CancellationToken cancellationToken)
+    {
+        ProjectionKeys keys = stored.Keys;
+        if (stored.IsDeferred)
+        {
+            _ = AskAsync();
+        }
+
+        return stored
+            .WaitForChangeAsync(database, keys.Checkpoint, keys.Checkpoint, RecheckInterval, cancellationToken);
+
+        // If it fails, the deferral still ends by itself.
+        async Task AskAsync()
+        {
+            Task request = database.DeleteRangeAsync(new DeleteRangeRequest(keys.Deferred), cancellationToken);
+            await request.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<ProjectionStatus> DescribeAsync(StoredProjection stored, CancellationToken cancellationToken)
+    {
+        ProjectionKeys keys = stored.Keys;
+        var status = new ProjectionStatus(keys.Name, keys.Version)
+        {
+            Owner = stored.Owner is { } owner ? Encoding.UTF8.GetString(owner.Value.Span) : null,
+            State = ProjectionState.CatchingUp,
+        };
+        try
+        {
+            status = await AddProgressAsync(status, keys, stored, cancellationToken).ConfigureAwait(false);
+        }
+        catch (InvalidDataException e)
+        {
+            status = status with { Failure = new ProjectionFailure(e.Message, 0, DateTimeOffset.UtcNow) };
+        }
+
+        return status with
+        {
+            State = stored.Dropping is not null ? ProjectionState.Dropping
+                : stored.Paused is not null ? ProjectionState.Paused
+                : status.Failure is not null ? ProjectionState.Failing
+                : stored.Owner is null ? ProjectionState.Stopped
+                : status.State,
+        };
+    }
+
     private async Task<ProjectionStatus> AddProgressAsync(
         ProjectionStatus status, ProjectionKeys keys, StoredProjection stored, CancellationToken cancellationToken)
     {
@@ -278,6 +320,9 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     private async Task<bool> TryAsync(TxnCompare guard, TxnOperation[] writes, CancellationToken cancellationToken) =>
         (await database.TxnAsync(new TxnRequest { Compares = [guard], Success = writes }, cancellationToken)
             .ConfigureAwait(false)).Succeeded;
+
+    private IAsyncEnumerable<KeyValue> ScanAsync(byte[] prefix, CancellationToken token) =>
+        database.ScanAsync(new(prefix, RangeEnd.OfPrefix(prefix)) { ContinueAfterCompaction = true }, token);
 
     private Task<StoredProjection> ReadAsync(ProjectionKeys keys, CancellationToken cancellationToken) =>
         StoredProjection.ReadAsync(database, keys, cancellationToken);

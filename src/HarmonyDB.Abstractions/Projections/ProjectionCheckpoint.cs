@@ -33,6 +33,9 @@ internal sealed record ProjectionDefinition(string Kind, string Journal, string?
 /// <param name="ClusterId">The cluster in which it last ran. A restore makes a new cluster.</param>
 internal sealed record ProjectionCheckpoint(ProjectionDefinition Definition, ulong ClusterId)
 {
+    /// <summary>How long an owner may keep its progress over events that wrote nothing to itself.</summary>
+    public static readonly TimeSpan MaxDeferral = TimeSpan.FromSeconds(1);
+
     /// <summary>The position that it began after.</summary>
     public long Start { get; init; }
 

@@ -31,6 +31,7 @@ internal sealed class ProjectionKeys
         Version = version;
         State = Key("state");
         Checkpoint = Key("state", "checkpoint");
+        Deferred = Key("state", "deferred");
         Owner = Key("state", "owner");
         Handover = Key("state", "handover");
         Remote = Key("state", "remote");
@@ -51,11 +52,14 @@ internal sealed class ProjectionKeys
     /// <summary>The prefix of the state of this and the other versions.</summary>
     public byte[] StatesOfAllVersions => Encoding.UTF8.GetBytes($"{Root}state/{Name}/");
 
-    /// <summary>The prefix of the next seven keys.</summary>
+    /// <summary>The prefix of the next eight keys.</summary>
     public byte[] State { get; }
 
     /// <summary>Every commit compares and rewrites it, so any other write of it fences the owner.</summary>
     public byte[] Checkpoint { get; }
+
+    /// <summary>While it exists, the checkpoint may lack events that wrote nothing. A delete asks for them.</summary>
+    public byte[] Deferred { get; }
 
     public byte[] Owner { get; }
 

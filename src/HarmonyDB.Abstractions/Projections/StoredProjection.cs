@@ -26,6 +26,9 @@ internal sealed class StoredProjection(ProjectionKeys keys, RangeResult range)
     /// <summary>Whether the owner has said that it holds no data. Releases before 0.5.0 never do.</summary>
     public bool HasRemoteOwner => Owner is { } owner && Find(keys.Remote)?.Lease == owner.Lease;
 
+    /// <summary>Whether the owner may be past the checkpoint. The key of an earlier owner does not count.</summary>
+    public bool IsDeferred => Find(keys.Deferred)?.ModRevision > Owner?.ModRevision;
+
     /// <summary>Reads the state keys.</summary>
     public static RangeRequest Request(ProjectionKeys keys) => new(keys.State, RangeEnd.OfPrefix(keys.State));
 

@@ -79,6 +79,9 @@ internal sealed class ProjectionContext
 
     public ProjectionMetrics Metrics { get; }
 
+    /// <inheritdoc cref="ProjectionCheckpoint.MaxDeferral"/>
+    public TimeSpan MaxDeferral { get; init; } = ProjectionCheckpoint.MaxDeferral;
+
     /// <summary>Whether a term on this node has ended with a failure in the last minutes.</summary>
     public bool HasFailedRecently =>
         Volatile.Read(ref _failedAt) is not 0 and var at && Stopwatch.GetElapsedTime(at) < FailureMemory;

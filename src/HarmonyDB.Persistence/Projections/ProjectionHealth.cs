@@ -37,8 +37,7 @@ internal static class ProjectionHealth
                 await StoredProjection.ReadAsync(database, keys, cancellationToken).ConfigureAwait(false);
             context.ThrowIfDefinitionDiffers(
                 stored.Checkpoint is { } value ? ProjectionJson.DecodeCheckpoint(value) : null);
-            ProjectionStatus status =
-                await catalog.StatusAsync(keys.Name, keys.Version, cancellationToken).ConfigureAwait(false);
+            ProjectionStatus status = await catalog.SampleAsync(keys, cancellationToken).ConfigureAwait(false);
             if (status.Parked == 0)
             {
                 return new Finding(ProblemOf(context, status));

@@ -69,7 +69,7 @@ internal sealed class ProjectionMetrics(ProjectionKeys keys)
             try
             {
                 _status = gauges.Any(gauge => gauge.Enabled)
-                    ? await catalog.StatusAsync(keys.Name, keys.Version, stopping).ConfigureAwait(false)
+                    ? await catalog.SampleAsync(keys, stopping).ConfigureAwait(false)
                     : null;
             }
             catch (Exception e) when (e is HarmonyException or OperationCanceledException)

@@ -15,6 +15,7 @@ internal sealed class ProjectionTerm
     private const int MaxPlainCompares = 80;
 
     private readonly ProjectionContext _context;
+    private readonly CheckpointDeferral _deferral;
     private readonly TaskCompletionSource<StoredEvent?> _stalled =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -23,6 +24,7 @@ internal sealed class ProjectionTerm
     private ProjectionTerm(ProjectionContext context, StoredProjection stored)
     {
         _context = context;
+        _deferral = new CheckpointDeferral(context);
         _storedCheckpoint = stored.Checkpoint!.Value;
         Stored = stored;
         Outages = new OutageDetector(context, stored.Header.RaftTerm);
@@ -43,7 +45,7 @@ internal sealed class ProjectionTerm
     /// <summary>The revision of its last commit.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>The committed checkpoint.</summary>
+    /// <summary>The checkpoint. Its position is ahead of the committed one while that is deferred.</summary>
     public ProjectionCheckpoint Checkpoint { get; private set; }
 
     /// <summary>The committed failure.</summary>
@@ -86,7 +88,7 @@ internal sealed class ProjectionTerm
         var request = new TxnRequest
         {
             Compares = [owned.IsUnchanged(keys.Owner), owned.IsUnchanged(keys.Checkpoint)],
-            Success = [rewrite, .. remote, StoredProjection.Request(keys)],
+            Success = [rewrite, new DeleteRangeRequest(keys.Deferred), .. remote, StoredProjection.Request(keys)],
         };
         TxnResult result = await context.Database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
         return result.Succeeded
@@ -111,7 +113,7 @@ internal sealed class ProjectionTerm
 
     /// <summary>The same, if the guards of the outbox hold.</summary>
     /// <exception cref="OutboxConflictException">They do not. Nothing was written, and the term continues.</exception>
-    public async Task CommitAsync(
+    public Task CommitAsync(
         ProjectionCheckpoint checkpoint,
         ProjectionFailure? failure,
         IReadOnlyList<TxnOperation> writes,
@@ -119,11 +121,41 @@ internal sealed class ProjectionTerm
         CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        if (checkpoint == Checkpoint && failure == Failure && writes.Count == 0)
+        return checkpoint == Checkpoint && failure == Failure && writes.Count == 0 && _deferral.Due is null
+            ? Task.CompletedTask
+            : WriteAsync(checkpoint, failure, writes, guards, _deferral.ChangeFor(isEmpty: false), cancellationToken);
+    }
+
+    /// <summary>Moves the checkpoint over events that had no effect. The commit may be deferred.</summary>
+    public Task PassAsync(long position, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        Checkpoint = Checkpoint with { Position = position };
+        return _deferral.TryDefer(cancellationToken) ? Task.CompletedTask : FlushAsync(cancellationToken);
+    }
+
+    /// <summary>Awaits work that commits nothing, and meanwhile commits a deferred checkpoint that falls due.</summary>
+    public async Task<T> FlushDuringAsync<T>(Task<T> work, CancellationToken cancellationToken)
+    {
+        if (_deferral.Due is { } due && await Task.WhenAny(due, work).ConfigureAwait(false) == due)
         {
-            return;
+            await FlushAsync(cancellationToken).ConfigureAwait(false);
         }
 
+        return await work.ConfigureAwait(false);
+    }
+
+    private Task FlushAsync(CancellationToken cancellationToken) =>
+        WriteAsync(Checkpoint, Failure, [], [], _deferral.ChangeFor(isEmpty: true), cancellationToken);
+
+    private async Task WriteAsync(
+        ProjectionCheckpoint checkpoint,
+        ProjectionFailure? failure,
+        IReadOnlyList<TxnOperation> writes,
+        IReadOnlyList<TxnCompare> guards,
+        TxnOperation? deferral,
+        CancellationToken cancellationToken)
+    {
         await ThrowIfRestoredAsync(cancellationToken).ConfigureAwait(false);
         byte[] encoded = ProjectionJson.Encode(checkpoint);
         List<TxnOperation> operations = [.. writes, new PutRequest(Keys.Checkpoint, encoded)];
@@ -132,6 +164,11 @@ internal sealed class ProjectionTerm
             operations.Add(failure is null
                 ? new DeleteRangeRequest(Keys.Failure)
                 : new PutRequest(Keys.Failure, ProjectionJson.Encode(failure)));
+        }
+
+        if (deferral is not null)
+        {
+            operations.Add(deferral);
         }
 
         // A restored cluster uses revisions again, so the value is compared too.
@@ -162,6 +199,7 @@ internal sealed class ProjectionTerm
         Checkpoint = checkpoint;
         Failure = failure;
         _storedCheckpoint = encoded;
+        _deferral.Committed(deferral, Revision, cancellationToken);
     }
 
     // A node without data can outlive a restore, which may bring back this very checkpoint without the batch's events.

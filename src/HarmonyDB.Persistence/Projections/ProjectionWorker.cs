@@ -30,6 +30,20 @@ internal sealed class ProjectionWorker(
             await Task.Delay(Timeout.Infinite, finishing).ConfigureAwait(false);
         }
 
+        try
+        {
+            await RunUntilStalledAsync().ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (finishing.IsCancellationRequested)
+        {
+            // The checkpoint may be deferred.
+            await term.CommitAsync(term.Checkpoint, term.Failure, [], aborted).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task RunUntilStalledAsync()
+    {
         while (true)
         {
             if (await TryStartAsync().ConfigureAwait(false))
@@ -86,8 +100,9 @@ internal sealed class ProjectionWorker(
         {
             while (!term.Stalled.IsCompleted)
             {
+                Task<IReadOnlyList<StoredEvent>> ready = feed.PeekAsync(_sizer.Size, finishing).AsTask();
                 IReadOnlyList<StoredEvent> events =
-                    _sizer.Take(await feed.PeekAsync(_sizer.Size, finishing).ConfigureAwait(false), term.Failure);
+                    _sizer.Take(await term.FlushDuringAsync(ready, aborted).ConfigureAwait(false), term.Failure);
                 finishing.ThrowIfCancellationRequested();
                 if (term.Failure is { } failure && context.Projection.Parks(failure)
                     && events is [var next] && next.Position == failure.Position)
@@ -115,7 +130,8 @@ internal sealed class ProjectionWorker(
         using Activity? span = events is [] ? null : context.Metrics.StartBatch();
         SinkResult result = events is []
             ? new SinkResult(0)
-            : await CallAsync(() => _sink.HandleAsync(events, aborted)).ConfigureAwait(false)
+            : await term.FlushDuringAsync(CallAsync(() => _sink.HandleAsync(events, aborted)), aborted)
+                .ConfigureAwait(false)
                 ?? new SinkResult(0) { Error = Stall(), Suspects = term.Stalled.Result is { } one ? [one] : events };
         _sizer.Succeeded(result.Handled, Stopwatch.GetElapsedTime(started));
         ProjectionCheckpoint next = WithMissed(missedPosition) with
@@ -214,7 +230,14 @@ internal sealed class ProjectionWorker(
         ProjectionCheckpoint before = term.Checkpoint;
         next = next with { HasCaughtUp = next.HasCaughtUp || next.Position >= _journalEnd };
         ProjectionFailure? failure = term.Failure?.Position > next.Position ? term.Failure : null;
-        await term.CommitAsync(next, failure, result.Writes, result.Guards, aborted).ConfigureAwait(false);
+
+        // An external handler's effects are unknown, so each of its batches is committed.
+        bool hadNoEffect = context.Projection is ReadModelProjection && result is { Handled: > 0, Writes: [] };
+        Task commit =
+            hadNoEffect && term.Failure is null && next.HasCaughtUp && next == before with { Position = next.Position }
+                ? term.PassAsync(next.Position, aborted)
+                : term.CommitAsync(next, failure, result.Writes, result.Guards, aborted);
+        await commit.ConfigureAwait(false);
         result.Committed?.Invoke();
         if (next.HasCaughtUp != before.HasCaughtUp)
         {

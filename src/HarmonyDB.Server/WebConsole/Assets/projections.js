@@ -5,7 +5,9 @@ import { count, duration, fromBase64, toText, visible } from './format.js';
 import { toRequest, withPrefix } from './key-ranges.js';
 
 const ROOT = '/harmony/projections';
-const STATE_KEY = new RegExp(`^${ROOT}/state/([\\w.-]+)/([1-9]\\d*)/(checkpoint|owner|paused|dropping|failure)$`);
+const STATE_KEY =
+  new RegExp(`^${ROOT}/state/([\\w.-]+)/([1-9]\\d*)/(checkpoint|deferred|owner|paused|dropping|failure)$`);
+const MAX_DEFERRED_LAG_SECONDS = 1.5;
 const PAGE_PARKED = 20;
 const REFRESH_MILLISECONDS = 2000;
 const UNIX_EPOCH_TICKS = 621355968000000000n;
@@ -124,7 +126,8 @@ async function describe(stored, signal) {
     .sort((a, b) => Number(BigInt(a.position) - BigInt(b.position)));
   const written = pending && Number((BigInt(pending.timestamp ?? 0) - UNIX_EPOCH_TICKS) / 10000n);
   const lag = pending && Math.max(0, Date.now() - written) / 1000;
-  return { ...stored, checkpoint, failure, parked: parked.count, lag };
+  const isDeferred = stored.deferred !== undefined && stored.owner !== undefined && lag < MAX_DEFERRED_LAG_SECONDS;
+  return { ...stored, checkpoint, failure, parked: parked.count, lag: isDeferred ? 0 : lag };
 }
 
 async function parkedList(projection, signal) {
