@@ -79,6 +79,24 @@ public sealed class JobTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task RunThatHangs_IsLoggedAtTheNextOccurrence_AndFailsAtItsTimeout()
+    {
+        using IHost host = await StartAsync(
+            options => (options.Timeout, options.ClaimFor) = (TimeSpan.FromHours(2), TimeSpan.FromDays(1)),
+            "30 * * * *");
+        Report report = await BeginsAtAsync(First);
+        _time.Advance(TimeSpan.FromMinutes(59));
+        Assert.False(Logged("skips"));
+        _time.Advance(TimeSpan.FromMinutes(60));
+        Assert.Equal((true, false), (Logged("skips"), report.IsDisposed));
+
+        _time.Advance(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(2, (await NextAsync()).Run.Attempt);
+        Assert.True(Logged("TimeoutException"));
+    }
+
+    [Fact]
     public async Task Stop_CostsNoAttempt_AndMissedOccurrencesRunOnce()
     {
         using IHost before = await StartAsync(options => options.DrainTimeout = TimeSpan.Zero);

@@ -175,6 +175,109 @@ public sealed class WorkerTests(SharedCluster shared)
         ValueTask<int> ClaimedAsync() => Jobs.ScanAsync("", default).CountAsync(item => item.Attempts > 0);
     }
 
+    [Fact]
+    public async Task Timeout_FailsTheAttempt_EvenIfTheHandlerReturns()
+    {
+        await EnqueueAsync(1);
+        using IHost host = await StartAsync(Limit, timeout: TimeSpan.FromSeconds(5));
+        (await NextAsync()).ReturnsWhenCancelled = true;
+
+        _time.Advance(TimeSpan.FromSeconds(5));
+        await host.StopAsync();
+
+        Assert.StartsWith("TimeoutException", (await Jobs.DeadLettersAsync().SingleAsync()).LastError);
+    }
+
+    [Fact]
+    public async Task Retry_IsLeftToOtherNodesAtFirst_AndHoldsUpNothingBehindIt()
+    {
+        _jobs = new(NewName()) { RetryDelay = TimeSpan.Zero };
+        await EnqueueAsync(1);
+        using IHost host = await StartAsync(Limit, concurrency: 1);
+        Handler handler = await NextAsync();
+        Task stopped = host.StopAsync();
+        handler.Done.SetException(new IOException("no card"));
+        await stopped;
+        await Jobs.EnqueueAsync(2, id: "2");
+
+        Assert.Equal([2], await ClaimAsync(Jobs));
+        Assert.Equal([1], await ClaimAsync(With(shared.Database).Open(_jobs)));
+    }
+
+    [Fact]
+    public async Task NodeThatFailsEverything_TakesLittle_OnlyWhileOthersSucceed()
+    {
+        var throttle = new FailureThrottle(Jobs.Store);
+        throttle.Failed(slots: 2);
+        Assert.Equal(TimeSpan.Zero, throttle.Pause);
+        throttle.Failed(slots: 2);
+        for (int i = 0; i < 3; i++)
+        {
+            await Jobs.RetryAsync(await DeliverAsync());
+        }
+
+        Assert.Equal((false, 0.1), (throttle.FailsAlone, throttle.Pause.TotalSeconds));
+        await Poll.UntilAsync("it sees a success", async () =>
+        {
+            await Jobs.AckAsync(await DeliverAsync());
+            return throttle.FailsAlone;
+        });
+        Assert.Equal(2, throttle.Pause.TotalSeconds);
+        throttle.Reset();
+        Assert.Equal(TimeSpan.Zero, throttle.Pause);
+
+        async Task<Delivery<int>> DeliverAsync()
+        {
+            await Jobs.EnqueueAsync(1);
+            return await Jobs.ReceiveAsync(Limit).FirstAsync();
+        }
+    }
+
+    [Fact]
+    public async Task ItemThatKillsItsProcess_RunsAlone_AndIsTheOnlyDeadLetter()
+    {
+        _jobs = new(NewName()) { MaxAttempts = 4 };
+        await EnqueueAsync(3);
+        Assert.Equal([1, 2, 3], await CrashAsync());
+        Assert.Equal([1, 2, 3], await CrashAsync());
+
+        Assert.Empty(await ClaimAsync(Jobs, isIdle: false));
+        Assert.Equal([1], await CrashAsync());
+        using (IHost host = await StartAsync(Limit))
+        {
+            (await NextAsync()).Done.SetResult();
+            Handler last = await NextAsync();
+            Assert.Equal((3, 2), (last.Delivery.Item, await Jobs.CountAsync()));
+            Assert.Empty(await ClaimAsync(Jobs));
+            Task stopped = host.StopAsync();
+            last.Done.SetResult();
+            await stopped;
+        }
+
+        Assert.Equal([1], await CrashAsync());
+        Assert.Empty(await CrashAsync());
+        QueueItem<int> dead = await Jobs.DeadLettersAsync().SingleAsync();
+        Assert.StartsWith($"Attempt 4 on {Environment.MachineName} had no outcome", dead.LastError);
+
+        async Task<List<int>> CrashAsync()
+        {
+            List<int> items = await ClaimAsync(With(CountedDatabase.Of(shared.Database).Database).Open(_jobs));
+            _time.Advance(2 * Limit);
+            return items;
+        }
+    }
+
+    // What one round claims for a worker that never reports an outcome.
+    private static async Task<List<int>> ClaimAsync(HarmonyQueue<int> queue, bool isIdle = true)
+    {
+        var demand = new Demand(Limit, () => 8) { IsIdle = () => isIdle };
+        var round = new ClaimRound(queue.Store);
+        round.NoteNewWatch();
+        await round.RunAsync([demand], long.MaxValue, default);
+        demand.Done.TrySetResult([]);
+        return [.. (await demand.Done.Task).Select(claim => queue.DeliveryOf(claim).Item)];
+    }
+
     private HarmonyCollections With(IHarmonyDb db) => new(db, new CollectionOptions { TimeProvider = _time });
 
     private Task<Handler> NextAsync() => _begun.Reader.ReadAsync().AsTask().WaitAsync(Limit);
@@ -182,11 +285,12 @@ public sealed class WorkerTests(SharedCluster shared)
     private Task<string[]> EnqueueAsync(int count) =>
         Task.WhenAll(Enumerable.Range(1, count).Select(i => Jobs.EnqueueAsync(i, id: $"{i}").AsTask()));
 
-    private async Task<IHost> StartAsync(TimeSpan drain, int concurrency = 2)
+    private async Task<IHost> StartAsync(TimeSpan drain, int concurrency = 2, TimeSpan? timeout = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton(Collections).AddSingleton(_begun).AddHarmonyWorker<int, Handler>(
-            _jobs, options => (options.MaxConcurrency, options.DrainTimeout) = (concurrency, drain));
+            _jobs,
+            options => (options.MaxConcurrency, options.DrainTimeout, options.Timeout) = (concurrency, drain, timeout));
         IHost host = builder.Build();
         await host.StartAsync();
         return host;

@@ -9,10 +9,11 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class ClaimRound(QueueStore store)
 {
-    private const int MaxRequestBytes = 512 * 1024;
+    private const int MaxPostponed = 256;
     private const int MaxHeadBytes = 2 << 20;
 
     private readonly ClaimContention _contention = new();
+    private readonly ClaimPlanner _planner = new(store);
     private KeyValue? _descriptor;
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
     private int _maxItems = QueueLimits.MaxBatchItems;
@@ -22,6 +23,9 @@ internal sealed class ClaimRound(QueueStore store)
     /// <inheritdoc cref="ClaimContention.Pause"/>
     public TimeSpan Pause => _contention.Pause;
 
+    /// <summary>Whether the last round has left due items, which its result does not cover.</summary>
+    public bool HasPostponed => _planner.Postponed > 0;
+
     /// <summary>Makes the next read linearizable, so that it finds all that precedes a watch. Thread-safe.</summary>
     public void NoteNewWatch() => Interlocked.Increment(ref _watches);
 
@@ -30,7 +34,8 @@ internal sealed class ClaimRound(QueueStore store)
     public async Task<long> RunAsync(IReadOnlyList<Demand> demands, long dueBy, CancellationToken token)
     {
         int wanted = Math.Min(_maxItems, demands.Sum(demand => demand.MaxItems));
-        RangeResult head = await ReadHeadAsync(wanted, token).ConfigureAwait(false);
+        int postponed = Math.Min(MaxPostponed, _planner.Postponed);
+        RangeResult head = await ReadHeadAsync(_contention.Choices(wanted) + postponed, token).ConfigureAwait(false);
         if (_descriptor is null)
         {
             Transaction read = store.Runner.BeginRead();
@@ -43,36 +48,58 @@ internal sealed class ClaimRound(QueueStore store)
         long next = due.Length < head.KeyValues.Count ? DueOf(head.KeyValues[due.Length])
             : head.More ? 0
             : long.MaxValue;
-        if (due.Length == 0 || _descriptor is null)
+        if (_descriptor is null)
         {
-            // Without a descriptor the queue was dropped since the read. The watch reports new items.
-            return due.Length == 0 ? next : long.MaxValue;
+            // The queue does not exist, or was dropped since the read. The watch reports new items.
+            (due, next) = ([], long.MaxValue);
         }
 
+        DueItem[] items = await DecodeAsync(due, demands.Any(demand => demand.IsWorker), token).ConfigureAwait(false);
         if (_contention.IsContended)
         {
-            Random.Shared.Shuffle(due);
+            Random.Shared.Shuffle(items);
         }
 
-        List<Part> parts = Plan(due, demands, now);
-        var request = new TxnRequest
+        now = store.Now;
+        List<ClaimPart> parts = _planner.Plan(items, demands, _maxItems, now);
+        if (parts.Count == 0)
         {
-            Compares = [TxnCompare.ModRevision(_descriptor.Key, TxnCompareResult.Equal, _descriptor.ModRevision)],
-            Success = [.. parts.Select(part => part.Request)],
-        };
-
-        long sent = Stopwatch.GetTimestamp();
-        TxnResult result = await SendAsync(request).ConfigureAwait(false);
-        if (!result.Succeeded)
-        {
-            _descriptor = null;
-            return 0;
+            // Another read at once helps only if it reaches further behind the postponed items.
+            return next > 0 || Math.Min(MaxPostponed, _planner.Postponed) > postponed ? next : long.MaxValue;
         }
 
-        List<Part> won = [.. parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded)];
-        _contention.Record(parts.Count, won.Count, Stopwatch.GetElapsedTime(sent));
-        await DeliverAsync(won, now).ConfigureAwait(false);
-        return parts.Count < due.Length ? 0 : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
+        await DeliverAsync(await RaceAsync(parts, _descriptor!).ConfigureAwait(false), now).ConfigureAwait(false);
+        return _descriptor is null || parts.Count < due.Length
+            ? 0
+            : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
+    }
+
+    // Returns the parts that have succeeded.
+    private async Task<List<ClaimPart>> RaceAsync(List<ClaimPart> parts, KeyValue descriptor)
+    {
+        List<ClaimPart> won = [];
+        try
+        {
+            long sent = Stopwatch.GetTimestamp();
+            TxnResult result = await SendAsync(new TxnRequest
+            {
+                Compares = [TxnCompare.ModRevision(descriptor.Key, TxnCompareResult.Equal, descriptor.ModRevision)],
+                Success = [.. parts.Select(part => part.Request)],
+            }).ConfigureAwait(false);
+            if (!result.Succeeded)
+            {
+                _descriptor = null;
+                return won;
+            }
+
+            won.AddRange(parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded));
+            _contention.Record(parts.Count, won.Count, Stopwatch.GetElapsedTime(sent));
+            return won;
+        }
+        finally
+        {
+            parts.Find(part => part.Claim?.Permit is not null && !won.Contains(part))?.Claim!.Permit!.Dispose();
+        }
     }
 
     private async Task<TxnResult> SendAsync(TxnRequest request)
@@ -98,7 +125,7 @@ internal sealed class ClaimRound(QueueStore store)
     private async Task<RangeResult> ReadHeadAsync(int wanted, CancellationToken token)
     {
         var all = KeyRange.Of(store.Keys.Due);
-        int limit = Math.Min(_contention.Choices(wanted), MaxHeadBytes / _largestItemBytes);
+        int limit = Math.Min(wanted, MaxHeadBytes / _largestItemBytes);
         int watches = Volatile.Read(ref _watches);
         var request = new RangeRequest(all.Start, all.End)
         {
@@ -118,76 +145,27 @@ internal sealed class ClaimRound(QueueStore store)
         return head;
     }
 
-    private List<Part> Plan(KeyValue[] due, IReadOnlyList<Demand> demands, long now)
+    // A receipt changes only with its item, so a claim that succeeds has read the right notes.
+    private async Task<DueItem[]> DecodeAsync(KeyValue[] due, bool withNotes, CancellationToken token)
     {
-        List<Part> parts = [];
-        var turns = new Queue<(Demand Demand, int Taken)>(demands.Select(demand => (demand, 0)));
-        long bytes = 0;
-        foreach (KeyValue item in due)
+        QueueRecord[] records = [.. due.Select(item => QueueRecord.ParseItem(store.Stored.Name, store.Keys, item))];
+        var reader = new SnapshotReader(store.Runner.Database, store.Runner.Optimistic);
+        IEnumerable<int> noted = Enumerable.Range(0, due.Length).Where(i => withNotes && records[i].Attempts > 0);
+        foreach (int[] some in noted.Chunk(QueueLimits.MaxBatchItems))
         {
-            if (parts.Count == _maxItems || bytes >= MaxRequestBytes || turns.Count == 0)
+            byte[][] keys = Array.ConvertAll(some, i => store.Keys.Entry(records[i].Id));
+            foreach ((int i, KeyValue? receipt) in some.Zip(await reader.GetAsync(keys, token).ConfigureAwait(false)))
             {
-                break;
+                records[i] = receipt is null ? records[i] : records[i].FoundDue(ItemNotes.Parse(receipt.Value.Span));
             }
-
-            var record = QueueRecord.ParseItem(store.Stored.Name, store.Keys, item);
-            bool isPrefetched = turns.Peek().Taken >= turns.Peek().Demand.FreeSlots;
-            if (record.Attempts >= store.Retries.MaxAttempts)
-            {
-                parts.Add(new Part(Bury(item, record with { Due = now }), record, null, null));
-                bytes += (2 * item.Key.Length) + item.Value.Length;
-            }
-            else if (!isPrefetched || record.Attempts < store.Retries.MaxAttempts / 2)
-            {
-                // The later half of an item's attempts is never prefetched, so crashes cannot spend it in a buffer.
-                (Demand demand, int taken) = turns.Dequeue();
-                parts.Add(Take(item, record, demand, now, isPrefetched));
-                if (taken + 1 < demand.MaxItems)
-                {
-                    turns.Enqueue((demand, taken + 1));
-                }
-            }
-
-            bytes += (4 * item.Key.Length) + item.Value.Length;
         }
 
-        return parts;
+        return [.. due.Zip(records, (stored, record) => new DueItem(stored, record))];
     }
 
-    private Part Take(KeyValue item, QueueRecord record, Demand demand, long now, bool isPrefetched)
+    private async Task DeliverAsync(List<ClaimPart> won, long now)
     {
-        int attempt = record.Attempts + 1;
-        long until = now + demand.ClaimFor.Ticks + (isPrefetched ? demand.BufferFor.Ticks : 0);
-        long backoff = attempt < store.Retries.MaxAttempts ? store.Retries.TicksAfter(attempt) : 0;
-        QueueRecord claimed = record with { Due = until + backoff, Attempts = attempt };
-        byte[] receipt = claimed.NewReceipt();
-        TxnRequest request = Replace(
-            item,
-            new PutRequest(claimed.Key(store.Keys), claimed.ToBytes()) { IsImmutable = true },
-            new PutRequest(store.Keys.Entry(record.Id), receipt) { IsImmutable = true });
-        var claim = new Claim(claimed, receipt, record.Due, until) { IsPrefetched = isPrefetched };
-        return new Part(request, record, demand, claim);
-    }
-
-    private TxnRequest Bury(KeyValue item, QueueRecord record) => Replace(
-        item,
-        new DeleteRangeRequest(store.Keys.Entry(record.Id)),
-        new TxnRequest
-        {
-            Compares = [TxnCompare.ModRevision(store.DeadLetterKey(record.Id), TxnCompareResult.Equal, 0)],
-            Success = [new PutRequest(store.DeadLetterKey(record.Id), record.ToBytes())],
-            Failure = [new PutRequest(store.DeadLetterKey(DeadLetterIds.Unique(record.Id)), record.ToBytes())],
-        });
-
-    private static TxnRequest Replace(KeyValue item, TxnOperation first, TxnOperation second) => new()
-    {
-        Compares = [TxnCompare.ModRevision(item.Key, TxnCompareResult.Equal, item.ModRevision)],
-        Success = [new DeleteRangeRequest(item.Key), first, second],
-    };
-
-    private async Task DeliverAsync(List<Part> won, long now)
-    {
-        foreach (Part part in won)
+        foreach (ClaimPart part in won)
         {
             if (part.Claim is not { } claim)
             {
@@ -202,7 +180,7 @@ internal sealed class ClaimRound(QueueStore store)
         }
 
         List<Claim> unwanted = [];
-        foreach (IGrouping<Demand, Part> group in won.Where(part => part.Demand is not null).GroupBy(p => p.Demand!))
+        foreach (var group in won.Where(part => part.Demand is not null).GroupBy(p => p.Demand!))
         {
             List<Claim> claims = [.. group.Select(part => part.Claim!)];
             unwanted.AddRange(group.Key.Done.TrySetResult(claims) ? [] : claims);
@@ -210,6 +188,4 @@ internal sealed class ClaimRound(QueueStore store)
 
         await store.ReleaseAsync(unwanted).ConfigureAwait(false);
     }
-
-    private sealed record Part(TxnRequest Request, QueueRecord Record, Demand? Demand, Claim? Claim);
 }

@@ -11,11 +11,14 @@ internal sealed class Claimer : IDisposable
     // A timer does not notice a step of the wall clock. Looking at the clock sends nothing.
     private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMilliseconds(130);
+
     private readonly QueueStore _store;
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Demand> _demands = [];
     private TaskCompletionSource? _wake;
     private long _earliestDue = long.MaxValue;
+    private bool _willRecheck;
     private Exception? _failure;
 
     public Claimer(QueueStore store)
@@ -107,11 +110,12 @@ internal sealed class Claimer : IDisposable
     {
         Demand[] demands = await WaitForWorkAsync().ConfigureAwait(false);
         long dueBy = long.MaxValue;
-        if (round.Pause > TimeSpan.Zero)
+        TimeSpan pause = round.Pause + demands.Min(demand => demand.Pause);
+        if (pause > TimeSpan.Zero)
         {
             // What becomes due meanwhile has not been left to the others yet. A test's clock would not end the pause.
             dueBy = _store.Now;
-            await Task.Delay(round.Pause, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(pause, _stop.Token).ConfigureAwait(false);
             Expect(0);
             demands = await WaitForWorkAsync().ConfigureAwait(false);
         }
@@ -125,6 +129,18 @@ internal sealed class Claimer : IDisposable
         {
             Expect(next);
         }
+
+        if (round.HasPostponed && !Interlocked.Exchange(ref _willRecheck, true))
+        {
+            _ = RecheckAsync();
+        }
+    }
+
+    private async Task RecheckAsync()
+    {
+        await Task.Delay(RecheckInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Volatile.Write(ref _willRecheck, false);
+        Expect(0);
     }
 
     private async Task<Demand[]> WaitForWorkAsync()

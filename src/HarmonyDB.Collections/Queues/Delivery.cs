@@ -28,7 +28,10 @@ public class QueueItem<T>
     /// <summary>How often it was claimed. A delivery counts itself, so the first has 1.</summary>
     public int Attempts => _record.Attempts;
 
-    /// <summary>The error that was last given to <see cref="HarmonyQueue{T}.RetryAsync"/>; null if none was.</summary>
+    /// <summary>
+    /// The error that was last given to <see cref="HarmonyQueue{T}.RetryAsync"/>, or that a worker lost its claim; null
+    /// if neither has happened.
+    /// </summary>
     public string? LastError => _record.Error.Length == 0 ? null : _record.Error;
 
     internal QueueRecord Record => _record;

@@ -155,7 +155,7 @@ public sealed class HarmonyQueue<T>
     {
         long until = _store.Now + QueueLimits.ValidDelay(delay, nameof(delay)).Ticks;
         Claim claim = ClaimOf(delivery);
-        claim = claim with { Record = claim.Record with { Due = until }, Until = until };
+        claim = claim with { Record = claim.Record.Reported(until), Until = until };
         await SettleAsync(
             delivery, tx => claim = claim with { Receipt = _store.Put(tx, claim.Record, claim) }, cancellationToken)
             .ConfigureAwait(false);
@@ -171,7 +171,7 @@ public sealed class HarmonyQueue<T>
         Delivery<T> delivery, string? error = null, CancellationToken cancellationToken = default)
     {
         string text = error?[..Math.Min(error.Length, QueueLimits.MaxErrorChars)] ?? "";
-        QueueRecord record = ClaimOf(delivery).Record with { Due = _store.Now, Error = text };
+        QueueRecord record = ClaimOf(delivery).Record.Reported(_store.Now) with { Error = text };
         await _scope.RunAsync(RescheduleAsync, cancellationToken).ConfigureAwait(false);
 
         async ValueTask<bool> RescheduleAsync(Transaction tx)

@@ -21,6 +21,8 @@ internal sealed class HeldClaims
     /// <summary>Cancelled when the database is about to stop.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
+    public Isolation Isolation { get; } = new();
+
     public static HeldClaims Of(IHarmonyDb database) => All.GetOrAdd(database, static _ => new HeldClaims());
 
     /// <summary>Adds a claimer's loop, which ends after its last consumer has left.</summary>

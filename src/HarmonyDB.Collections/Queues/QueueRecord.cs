@@ -21,6 +21,9 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     public DateTimeOffset DueTime => new(Due, TimeSpan.Zero);
 
+    /// <summary>What its receipt says; none unless that was read.</summary>
+    public ItemNotes Notes { get; init; } = ItemNotes.None;
+
     /// <summary>Decodes the value of an item or a dead letter.</summary>
     public static QueueRecord Parse(string queue, byte[] id, ReadOnlyMemory<byte> value)
     {
@@ -65,11 +68,23 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     public byte[] Key(CollectionKeys keys) => [.. DueKey(keys, Due), .. Id];
 
-    /// <summary>The value under an item's id: its due time, and a random number that only a renewal keeps.</summary>
+    /// <summary>A due item with its notes. If they still name a holder, that claim was lost.</summary>
+    public QueueRecord FoundDue(ItemNotes notes) => notes.Holder.Length == 0 ? this with { Notes = notes } : this with
+    {
+        Error = $"Attempt {Attempts} on {notes.Holder} had no outcome: its process ended, or lost the claim.",
+        Notes = notes with { Holder = "", LostClaims = notes.LostClaims + 1 },
+    };
+
+    /// <summary>The item after its consumer has reported an outcome.</summary>
+    public QueueRecord Reported(long due) =>
+        this with { Due = due, Notes = Notes with { Holder = "", LostClaims = 0 } };
+
+    /// <summary>The value under an item's id: due time, notes, and a random number that only a renewal keeps.</summary>
     public byte[] NewReceipt(Claim? renewed = null) =>
     [
         .. KeyEncoding.Encode(DueTime),
-        .. renewed?.Receipt[DueKeyBytes..] ?? KeyEncoding.Encode(Random.Shared.NextInt64()),
+        .. Notes.ToBytes(),
+        .. renewed?.Receipt[^DueKeyBytes..] ?? KeyEncoding.Encode(Random.Shared.NextInt64()),
     ];
 
     public byte[] ToBytes()
@@ -101,5 +116,8 @@ internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, lo
     /// <summary>Whether it has extra time to wait in a <see cref="PrefetchBuffer"/>.</summary>
     public bool IsPrefetched { get; init; }
 
-    public bool Matches(ReadOnlySpan<byte> receipt) => receipt.EndsWith(Receipt.AsSpan(QueueRecord.DueKeyBytes));
+    /// <summary>For an item that runs alone, its permit from the <see cref="Isolation"/>.</summary>
+    public IDisposable? Permit { get; init; }
+
+    public bool Matches(ReadOnlySpan<byte> receipt) => receipt.EndsWith(Receipt.AsSpan(^QueueRecord.DueKeyBytes));
 }

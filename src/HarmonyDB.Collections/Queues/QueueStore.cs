@@ -21,6 +21,8 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
 
     public RetryPolicy Retries => retries;
 
+    public OwnFailures Failures => field ?? Interlocked.CompareExchange(ref field, new(retries), null) ?? field;
+
     /// <summary>The time in UTC ticks.</summary>
     public long Now => runner.Time.GetUtcNow().UtcTicks;
 
@@ -129,7 +131,12 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
                     {
                         var record = QueueRecord.ParseItem(stored.Name, Keys, item);
                         tx.Delete(key);
-                        Put(tx, record with { Due = claim.WasDue, Attempts = claim.Record.Attempts - 1 });
+                        Put(tx, record with
+                        {
+                            Due = claim.WasDue,
+                            Attempts = claim.Record.Attempts - 1,
+                            Notes = claim.Record.Notes with { Holder = "" },
+                        });
                     }
                 }
 
@@ -141,6 +148,7 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
 
     private async Task ReleaseBatchAsync(Claim[] claims)
     {
+        Array.ForEach(claims, claim => claim.Permit?.Dispose());
         try
         {
             await ReleaseOrThrowAsync(claims).ConfigureAwait(false);

@@ -29,6 +29,13 @@ public sealed class HarmonyJobOptions
         set => Worker.DrainTimeout = value;
     }
 
+    /// <inheritdoc cref="HarmonyWorkerOptions.Timeout"/>
+    public TimeSpan? Timeout
+    {
+        get => Worker.Timeout;
+        set => Worker.Timeout = value;
+    }
+
     /// <summary>How often an occurrence is tried before the job waits for the next; at least 1. Default: 10.</summary>
     public int MaxAttempts
     {

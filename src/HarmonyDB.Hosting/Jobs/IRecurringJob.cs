@@ -3,11 +3,11 @@ namespace HarmonyDB.Hosting;
 /// <summary>The work of a job for <c>AddHarmonyJob</c>. Each attempt has its own service scope.</summary>
 public interface IRecurringJob
 {
-    /// <summary>Does the work of one occurrence, at least once, with no time limit. An exception retries it.</summary>
+    /// <summary>Does the work of one occurrence, at least once. An exception retries it.</summary>
     /// <param name="run">The occurrence.</param>
     /// <param name="cancellationToken">
     /// Cancelled when the claim is lost or cannot be renewed in time, or the time to drain is over. The occurrence then
-    /// runs again, even if this method returns.
+    /// runs again, even if this method returns. <see cref="HarmonyJobOptions.Timeout"/> cancels it too.
     /// </param>
     Task RunAsync(JobRun run, CancellationToken cancellationToken);
 }

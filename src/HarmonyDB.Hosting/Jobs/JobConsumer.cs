@@ -6,9 +6,12 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>Runs the occurrences of a job that this node claims, and records each attempt.</summary>
 internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobStore store, HarmonyJobOptions options)
-    : ScopedConsumer<DateTimeOffset, TJob>(services, store.Queue, options.ClaimFor)
+    : ScopedConsumer<DateTimeOffset, TJob>(services, store.Queue, options.Worker)
     where TJob : class, IRecurringJob
 {
+    // Within what a timer can wait.
+    private static readonly TimeSpan MaxOverrunWait = TimeSpan.FromDays(40);
+
     protected override int Limit => 1;
 
     protected override bool IsExclusive => true;
@@ -26,8 +29,9 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
         {
             token.ThrowIfCancellationRequested();
             LogBegins(Logger, store.Name, attempt.Number, attempt.Due);
+            using ITimer? overrun = WarnOfOverrun(attempt);
             var run = new JobRun(store.Name, attempt.Due, attempt.Number);
-            await InScopeAsync(job => job.RunAsync(run, token), token).ConfigureAwait(false);
+            await InScopeAsync(store.Name, (job, cancel) => job.RunAsync(run, cancel), token).ConfigureAwait(false);
         }
         catch (Exception) when (token.IsCancellationRequested)
         {
@@ -48,7 +52,7 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
         catch (Exception e)
         {
             await GiveUpAsync(e, Describe(e)).ConfigureAwait(false);
-            return;
+            throw;
         }
 
         LogSucceeded(Logger, store.Name, attempt.Due);
@@ -74,6 +78,16 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
         }
     }
 
+    // A retry that begins after the following occurrence warns at once.
+    private ITimer? WarnOfOverrun(JobAttempt attempt)
+    {
+        DateTimeOffset following = store.Own.After(attempt.Number > 1 ? attempt.Due : attempt.Started).Due;
+        var left = TimeSpan.FromTicks(Math.Max(0, (following - Time.GetUtcNow()).Ticks));
+        return left > MaxOverrunWait
+            ? null
+            : Time.CreateTimer(_ => LogSkips(Logger, store.Name, attempt.Due, following), null, left, TimeSpan.Zero);
+    }
+
     // Encoding replaces half of a surrogate pair, which a strict codec would refuse.
     private static string Describe(Exception failure)
     {
@@ -84,6 +98,14 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
 
     [LoggerMessage(LogLevel.Information, "The job \"{Job}\" begins attempt {Attempt} of its run of {Due:u}.")]
     private static partial void LogBegins(ILogger logger, string job, int attempt, DateTimeOffset due);
+
+    [LoggerMessage(
+        111,
+        LogLevel.Warning,
+        "The job \"{Job}\" is still in its run of {Due:u}, and skips its occurrences from {Skipped:u} until that ends. "
+        + "If it hangs, give it a Timeout.",
+        EventName = "JobSkips")]
+    private static partial void LogSkips(ILogger logger, string job, DateTimeOffset due, DateTimeOffset skipped);
 
     [LoggerMessage(LogLevel.Information, "The job \"{Job}\" has completed its run of {Due:u}.")]
     private static partial void LogSucceeded(ILogger logger, string job, DateTimeOffset due);

@@ -83,8 +83,8 @@ internal sealed class ReminderSender(
         lateReplies.Forget(delivery.Id);
     }
 
-    protected override void LogWarning(Exception cause, string message) =>
-        _log.Log(cause.Message == LostOnce ? LogLevel.InfoLevel : LogLevel.WarningLevel, null, "{0}", message);
+    protected override void LogWarning(Exception? cause, string message) =>
+        _log.Log(cause?.Message == LostOnce ? LogLevel.InfoLevel : LogLevel.WarningLevel, null, "{0}", message);
 
     protected override void LogError(Exception? cause, string message) => _log.Error(cause, "{0}", message);
 

@@ -5,13 +5,15 @@ namespace HarmonyDB.Hosting;
 /// <summary>Gives each item of a queue to an <see cref="IQueueHandler{T}"/>.</summary>
 internal sealed class HandlerConsumer<TItem, THandler>(
     IServiceProvider services, HarmonyQueue<TItem> queue, HarmonyWorkerOptions options)
-    : ScopedConsumer<TItem, THandler>(services, queue, options.ClaimFor, options.MaxPrefetch)
+    : ScopedConsumer<TItem, THandler>(services, queue, options, options.MaxPrefetch)
     where THandler : class, IQueueHandler<TItem>
 {
-    protected override int Limit => options.MaxConcurrency;
+    private readonly int _slots = options.MaxConcurrency;
 
-    protected override int MaxUnacknowledged => options.MaxConcurrency;
+    protected override int Limit => _slots;
+
+    protected override int MaxUnacknowledged => _slots;
 
     protected override Task HandleAsync(Delivery<TItem> delivery, CancellationToken token) =>
-        InScopeAsync(handler => handler.HandleAsync(delivery, token), token);
+        InScopeAsync(delivery.Id, (handler, cancel) => handler.HandleAsync(delivery, cancel), token);
 }

@@ -39,6 +39,16 @@ public sealed class HarmonyWorkerOptions
         set => field = Valid(value, TimeSpan.Zero, nameof(DrainTimeout));
     } = TimeSpan.FromSeconds(10);
 
+    /// <summary>
+    /// How long an attempt may run: 1 millisecond to 1 day. Its token is then cancelled, and it fails with a
+    /// <see cref="TimeoutException"/> once the handler returns. Null, the default, sets no limit.
+    /// </summary>
+    public TimeSpan? Timeout
+    {
+        get;
+        set => field = value is { } limit ? Valid(limit, TimeSpan.FromMilliseconds(1), nameof(Timeout)) : null;
+    }
+
     /// <summary>Three items for each slot, within what one request claims.</summary>
     internal int MaxPrefetch => 3 * Math.Min(MaxConcurrency, QueueLimits.MaxBatchItems / 4);
 

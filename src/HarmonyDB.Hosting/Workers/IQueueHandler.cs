@@ -13,6 +13,6 @@ public interface IQueueHandler<T>
     /// Returning after the token was cancelled does not acknowledge the item.
     /// </remarks>
     /// <param name="delivery">The item. Its claim is renewed until the task ends.</param>
-    /// <param name="cancellationToken">Cancelled when the claim is found lost, or the time to drain is over.</param>
+    /// <param name="cancellationToken">Cancelled by a lost claim, the timeout, or the end of the time to drain.</param>
     Task HandleAsync(Delivery<T> delivery, CancellationToken cancellationToken);
 }

@@ -15,6 +15,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     private readonly Lock _counting = new();
     private readonly PrefetchWindow _prefetch = new(maxPrefetch);
+    private readonly FailureThrottle _throttle = new(queue.Store);
     private TaskCompletionSource? _finished;
     private int _running;
     private int _acknowledging;
@@ -73,6 +74,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             queue.Leave(claimer);
         }
 
+        _throttle.Reset();
         queue.Store.Buried -= OnBuried;
     }
 
@@ -85,7 +87,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     protected virtual Task AcknowledgeAsync(Delivery<T> delivery) => queue.AckAsync(delivery).AsTask();
 
-    protected abstract void LogWarning(Exception cause, string message);
+    protected abstract void LogWarning(Exception? cause, string message);
 
     protected abstract void LogError(Exception? cause, string message);
 
@@ -103,10 +105,12 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         while (true)
         {
             await WaitUntilAsync(() => FreeSlots() > 0, stop).ConfigureAwait(false);
-            Demand demand = new(claimFor, FreeSlots)
+            Demand demand = new(claimFor, () => _throttle.FailsAlone ? 1 : FreeSlots())
             {
                 Prefetch = _prefetch.Size,
                 BufferFor = PrefetchWindow.BufferFor,
+                Pause = _throttle.Pause,
+                IsIdle = () => Running == 0,
             };
             List<Claim> claims = await claimer.TakeAsync(demand, stop).ConfigureAwait(false);
             if (stop.IsCancellationRequested)
@@ -115,7 +119,16 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 return;
             }
 
-            claims.FindAll(claim => !claim.IsPrefetched).ForEach(Begin);
+            if (claims is [{ Permit: not null } suspect])
+            {
+                string id = KeyEncoding.Describe(suspect.Record.Id);
+                LogWarning(null, $"{id} of {Name} runs alone, in case it ends its process. {suspect.Record.Error}");
+                await ProcessAsync(suspect, stop, abort).WaitAsync(Isolation.Patience, stop)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                continue;
+            }
+
+            claims.FindAll(claim => !claim.IsPrefetched).ForEach(claim => _ = ProcessAsync(claim, stop, abort));
             await BeginInTurnAsync(claims.FindAll(claim => claim.IsPrefetched)).ConfigureAwait(false);
         }
 
@@ -133,15 +146,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                         return;
                     }
 
-                    Begin(claim);
+                    _ = ProcessAsync(claim, stop, abort);
                 }
             }
-        }
-
-        void Begin(Claim claim)
-        {
-            Interlocked.Increment(ref _running);
-            _ = ProcessAsync(queue.DeliveryOf(claim), stop, abort);
         }
     }
 
@@ -174,8 +181,10 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         }
     }
 
-    private async Task ProcessAsync(Delivery<T> delivery, CancellationToken stop, CancellationToken abort)
+    private async Task ProcessAsync(Claim claim, CancellationToken stop, CancellationToken abort)
     {
+        Interlocked.Increment(ref _running);
+        Delivery<T> delivery = queue.DeliveryOf(claim);
         bool isHandled = false;
         try
         {
@@ -184,6 +193,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 long started = Time.GetTimestamp();
                 await HandleAndRenewAsync(delivery, abort).ConfigureAwait(false);
                 _prefetch.Succeeded(Time.GetElapsedTime(started));
+                _throttle.Reset();
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {
@@ -203,6 +213,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             catch (Exception e)
             {
                 _prefetch.Close();
+                _throttle.Failed(Limit);
+                queue.Store.Failures.Add(claim.Record);
                 string error = $"{e.GetType().Name}: {e.Message}";
                 LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
                 await RecordAsync(() => queue.RetryAsync(delivery, error, CancellationToken.None).AsTask())
@@ -229,6 +241,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         }
         finally
         {
+            claim.Permit?.Dispose();
             lock (_counting)
             {
                 Interlocked.Decrement(ref _running);

@@ -7,31 +7,60 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>A consumer whose handler is a scoped service. It logs under the handler's name.</summary>
 internal abstract partial class ScopedConsumer<TItem, THandler>(
-    IServiceProvider services, HarmonyQueue<TItem> queue, TimeSpan claimFor, int maxPrefetch = 0)
-    : QueueConsumer<TItem>(queue, claimFor, maxPrefetch)
+    IServiceProvider services, HarmonyQueue<TItem> queue, HarmonyWorkerOptions options, int maxPrefetch = 0)
+    : QueueConsumer<TItem>(queue, options.ClaimFor, maxPrefetch)
     where THandler : class
 {
     protected ILogger Logger { get; } = services.GetRequiredService<ILogger<THandler>>();
 
-    protected async Task InScopeAsync(Func<THandler, Task> call, CancellationToken token)
+    /// <summary>Calls the handler. After its timeout it still waits, so that no retry overlaps the call.</summary>
+    protected async Task InScopeAsync(string id, Func<THandler, CancellationToken, Task> call, CancellationToken token)
     {
         // A handler that blocks must hold up neither the claiming nor its own renewal.
         await Task.Yield();
         BackgroundWork.End();
+        if (options.Timeout is not { } timeout)
+        {
+            await CallAsync(call, token).ConfigureAwait(false);
+            return;
+        }
+
+        using var timer = new CancellationTokenSource(timeout, Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(token, timer.Token);
+        using CancellationTokenRegistration report = timer.Token.Register(() => LogTimeout(Logger, id, Name, timeout));
+        try
+        {
+            await CallAsync(call, either.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (timer.IsCancellationRequested && !token.IsCancellationRequested)
+        {
+            throw new TimeoutException($"The handler ran for longer than its Timeout of {timeout}.", e);
+        }
+    }
+
+    protected override void LogWarning(Exception? cause, string message) =>
+        Log(Logger, LogLevel.Warning, cause, message);
+
+    protected override void LogError(Exception? cause, string message) => Log(Logger, LogLevel.Error, cause, message);
+
+    private async Task CallAsync(Func<THandler, CancellationToken, Task> call, CancellationToken token)
+    {
         AsyncServiceScope scope = services.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {
-            await call(scope.ServiceProvider.GetRequiredService<THandler>()).ConfigureAwait(false);
+            await call(scope.ServiceProvider.GetRequiredService<THandler>(), token).ConfigureAwait(false);
 
             // A cancelled handler may have returned with its work half done.
             token.ThrowIfCancellationRequested();
         }
     }
 
-    protected override void LogWarning(Exception cause, string message) =>
-        Log(Logger, LogLevel.Warning, cause, message);
-
-    protected override void LogError(Exception? cause, string message) => Log(Logger, LogLevel.Error, cause, message);
+    [LoggerMessage(
+        110,
+        LogLevel.Warning,
+        "\"{Id}\" of {Queue} is cancelled after its Timeout of {Timeout}. The attempt fails once its handler returns.",
+        EventName = "HandlerTimedOut")]
+    private static partial void LogTimeout(ILogger logger, string id, string queue, TimeSpan timeout);
 
     [LoggerMessage(Message = "{Problem}")]
     private static partial void Log(ILogger logger, LogLevel level, Exception? cause, string problem);

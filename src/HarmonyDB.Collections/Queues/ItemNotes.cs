@@ -1,0 +1,30 @@
+using System.Globalization;
+using System.Text;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// What an item's receipt says about it. Releases before 0.6.0 read only the two ends of a receipt, so they ignore the
+/// notes, and drop them when they rewrite the item.
+/// </summary>
+/// <param name="Holder">The node whose worker has claimed the item and owes an outcome; empty if none does.</param>
+/// <param name="LostClaims">How many of the workers' claims in a row have run out.</param>
+internal sealed record ItemNotes(string Holder = "", int LostClaims = 0)
+{
+    public static readonly ItemNotes None = new();
+
+    /// <summary>The name of this node in notes and records of attempts.</summary>
+    public static readonly string ThisNode = Environment.MachineName;
+
+    private const int EndBytes = QueueRecord.DueKeyBytes;
+
+    public static ItemNotes Parse(ReadOnlySpan<byte> receipt) => receipt.Length > 2 * EndBytes
+        && Encoding.UTF8.GetString(receipt[EndBytes..^EndBytes]).Split('\n') is [var holder, var lost, ..]
+        && int.TryParse(lost, CultureInfo.InvariantCulture, out int count)
+            ? new(holder, count)
+            : None;
+
+    public byte[] ToBytes() => this == None
+        ? []
+        : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Holder}\n{LostClaims}"));
+}

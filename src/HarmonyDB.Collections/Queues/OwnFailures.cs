@@ -1,0 +1,46 @@
+using System.Diagnostics;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>The items that this node's worker has failed. Other nodes get a head start on each. Thread-safe.</summary>
+internal sealed class OwnFailures(RetryPolicy retries)
+{
+    private const int MaxItems = 4096;
+
+    private static readonly TimeSpan MinHeadStart = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxHeadStart = TimeSpan.FromSeconds(2);
+
+    // By id: the attempt that failed, and the timestamp at which its retry was first found due.
+    private readonly Dictionary<byte[], (int Attempt, long? Found)> _items = new(ByteOrder.Instance);
+
+    public void Add(QueueRecord item)
+    {
+        lock (_items)
+        {
+            if (_items.Count == MaxItems)
+            {
+                _items.Clear();
+            }
+
+            _items[item.Id] = (item.Attempts, null);
+        }
+    }
+
+    /// <summary>Whether a due item is still left to other nodes, at a time in UTC ticks.</summary>
+    public bool IsLeftToOthers(QueueRecord item, long now)
+    {
+        lock (_items)
+        {
+            if (!_items.Remove(item.Id, out var failed) || failed.Attempt != item.Attempts)
+            {
+                return false;
+            }
+
+            // The stopwatch ends the head start if a test's clock stands still.
+            long headStart = Math.Clamp(retries.TicksAfter(item.Attempts) / 2, MinHeadStart.Ticks, MaxHeadStart.Ticks);
+            long found = failed.Found ?? Stopwatch.GetTimestamp();
+            return Math.Max(now - item.Due, Stopwatch.GetElapsedTime(found).Ticks) < headStart
+                && _items.TryAdd(item.Id, (failed.Attempt, found));
+        }
+    }
+}
