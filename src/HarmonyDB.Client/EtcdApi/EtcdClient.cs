@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
@@ -25,6 +26,7 @@ public sealed partial class EtcdClient : IDisposable
     private readonly HttpClient _http;
     private readonly GrpcTransport _transport;
     private readonly WatchCaller _watches;
+    private readonly WriteLimiter _writes;
     private readonly TimeSpan _timeout;
     private readonly bool _ownsConnections = true;
     private readonly CancellationTokenSource _disposed;
@@ -49,6 +51,7 @@ public sealed partial class EtcdClient : IDisposable
         Endpoints = options.Validate();
         _disposed = new CancellationTokenSource();
         _current = new StrongBox<int>();
+        _writes = new WriteLimiter();
         _timeout = options.RequestTimeout;
         _http = new HttpClient(handler ?? CreateHandler(options)) { Timeout = Timeout.InfiniteTimeSpan };
         _http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, "true");
@@ -62,7 +65,7 @@ public sealed partial class EtcdClient : IDisposable
     private EtcdClient(EtcdClient other, TimeSpan timeout)
     {
         (Endpoints, _http, _transport) = (other.Endpoints, other._http, other._transport);
-        (_current, _disposed) = (other._current, other._disposed);
+        (_current, _disposed, _writes) = (other._current, other._disposed, other._writes);
         (_timeout, _ownsConnections) = (timeout, false);
         _watches = new WatchCaller(_transport, Endpoints, timeout);
     }
@@ -476,16 +479,43 @@ public sealed partial class EtcdClient : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         ArgumentNullException.ThrowIfNull(request);
-        return OnAnyNodeAsync(
-            (endpoint, deadline) =>
-                _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader),
-            cancellationToken);
+        return isWrite
+            ? WriteOnAnyNodeAsync(request.CalculateSize(), CallNodeAsync, cancellationToken)
+            : OnAnyNodeAsync(CallNodeAsync, cancellationToken);
+
+        Task<TResponse> CallNodeAsync(Uri endpoint, CallDeadline deadline) =>
+            _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader);
     }
 
-    internal async Task<TResponse> OnAnyNodeAsync<TResponse>(
-        Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
+    internal Task<TResponse> OnAnyNodeAsync<TResponse>(
+        Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken) =>
+        OnAnyNodeAsync(call, _timeout, cancellationToken);
+
+    private async Task<TResponse> WriteOnAnyNodeAsync<TResponse>(
+        int bytes, Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
     {
-        using var deadline = new CallDeadline(_timeout, cancellationToken);
+        ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, this);
+        long started = Stopwatch.GetTimestamp();
+        using IDisposable? permit = await _writes.EnterAsync(bytes, _timeout, cancellationToken).ConfigureAwait(false);
+        if (_disposed.IsCancellationRequested)
+        {
+            throw CallFailure.Disposed(new ObjectDisposedException(nameof(EtcdClient))).ToException(Current);
+        }
+
+        TimeSpan left = _timeout - Stopwatch.GetElapsedTime(started);
+        return permit is not null && left > TimeSpan.Zero
+            ? await OnAnyNodeAsync(call, left, cancellationToken).ConfigureAwait(false)
+            : throw new EtcdException(
+                GrpcStatusCode.DeadlineExceeded,
+                "the write was not sent, because earlier ones are not complete: write less at once, or wait longer",
+                Current,
+                mayHaveHappened: false);
+    }
+
+    private async Task<TResponse> OnAnyNodeAsync<TResponse>(
+        Func<Uri, CallDeadline, Task<TResponse>> call, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var deadline = new CallDeadline(timeout, cancellationToken);
         var first = Volatile.Read(ref _current.Value);
         var isWithoutLeader = false;
         for (var attempt = 0; ; attempt++)

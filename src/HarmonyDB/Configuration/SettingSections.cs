@@ -207,23 +207,16 @@ public sealed record LimitSettings
     public required int TxnOperationsMaximum { get; init; }
 
     /// <summary>Most writes that wait for the leader. They cost less than a server's calls.</summary>
-    internal int MaxWaitingWrites
-    {
-        get => field == 0 ? PendingRequestsMaximum : field;
-        init;
-    }
+    internal int MaxWaitingWrites =>
+        PendingRequestsMaximum < 10_000 ? PendingRequestsMaximum : Math.Max(PendingRequestsMaximum, 50_000);
 
-    internal static LimitSettings From(SettingsReader reader) =>
-        From(reader, reader.NumberOrAuto("harmony.limits.max-pending-requests", 1, 1_000_000));
-
-    private static LimitSettings From(SettingsReader reader, int? pendingRequests) => new()
+    internal static LimitSettings From(SettingsReader reader) => new()
     {
         KeyBytesMaximum = (int)reader.Bytes("harmony.limits.max-key-bytes", 1, 32 << 10),
         RequestBytesMaximum = (int)reader.Bytes("harmony.limits.max-request-bytes", 1 << 10, RequestBytesLargest),
         RequestTimeout = reader.Duration(
             "harmony.limits.request-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),
-        PendingRequestsMaximum = pendingRequests ?? 10_000,
-        MaxWaitingWrites = pendingRequests ?? 50_000,
+        PendingRequestsMaximum = reader.Number("harmony.limits.max-pending-requests", 1, 1_000_000),
         PendingBytesMaximum = reader.Bytes("harmony.limits.max-pending-bytes", 1 << 20, 16L << 30),
         BatchCommandsMaximum = reader.Number("harmony.limits.max-batch-commands", 1, 65536),
         TxnOperationsMaximum = reader.Number("harmony.limits.max-txn-operations", 1, 65536),

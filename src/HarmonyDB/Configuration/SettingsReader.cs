@@ -113,10 +113,6 @@ internal sealed class SettingsReader
         maximum,
         number => $"{number}");
 
-    /// <summary>A whole number; null for <c>auto</c>.</summary>
-    public int? NumberOrAuto(string path, int minimum, int maximum) =>
-        Text(path).Equals("auto", StringComparison.OrdinalIgnoreCase) ? null : Number(path, minimum, maximum);
-
     public long Bytes(string path, long minimum, long maximum, string expected = Size) =>
         InRange(path, Parse(path, SettingValues.ParseBytes, expected), minimum, maximum, FormatBytes);
 

@@ -10,14 +10,14 @@ namespace HarmonyDB.Requests;
 /// <param name="maxBytes">The most bytes of commands. A single command always fits.</param>
 internal sealed class AdmissionLimit(int maxRequests, long maxBytes = long.MaxValue)
 {
-    // Large writes leave one part in this many to the small ones, and to the batches of other nodes.
-    private const int ReserveShare = 16;
-
     private readonly string _tooMany =
         $"{maxRequests} requests are waiting on this node already (harmony.limits.max-pending-requests).";
 
     private int _requests;
     private long _bytes;
+
+    /// <summary>The room beyond a limit in bytes, for small writes and the batches of other nodes.</summary>
+    public static long ReserveOf(long maxBytes) => maxBytes / 16;
 
     /// <summary>Why a request would be rejected now; null if it fits.</summary>
     public TooManyRequestsException? Check(long bytes) =>
@@ -52,8 +52,8 @@ internal sealed class AdmissionLimit(int maxRequests, long maxBytes = long.MaxVa
             return new(_tooMany);
         }
 
-        long room = maxBytes - held - (bytes >= WriteLanes.LargeBytes ? maxBytes / ReserveShare : 0);
-        return bytes > 0 && held > 0 && bytes > room
+        long reserve = bytes < WriteAdmission.LargeBytes ? ReserveOf(maxBytes) : 0;
+        return bytes > 0 && held > 0 && held + bytes - reserve > maxBytes
             ? new($"{held} bytes of requests are waiting on this node already (harmony.limits.max-pending-bytes).")
             : null;
     }

@@ -23,17 +23,8 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
     /// <summary>How long that client still waits, if it has said so.</summary>
     public TimeSpan? ClientTimeout { get; init; }
 
-    /// <summary>How long load may hold it back. The rest of its timeout is left for its commit.</summary>
-    /// <remarks>Large writes give up sooner, so that a small one behind them starts in time.</remarks>
-    public TimeSpan MaxWait
-    {
-        get
-        {
-            long ticks = Math.Min(Timeout.Ticks, ClientTimeout?.Ticks ?? long.MaxValue);
-            var rest = TimeSpan.FromSeconds(Bytes < WriteLanes.LargeBytes ? 1 : 1.5);
-            return TimeSpan.FromTicks(ticks - Math.Min(ticks / 2, rest.Ticks));
-        }
-    }
+    /// <inheritdoc cref="WriteAdmission.MaxWait"/>
+    public TimeSpan MaxWait => WriteAdmission.MaxWait(ClientTimeout < Timeout ? ClientTimeout.Value : Timeout, Bytes);
 
     /// <summary>The span of the request, if it is recorded.</summary>
     public Activity? Activity { get; init; }

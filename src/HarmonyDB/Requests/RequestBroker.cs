@@ -54,7 +54,7 @@ internal sealed class RequestBroker
         // A batch is one log entry, so it must fit the log's entry limit, which follows from the request limit.
         var writeLimits = new PendingWriteLimits(
             limits.MaxWaitingWrites,
-            limits.PendingBytesMaximum,
+            limits.PendingBytesMaximum + AdmissionLimit.ReserveOf(limits.PendingBytesMaximum),
             limits.BatchCommandsMaximum,
             Math.Min(raft.AppendBytesMaximum, limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes),
             maxResponseBytes,

@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
@@ -18,14 +19,11 @@ internal enum WriteLane
 /// <summary>Assigns commands to lanes.</summary>
 internal static class WriteLanes
 {
-    /// <summary>The size from which a write counts as large.</summary>
-    public const int LargeBytes = 32 << 10;
-
     /// <summary>The lane of a write.</summary>
     public static WriteLane Of(SubmitCommand write) => write switch
     {
         { Command.Stream: { Upload: not 0 } or { SaveSnapshot: not null } or { Import: not null } } => WriteLane.Bulk,
-        { IsFromNetwork: true, Bytes: >= LargeBytes } => WriteLane.Bulk,
+        { IsFromNetwork: true, Bytes: >= WriteAdmission.LargeBytes } => WriteLane.Bulk,
         _ when OperationTable.IsPlainWrite(write.Command) || OperationTable.IsUserWrite(write.Command) =>
             WriteLane.Ordinary,
         _ => WriteLane.Upkeep,

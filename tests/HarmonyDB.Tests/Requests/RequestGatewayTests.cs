@@ -148,6 +148,16 @@ public sealed class RequestGatewayTests : TestKit
     }
 
     [Fact]
+    public async Task Write_LargeOnesGetTheWholeLimit_AndASmallOneStillFits()
+    {
+        Assert.False(WriteAsync(1, valueBytes: 511 << 10).IsCompleted);
+        Assert.False(WriteAsync(2, valueBytes: 511 << 10).IsCompleted);
+
+        await Assert.ThrowsAsync<TooManyRequestsException>(() => WriteAsync(3, valueBytes: 32 << 10));
+        Assert.False(WriteAsync(4, valueBytes: 16 << 10).IsCompleted);
+    }
+
+    [Fact]
     public async Task Write_CancelledInTheMailbox_IsCountedUntilTheActorHasStopped()
     {
         _gateway.Connect(_client);
