@@ -13,6 +13,7 @@ using HarmonyDB.Benchmarks.Log;
 using HarmonyDB.Benchmarks.Projections;
 using HarmonyDB.Benchmarks.Raft;
 using HarmonyDB.Benchmarks.Reads;
+using HarmonyDB.Benchmarks.Sizes;
 using HarmonyDB.Benchmarks.Store;
 using HarmonyDB.Testing;
 
@@ -71,6 +72,10 @@ const string Usage = """
                 --seconds N (3) per measurement  --rounds N (9)  --events N (100000) for recovery and bytes
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
                 --peer postgres|none (postgres)  --warm-up N (75) seconds at most  --dir DIR (temporary)  --check
+      sizes     space and speed for values from 100 bytes to 100 KB, against the same peer (30 GiB of disk)
+                --only event-space,key-space,persist,recover  --of SHAPE,... such as 2000,mix,json  --seconds N (1)
+                --rounds N (5)  --warm-up N (75)  --peer postgres|none (postgres)  --dir DIR (temporary)  --check
+                --hocon SETTINGS for the nodes
       guest     a new node's disk space, and a host's time to its first event against Akka.Persistence.Sql on SQLite
                 --rounds N (31)  --dir DIR (temporary)  --check
       journal-large
@@ -218,6 +223,10 @@ try
             StopGracefully();
             return await new JournalBenchmark(arguments, only, network, stopping.Token)
                 .RunAsync(args.Contains(Check));
+        case SizesBenchmark.Verb:
+            StopGracefully();
+            return await new SizesBenchmark(arguments, only, network, stopping.Token)
+                .RunAsync(SqlJournal.IsWanted(arguments), args.Contains(Check));
         case GuestBenchmark.Verb:
             StopGracefully();
             return await new GuestBenchmark(arguments, stopping.Token).RunAsync(args.Contains(Check));

@@ -87,6 +87,20 @@ public unsafe ref struct Cursor
         }
     }
 
+    /// <summary>The length of <see cref="Value"/> in bytes. A large value is not read for it.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The cursor is not on an entry, or the entry was deleted meanwhile.
+    /// </exception>
+    public int ValueLength
+    {
+        get
+        {
+            ThrowIfNotOnEntry();
+            uint header = IsStale ? FindLeaf(out int index).ValueHeader(index) : Leaf.ValueHeader(Top.Index);
+            return (int)(header & ~NodePage.OverflowFlag);
+        }
+    }
+
     internal readonly bool IsOverWriter => _writer is not null;
 
     private readonly ulong Root => _writer?.Root ?? _reader.Root;
@@ -297,9 +311,11 @@ public unsafe ref struct Cursor
         return index < node.Count ? Settle() : ClimbForward();
     }
 
-    private readonly ReadOnlySpan<byte> FindValue() =>
-        _pages.TryFind(Root, _keyBuffer.AsSpan(0, _keyBytes), out NodePage leaf, out int index)
-            ? _pages.GetValue(leaf, index)
+    private readonly ReadOnlySpan<byte> FindValue() => _pages.GetValue(FindLeaf(out int index), index);
+
+    private readonly NodePage FindLeaf(out int index) =>
+        _pages.TryFind(Root, _keyBuffer.AsSpan(0, _keyBytes), out NodePage leaf, out index)
+            ? leaf
             : throw new InvalidOperationException("The entry under the cursor was deleted. Move the cursor first.");
 
     private bool SeekNext() => _place switch

@@ -4,6 +4,7 @@ using Akka.Event;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
+using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -101,6 +102,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
                 ReportSpace();
             }
         });
+        Receive<RepackStore>(step => Sender.Tell(Repack(_files.Store, step.From)));
         Receive<DefragmentStore>(
             step => Sender.Tell(new StoreDefragmented(Defragment(step), new LogIndex(_files.Store.OlderDurableMark))));
         Receive<Status.Failure>(failure =>
@@ -303,6 +305,19 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         Task.Run(() => _meter.Time(
                 "checkpoint of the store", () => store.CheckpointSteadily(_meter.Rest, _settings.CheckpointInterval)))
             .PipeTo(Self, Self, () => CheckpointDone.Instance);
+    }
+
+    private static StoreRepacked Repack(Store store, RepackPosition from)
+    {
+        try
+        {
+            long pages = store.Statistics.PageCount;
+            return new(Repacker.Step(store, from), (store.Statistics.PageCount - pages) * store.PageSizeBytes);
+        }
+        catch (DiskFullException)
+        {
+            return new(Next: null, GrownBytes: 0);
+        }
     }
 
     // Runs here, where no other write transaction is open. Applying waits for one step, which costs a flush.

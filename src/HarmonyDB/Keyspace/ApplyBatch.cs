@@ -29,7 +29,11 @@ internal sealed class ApplyBatch : IDisposable
         _appliedIndex = stateMachine.AppliedIndex;
         _alarms = new AlarmWriter(transaction, stateMachine.Alarms);
         _auth = new AuthWriter(transaction, stateMachine.Auth);
-        _writer = new KeyspaceWriter(transaction, stateMachine.State) { Alarms = _alarms, Auth = _auth };
+        _writer = new KeyspaceWriter(transaction, stateMachine.State, stateMachine.PageBytes)
+        {
+            Alarms = _alarms,
+            Auth = _auth,
+        };
         _commands = new CommandApplier(stateMachine, transaction, _writer, _alarms, _auth);
     }
 

@@ -38,7 +38,7 @@ internal sealed class CommandApplier(
 
     /// <summary>The writer of the event streams, which is created when it is first used.</summary>
     public EventStreamWriter Streams =>
-        writer.Streams ??= new EventStreamWriter(transaction, stateMachine.ChangeDeferredIndex(), writer.Reads);
+        writer.Streams ??= new(transaction, stateMachine.ChangeDeferredIndex(), writer.Reads, writer.Packing);
 
     /// <summary>Applies an entry that has only plain puts as <see cref="Apply"/> would, without decoding it.</summary>
     /// <returns>The results; null if it is another kind of entry, and nothing was done.</returns>

@@ -30,8 +30,8 @@ internal sealed class KeyspaceImport : IDisposable
     {
         (_store, _compactedRevision) = (store, compactedRevision);
         _transaction = store.BeginWrite();
-        _writer =
-            new KeyspaceWriter(_transaction, KeyspaceState.Initial with { ClusterVersion = ClusterVersion.Newest });
+        _writer = new KeyspaceWriter(
+            _transaction, KeyspaceState.Initial with { ClusterVersion = ClusterVersion.Newest }, store.PageSizeBytes);
     }
 
     /// <summary>The position of the last change.</summary>
@@ -90,7 +90,7 @@ internal sealed class KeyspaceImport : IDisposable
             KeyspaceState state = _writer.State;
             _transaction.Dispose();
             _transaction = _store.BeginWrite();
-            (_writer, _uncommittedBytes) = (new KeyspaceWriter(_transaction, state), 0);
+            (_writer, _uncommittedBytes) = (new KeyspaceWriter(_transaction, state, _store.PageSizeBytes), 0);
         }
     }
 

@@ -46,13 +46,14 @@ internal static class KeyspaceReader
     public static StateHash ComputeHash(ReadTransaction transaction, CancellationToken cancellationToken = default)
     {
         var hash = default(StateHash);
-        if (transaction.TryOpenTree(KeyspaceLayout.LatestTree, out var latest))
+        if (new TreeView(transaction, KeyspaceLayout.LatestTree) is { IsEmpty: false } latest)
         {
             using var cursor = latest.OpenCursor();
             for (var found = cursor.SeekCeiling([]); found; found = cursor.Next())
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                hash.Add(cursor.Key, SkipPointers.PassOver(cursor.Value));
+                using var scope = new JoinScope();
+                hash.Add(cursor.Key, SkipPointers.PassOver(latest.Whole(cursor.Value)));
             }
         }
 
@@ -78,16 +79,16 @@ internal static class KeyspaceReader
             ? ConfigurationRecord.Read(stored)
             : (0, []);
 
-    /// <summary>Finds the latest version of a key without copying or allocating.</summary>
+    /// <summary>Finds the latest version of a key. In a <see cref="JoinScope"/> it allocates nothing.</summary>
     /// <param name="transaction">The snapshot.</param>
     /// <param name="key">The key; not empty.</param>
     /// <param name="record">
-    /// The stored version. Its value is in the store's memory, and is valid until the transaction is disposed.
+    /// The stored version. Its value is valid until the transaction or the scope is disposed.
     /// </param>
     /// <returns>Whether the key exists.</returns>
     public static bool TryGet(ReadTransaction transaction, ReadOnlySpan<byte> key, out KeyRecord record)
     {
-        if (transaction.TryOpenTree(KeyspaceLayout.LatestTree, out var latest) && latest.TryGet(key, out var stored))
+        if (new TreeView(transaction, KeyspaceLayout.LatestTree).TryGet(key, out var stored))
         {
             record = KeyRecord.ReadLatest(stored);
             return true;

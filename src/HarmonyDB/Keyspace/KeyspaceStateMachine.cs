@@ -59,6 +59,9 @@ internal sealed class KeyspaceStateMachine
     /// <summary>The cluster version at <see cref="AppliedIndex"/>. May be read from any thread.</summary>
     public int ClusterVersion => Volatile.Read(ref _clusterVersion);
 
+    /// <summary>The page size of the store.</summary>
+    public int PageBytes => _store.PageSizeBytes;
+
     /// <summary>The alarms at <see cref="AppliedIndex"/>. May be read from any thread.</summary>
     public AlarmSet Alarms => Volatile.Read(ref _alarms);
 

@@ -17,7 +17,7 @@ internal readonly struct KeyspaceView
     }
 
     /// <summary>Reads a write transaction.</summary>
-    public KeyspaceView(TreeWriter latest, TreeWriter events, TreeWriter deleted, KeyspaceState state)
+    public KeyspaceView(PackingWriter latest, PackingWriter events, TreeWriter deleted, KeyspaceState state)
     {
         State = state;
         Latest = new TreeView(latest);
@@ -51,7 +51,7 @@ internal readonly struct KeyspaceView
     /// <summary>Finds the version of a key at a revision that can be read.</summary>
     /// <param name="key">The key.</param>
     /// <param name="revision">The revision.</param>
-    /// <param name="record">The version; its value is in the store's memory.</param>
+    /// <param name="record">The version; valid as in <see cref="TreeView.TryGet"/>.</param>
     /// <returns>Whether the key existed at that revision.</returns>
     public bool TryGet(scoped ReadOnlySpan<byte> key, long revision, out KeyRecord record)
     {
@@ -68,11 +68,11 @@ internal readonly struct KeyspaceView
     /// <summary>Finds an existing key's version at a revision.</summary>
     /// <param name="stored">Its entry in the tree of latest versions.</param>
     /// <param name="revision">The revision.</param>
-    /// <param name="record">The version; its value is in the store's memory.</param>
+    /// <param name="record">The version; valid as in <see cref="TreeView.TryGet"/>.</param>
     /// <inheritdoc cref="TryGet" path="/returns"/>
     public bool TryGetLatest(ReadOnlySpan<byte> stored, long revision, out KeyRecord record)
     {
-        var rest = stored;
+        var rest = Latest.Whole(stored);
         var pointers = SkipPointers.Read(ref rest);
         record = KeyRecord.Read(rest);
         return record.ModRevision <= revision || TryGetBefore(record.ModifiedAt, pointers, revision, out record);
@@ -81,7 +81,7 @@ internal readonly struct KeyspaceView
     /// <summary>Finds a deleted key's version at a revision.</summary>
     /// <param name="stored">Its entry in the tree of deleted keys.</param>
     /// <param name="revision">The revision.</param>
-    /// <param name="record">The version; its value is in the store's memory.</param>
+    /// <param name="record">The version; valid as in <see cref="TreeView.TryGet"/>.</param>
     /// <inheritdoc cref="TryGet" path="/returns"/>
     public bool TryGetDeleted(ReadOnlySpan<byte> stored, long revision, out KeyRecord record)
     {

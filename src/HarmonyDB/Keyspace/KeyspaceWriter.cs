@@ -12,7 +12,7 @@ namespace HarmonyDB.Keyspace;
 /// </summary>
 internal sealed class KeyspaceWriter
 {
-    private readonly TreeWriter _latest;
+    private readonly PackingWriter _latest;
     private readonly TreeWriter _system;
     private readonly LeaseWriter _leases;
     private readonly SessionWriter _sessions;
@@ -20,13 +20,14 @@ internal sealed class KeyspaceWriter
     private StateHash _stateHash;
     private uint _changes;
 
-    public KeyspaceWriter(WriteTransaction transaction, KeyspaceState state)
+    public KeyspaceWriter(WriteTransaction transaction, KeyspaceState state, int pageBytes)
     {
-        _latest = transaction.OpenTree(KeyspaceLayout.LatestTree);
+        Packing = new PackingRule(pageBytes);
+        _latest = new PackingWriter(transaction, KeyspaceLayout.LatestTree, Packing);
         _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
         _leases = new LeaseWriter(transaction);
         _sessions = new SessionWriter(transaction);
-        _history = new HistoryWriter(transaction, _latest, state, Reads);
+        _history = new HistoryWriter(transaction, _latest, state, Reads, Packing);
         _stateHash = state.Hash;
         Revision = state.Revision;
         ClusterVersion = state.ClusterVersion;
@@ -63,7 +64,18 @@ internal sealed class KeyspaceWriter
     };
 
     /// <inheritdoc cref="KeyspaceState.ClusterVersion"/>
-    public int ClusterVersion { get; private set; }
+    public int ClusterVersion
+    {
+        get;
+        private set
+        {
+            field = value;
+            Packing.IsEnabled = value >= Messages.ClusterVersion.V5;
+        }
+    }
+
+    /// <summary>Which values are split.</summary>
+    public PackingRule Packing { get; }
 
     /// <summary>The sessions and their cached results.</summary>
     public SessionWriter Sessions => _sessions;
@@ -97,7 +109,7 @@ internal sealed class KeyspaceWriter
     /// <summary>Why a put is rejected.</summary>
     public CommandRefusal Refusal(PutCommand put)
     {
-        var lacksKey = (put.IgnoreValue || put.IgnoreLease) && !_latest.TryGet(put.Key.Span, out _);
+        var lacksKey = (put.IgnoreValue || put.IgnoreLease) && !_latest.Tree.TryGet(put.Key.Span, out _);
 
         // etcd checks the lease first. Release 0.1.0 checks the key first, and sessions keep results in the state.
         return !HasLease(put.Lease) && !(lacksKey && ClusterVersion == Messages.ClusterVersion.V1)
@@ -113,7 +125,7 @@ internal sealed class KeyspaceWriter
     {
         var value = put.Value.Span;
         var lease = put.Lease;
-        if ((put.IgnoreValue || put.IgnoreLease) && _latest.TryGet(put.Key.Span, out var stored))
+        if ((put.IgnoreValue || put.IgnoreLease) && _latest.View.TryGet(put.Key.Span, out var stored))
         {
             var before = KeyRecord.ReadLatest(stored);
             value = put.IgnoreValue ? before.Value.ToArray() : value;
@@ -156,7 +168,7 @@ internal sealed class KeyspaceWriter
     public bool ImportDelete(HistoryKey at, ReadOnlySpan<byte> key)
     {
         Revision = at.Revision;
-        if (_latest.TryGet(key, out var stored))
+        if (_latest.Tree.TryGet(key, out var stored))
         {
             Delete(at, key, stored, previous: null);
             return true;
@@ -176,9 +188,11 @@ internal sealed class KeyspaceWriter
     {
         var (createRevision, version, leaseBefore) = (at.Revision, 1L, 0L);
         Predecessor predecessor;
-        var isReplaced = _latest.TryGetForPut(key, out var stored);
+        using var scope = new JoinScope();
+        var isReplaced = _latest.Tree.TryGetForPut(key, out var stored);
         if (isReplaced)
         {
+            stored = _latest.Take(stored);
             var rest = stored;
             var pointers = SkipPointers.Read(ref rest);
             var before = KeyRecord.Read(rest);
@@ -332,7 +346,7 @@ internal sealed class KeyspaceWriter
 
     private long DeleteKey(ReadOnlySpan<byte> key, RepeatedField<StoredKeyValue>? previous)
     {
-        if (!_latest.TryGet(key, out var stored))
+        if (!_latest.Tree.TryGet(key, out var stored))
         {
             return 0;
         }
@@ -344,7 +358,7 @@ internal sealed class KeyspaceWriter
     private long DeleteKeys(RangeBounds range, RepeatedField<StoredKeyValue>? previous)
     {
         var deleted = 0L;
-        using var cursor = _latest.OpenCursor();
+        using var cursor = _latest.Tree.OpenCursor();
         for (var found = cursor.SeekCeiling(range.Start); found && range.IsBeforeEnd(cursor.Key); found = cursor.Next())
         {
             // The cursor continues after its key is deleted, so the keys need not be collected first.
@@ -358,6 +372,8 @@ internal sealed class KeyspaceWriter
     private void Delete(
         HistoryKey at, ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, RepeatedField<StoredKeyValue>? previous)
     {
+        using var scope = new JoinScope();
+        stored = _latest.Take(stored);
         var rest = stored;
         var pointers = SkipPointers.Read(ref rest);
         var before = KeyRecord.Read(rest);
@@ -367,7 +383,7 @@ internal sealed class KeyspaceWriter
         _stateHash.Remove(key, rest);
         _history.AppendDelete(at, key, new Predecessor(before.ModifiedAt, isDelete: false, pointers), stored);
         _leases.Move(key, lease, after: 0);
-        if (!_latest.Delete(key))
+        if (!_latest.Tree.Delete(key))
         {
             throw new KeyspaceCorruptException("A key that was just read is not there to be deleted.");
         }

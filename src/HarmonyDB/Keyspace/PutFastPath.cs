@@ -113,25 +113,19 @@ internal static class PutFastPath
         return 0;
     }
 
-    // The length must be a minimal varint of one or two bytes. Empty fields are never encoded, so they are not accepted
-    // either.
+    // Empty fields are never encoded, so they are not accepted.
     private static bool TryTakeField(scoped ref ReadOnlySpan<byte> rest, byte tag, out ReadOnlySpan<byte> field)
     {
         field = default;
-        if (rest.Length < 3 || rest[0] != tag || (rest[1] >= 0x80 && rest[2] is 0 or >= 0x80))
+        var content = rest;
+        var length = TakeNumber(ref content, tag);
+        if (length == 0 || length > (ulong)content.Length)
         {
             return false;
         }
 
-        var head = rest[1] < 0x80 ? 2 : 3;
-        var length = head == 2 ? rest[1] : (rest[1] & 0x7F) | (rest[2] << 7);
-        if (length == 0 || length > rest.Length - head)
-        {
-            return false;
-        }
-
-        field = rest.Slice(head, length);
-        rest = rest[(head + length)..];
+        field = content[..(int)length];
+        rest = content[field.Length..];
         return true;
     }
 }

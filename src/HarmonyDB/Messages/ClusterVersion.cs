@@ -18,8 +18,11 @@ internal static class ClusterVersion
     /// <summary>Release 0.4.0: the archive's marks.</summary>
     public const int V4 = 4;
 
+    /// <summary>Release 0.6.0: values that are stored in fragments.</summary>
+    public const int V5 = 5;
+
     /// <summary>The newest version that this build supports.</summary>
-    public const int Newest = V4;
+    public const int Newest = V5;
 
     /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
     public const int MaxV1KeyBytes = 1 << 10;

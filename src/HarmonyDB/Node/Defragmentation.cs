@@ -17,6 +17,9 @@ internal sealed class Defragmentation(LocalNode node)
     // settle, perhaps again after its space map moved, and readers may pin the end of the file.
     private const int IdleStepsMax = 16;
 
+    // Repacking reuses the pages that it frees. It needs more than this only while a reader pins them.
+    private const long MaxRepackGrowthBytes = 64 << 20;
+
     private const string Incomplete = "The defragmentation is incomplete, and deleted data may remain: ";
     private const string BlockedMessage =
         $"{Incomplete}a reader such as a backup was open, or the disk is full. Run it again later.";
@@ -69,14 +72,28 @@ internal sealed class Defragmentation(LocalNode node)
     {
         string? warning = await CatchUpAsync(token).ConfigureAwait(false);
         bool isLogReleased = await parts.Log.Ask<bool>(new ReleaseLog(), StepTimeout, token).ConfigureAwait(false);
+        bool isRepacked = await RepackAsync(parts, token).ConfigureAwait(false);
         CompactionProgress total = await StepAsync(parts, releasesLog: true, token).ConfigureAwait(false);
-        warning = total.IsFinished && isLogReleased ? warning : BlockedMessage;
+        warning = total.IsFinished && isLogReleased && isRepacked ? warning : BlockedMessage;
         if (warning is not null)
         {
             node.Log.DiskSpace(LogLevel.Warning, warning);
         }
 
         return new(header(node.Files.Keyspace.Revision), total.MovedPages, total.FileBytes) { Warning = warning };
+    }
+
+    private static async Task<bool> RepackAsync(PartRefs parts, CancellationToken token)
+    {
+        RepackPosition? next = default(RepackPosition);
+        for (long grown = 0; next is { IsEnd: false } from && grown < MaxRepackGrowthBytes;)
+        {
+            StoreRepacked step =
+                await parts.Storage.Ask<StoreRepacked>(new RepackStore(from), StepTimeout, token).ConfigureAwait(false);
+            (next, grown) = (step.Next, grown + step.GrownBytes);
+        }
+
+        return next is { IsEnd: true };
     }
 
     private static async Task<CompactionProgress> StepAsync(PartRefs parts, bool releasesLog, CancellationToken token)

@@ -188,6 +188,7 @@ internal sealed class WatchHub
 
     private long GatherEvent(ref EventCursor cursor, bool isTooLarge)
     {
+        using var scope = new JoinScope();
         var current = cursor.Current;
         _index.Find(current.Key, _found);
         WatchEvent? plain = null;

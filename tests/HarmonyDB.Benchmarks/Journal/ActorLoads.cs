@@ -14,6 +14,7 @@ internal sealed class ActorLoads(ActorSystem system)
     private const int StartedAtOnce = 200;
 
     private IActorRef[] _residents = [];
+    private string _shape = "200";
 
     /// <summary>Runs the load that a line names, and returns its figures.</summary>
     public async Task<double[]> RunAsync(string line) => line.Split(' ') switch
@@ -23,6 +24,7 @@ internal sealed class ActorLoads(ActorSystem system)
         ["json-rate", var actors, var ms] => [await RateAsync((int)Number(actors), Number(ms), null, isJson: true)],
         ["random", var actors, var inFlight, var ms] =>
             [await RandomRateAsync((int)Number(actors), (int)Number(inFlight), Number(ms))],
+        ["shape", var shape] => [EventShape.Of(_shape = shape).MeanBytes],
         ["compiling"] => [JitInfo.GetCompilationTime().TotalSeconds],
         ["recover", var events] => [await RecoveryRateAsync(Number(events))],
         ["fill", var actors, var each, var atOnce, var tag] =>
@@ -39,7 +41,7 @@ internal sealed class ActorLoads(ActorSystem system)
         actor.Ask<long>(message, TimeSpan.FromMinutes(30));
 
     // With an expression, Akka.NET would compile the arguments again for each actor.
-    private static Props Writer(string id, string? tag) => Props.Create<EventWriter>(id, tag);
+    private Props Writer(string id, string? tag) => Props.Create<EventWriter>(id, tag, EventShape.Of(_shape));
 
     private static void Stop(IActorRef[] actors) => Array.ForEach(actors, actor => actor.Tell(PoisonPill.Instance));
 
@@ -103,7 +105,7 @@ internal sealed class ActorLoads(ActorSystem system)
     private async Task<double> RecoveryRateAsync(long events)
     {
         long started = Stopwatch.GetTimestamp();
-        IActorRef actor = system.ActorOf(Writer("recovery", null));
+        IActorRef actor = system.ActorOf(Writer($"recovery-{_shape}", null));
         long recovered = await AskAsync(actor, new EventWriter.GetRecovered());
         double rate = recovered / Stopwatch.GetElapsedTime(started).TotalSeconds;
         await AskAsync(actor, new EventWriter.Write(events - recovered, AtOnce: 100));

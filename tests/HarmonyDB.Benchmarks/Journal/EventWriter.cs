@@ -1,23 +1,18 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 
 namespace HarmonyDB.Benchmarks.Journal;
 
-/// <summary>
-/// A persistent actor that writes events of 200 bytes: JSON, or the time of its Persist and random bytes.
-/// </summary>
-internal sealed class EventWriter(string id, string? tag) : UntypedPersistentActor
+/// <summary>A persistent actor that writes events of a shape, or JSON of 200 bytes.</summary>
+internal sealed class EventWriter(string id, string? tag, EventShape shape) : UntypedPersistentActor
 {
-    private const int EventBytes = 200;
-
-    private readonly Random _random = new(1);
+    private long _next = Random.Shared.Next();
     private long _recovered;
 
     public override string PersistenceId => id;
 
-    protected override void OnRecover(object message) => _recovered += message is byte[] { Length: EventBytes } ? 1 : 0;
+    protected override void OnRecover(object message) => _recovered += message is byte[] ? 1 : 0;
 
     protected override void OnCommand(object message)
     {
@@ -62,9 +57,7 @@ internal sealed class EventWriter(string id, string? tag) : UntypedPersistentAct
             return OrderEvents.Data(Random.Shared.Next(1_000_000), (int)LastSequenceNr);
         }
 
-        byte[] data = new byte[EventBytes];
-        _random.NextBytes(data);
-        BitConverter.TryWriteBytes(data, Stopwatch.GetTimestamp());
+        byte[] data = shape.Next(_next++);
         return tag is null ? data : new Tagged(data, [tag]);
     }
 

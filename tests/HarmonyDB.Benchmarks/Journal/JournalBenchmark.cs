@@ -39,12 +39,7 @@ internal sealed class JournalBenchmark(
     public async Task<int> RunAsync(bool check)
     {
         ClusterFigure.CheckSelection(only, All);
-        bool hasPeer = arguments.Text("--peer", "postgres") switch
-        {
-            "postgres" => Wants("journal-replicated", "journal-recovery", "journal-1n"),
-            "none" => false,
-            var other => throw new FormatException($"'--peer {other}': postgres or none."),
-        };
+        bool hasPeer = SqlJournal.IsWanted(arguments) && Wants("journal-replicated", "journal-recovery", "journal-1n");
         await using (SqlJournal? lone = hasPeer && Wants("journal-1n") ? new(_directory, network, standbys: 0) : null)
         {
             await MeasureThreeNodesAsync(hasPeer, lone);

@@ -45,6 +45,7 @@ internal static class JournalNode
             double[] figures = line.Split(' ', 2) switch
             {
                 ["linearizable", var command] => await linearizable.RunAsync(command),
+                ["used-bytes"] => [HarmonyDb.Get(system).LocalNode.Files.MeasureSpace().UsedBytes],
                 ["local", var command] => await local.RunAsync(command),
                 ["cache", var rest] when rest.Split(' ', 2) is [var kind, var command] =>
                     await caches.GetOrAdd(kind, CacheReads.Of, HarmonyDb.Connect(system)).RunAsync(command),

@@ -26,6 +26,21 @@ internal sealed class SqlJournal : IAsyncDisposable
     /// <summary>With tags in a column of the event's row, which is cheaper to write than their own table.</summary>
     public LoadHost[] CsvHosts => field ??= [Start("Csv")];
 
+    /// <summary>Reads the option <c>--peer</c>.</summary>
+    public static bool IsWanted(Arguments arguments) => arguments.Text("--peer", "postgres") switch
+    {
+        "postgres" => true,
+        "none" => false,
+        var other => throw new FormatException($"'--peer {other}': postgres or none."),
+    };
+
+    /// <summary>The bytes of the database's tables and indexes.</summary>
+    public long StoredBytes()
+    {
+        using var database = Npgsql.NpgsqlDataSource.Create(_server.ConnectionString);
+        return (long)database.CreateCommand("select pg_database_size(current_database())").ExecuteScalar()!;
+    }
+
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_systems.Select(system => system.Terminate()));

@@ -9,13 +9,17 @@ using Xunit;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>Cuts the power after every disk operation while the streams' index is deferred, merged and swept.</summary>
+/// <summary>
+/// Cuts the power after every disk operation while the streams' index is deferred, merged and swept, and while events
+/// are split and repacked.
+/// </summary>
 public sealed class StreamCrashTests
 {
     private const string StorePath = $"{CrashImage.StoreFolder}/store.hdb";
     private const int Entries = 240;
     private const int EntriesPerCheckpoint = 17;
     private const int Streams = 7;
+    private const int UpgradeIndex = 100;
 
     [Fact]
     public void PowerCutAfterAnyOperation_ReplaysToTheSameHash_AndLosesNoEvent()
@@ -58,6 +62,10 @@ public sealed class StreamCrashTests
             if (checkpoints && index % EntriesPerCheckpoint == 0)
             {
                 store.Checkpoint();
+                for (RepackPosition at = default; !at.IsEnd;)
+                {
+                    at = Repacker.Step(store, at);
+                }
             }
         }
 
@@ -79,11 +87,11 @@ public sealed class StreamCrashTests
     private static void Apply(KeyspaceStateMachine keyspace, ulong index)
     {
         using ApplyBatch batch = keyspace.BeginApply();
-        if (index == 1)
+        if (index is 1 or UpgradeIndex)
         {
             NodeIdentity self = new("n1", "127.0.0.1:4053", [], Guid.Empty, 0, 0)
             {
-                SupportedVersion = ClusterVersion.V3,
+                SupportedVersion = index == 1 ? ClusterVersion.V3 : ClusterVersion.V5,
             };
             batch.ApplyConfiguration(index, ClusterConfiguration.Initial(7, [self]).ToPayload());
         }
@@ -105,8 +113,8 @@ public sealed class StreamCrashTests
         else
         {
             command.Append = new SequenceRange { First = number, Last = number };
-            command.Data = ByteString.CopyFrom(
-                StreamEncoding.Encode([new StreamEvent(number, new byte[100])], command.Append).Span);
+            var next = new StreamEvent(number, new byte[number % 16 == 0 ? 1_500 : 100]);
+            command.Data = ByteString.CopyFrom(StreamEncoding.Encode([next], command.Append).Span);
         }
 
         return new Command { Stream = command };

@@ -65,6 +65,8 @@ public sealed class ErasureTests : IAsyncLifetime
             [.. Enumerable.Range(1, 100).Select(i => new StreamEvent(i, Bytes(Repeat(4 * i))) { Tags = [name] })]));
         await streams.SaveSnapshotAsync(name, new StreamSnapshot(100, 0, Bytes(Repeat(150_000))));
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => _cluster["n3"].PutAsync($"{name}/{i}", Repeat(20))));
+        await _cluster["n3"].PutAsync($"{name}/0", Repeat(150));
+        await streams.SaveSnapshotAsync(name, new StreamSnapshot(99, 0, Bytes(Repeat(150))));
 
         string Repeat(int count) => string.Concat(Enumerable.Repeat(name, count));
     }

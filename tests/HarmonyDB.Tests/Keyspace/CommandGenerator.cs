@@ -8,7 +8,7 @@ namespace HarmonyDB.Tests.Keyspace;
 /// <summary>
 /// Seeded commands and reads over few enough keys that they meet, with the bytes and ends that are easily got wrong.
 /// </summary>
-internal sealed class CommandGenerator(int seed)
+internal sealed class CommandGenerator(int seed, int usualValueBytes = 60)
 {
     private static readonly byte[] KeyBytes = [0x00, 0x01, 0x61, 0x62, 0x7f, 0x80, 0xfe, 0xff];
 
@@ -192,7 +192,7 @@ internal sealed class CommandGenerator(int seed)
 
     private ByteString Value()
     {
-        var value = new byte[_random.Next(20) switch { 0 => 0, 1 => 5000, _ => _random.Next(60) }];
+        var value = new byte[_random.Next(20) switch { 0 => 0, 1 => 5000, _ => _random.Next(usualValueBytes) }];
         _random.NextBytes(value);
         return ByteString.CopyFrom(value);
     }

@@ -29,7 +29,8 @@ internal static class HistoryAssert
             for (var found = latest.SeekCeiling([]); found; found = latest.Next())
             {
                 Assert.False(view.Deleted.TryGet(latest.Key, out _), $"seed {seed}: a key is there and deleted");
-                reached += Reached(seed, view, KeyRecord.ReadLatest(latest.Value).ModifiedAt, latest.Key);
+                var record = KeyRecord.ReadLatest(view.Latest.Whole(latest.Value));
+                reached += Reached(seed, view, record.ModifiedAt, latest.Key);
             }
         }
 

@@ -14,9 +14,11 @@ internal sealed class KeyspaceFixture : IDisposable
     private const string Path = "/data/store.hdb";
 
     private readonly SimulatedDisk _disk;
+    private readonly int _pageBytes;
 
-    public KeyspaceFixture(int seed = 1)
+    public KeyspaceFixture(int seed = 1, int pageBytes = StoreLimits.PageBytesMinimum)
     {
+        _pageBytes = pageBytes;
         _disk = new SimulatedDisk((ulong)seed);
         _disk.CreateDirectory("/data");
         (Store, StateMachine) = Open();
@@ -47,14 +49,14 @@ internal sealed class KeyspaceFixture : IDisposable
         },
     });
 
-    /// <summary>Applies a configuration at the newest cluster version; a new keyspace is at version 1.</summary>
-    public void RaiseClusterVersion()
+    /// <summary>Applies a configuration with a cluster version; a new keyspace is at version 1.</summary>
+    public void RaiseClusterVersion(int version = ClusterVersion.Newest)
     {
-        var self = new NodeIdentity("n1", "127.0.0.1:4053", [], Guid.AllBitsSet, 0, 0);
+        var self = new NodeIdentity("n1", "127.0.0.1:4053", [], Guid.AllBitsSet, 0, 0) { SupportedVersion = version };
         using var batch = StateMachine.BeginApply();
         batch.ApplyConfiguration(
             StateMachine.AppliedIndex + 1,
-            ClusterConfiguration.Initial(1, [self]).WithVersion(ClusterVersion.Newest).ToPayload());
+            ClusterConfiguration.Initial(1, [self]).WithVersion(version).ToPayload());
         batch.Commit();
     }
 
@@ -88,6 +90,52 @@ internal sealed class KeyspaceFixture : IDisposable
 
     public RangeResult Everything() => Range(new RangeRequest(new byte[] { 0 }, new byte[] { 0 }));
 
+    /// <summary>Splits old values, as a defragmentation does, and returns the number of steps.</summary>
+    public int Repack()
+    {
+        int steps = 0;
+        for (RepackPosition at = default; !at.IsEnd; steps++)
+        {
+            at = Repacker.Step(Store, at);
+        }
+
+        return steps;
+    }
+
+    /// <summary>Asserts that the fragments are exactly those of the stubs, and returns the number of stubs.</summary>
+    public int CheckFragments()
+    {
+        int stubs = 0;
+        using ReadTransaction read = Store.BeginRead();
+        foreach (PackedTree packed in PackedTree.All)
+        {
+            long unownedBytes = 0;
+            if (read.TryOpenTree(packed.FragmentsName, out TreeReader fragments))
+            {
+                foreach (KeyRange.Entry fragment in fragments.Range([], []))
+                {
+                    unownedBytes += fragment.Value.Length;
+                }
+            }
+
+            if (read.TryOpenTree(packed.Name, out TreeReader tree))
+            {
+                foreach (KeyRange.Entry entry in tree.Range([], []))
+                {
+                    if (ValueStub.IsStub(entry.Value))
+                    {
+                        unownedBytes -= new TreeView(read, packed.Name).Whole(entry.Value).Length;
+                        stubs++;
+                    }
+                }
+            }
+
+            Assert.Equal(0, unownedBytes);
+        }
+
+        return stubs;
+    }
+
     /// <summary>A graceful stop: what was deferred is made durable first.</summary>
     public void Reopen()
     {
@@ -107,7 +155,8 @@ internal sealed class KeyspaceFixture : IDisposable
 
     private (Store Store, KeyspaceStateMachine StateMachine) Open()
     {
-        var store = Store.Open(Path, new StoreOptions { Disk = _disk, MaxKeyBytes = StoreLimits.MaxKeyBytes });
+        var store = Store.Open(
+            Path, new StoreOptions { Disk = _disk, PageSizeBytes = _pageBytes, MaxKeyBytes = StoreLimits.MaxKeyBytes });
         return (store, new KeyspaceStateMachine(store));
     }
 }

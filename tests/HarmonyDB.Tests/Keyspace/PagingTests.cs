@@ -103,8 +103,8 @@ public sealed class PagingTests : IDisposable
         PutKeys(10);
         using var write = _keyspace.Store.BeginWrite();
         var view = new KeyspaceView(
-            write.OpenTree(KeyspaceLayout.LatestTree),
-            write.OpenTree(KeyspaceLayout.HistoryTree),
+            new PackingWriter(write, KeyspaceLayout.LatestTree, new PackingRule(4096)),
+            new PackingWriter(write, KeyspaceLayout.HistoryTree, new PackingRule(4096)),
             write.OpenTree(KeyspaceLayout.DeletedTree),
             _keyspace.StateMachine.State);
         using var share = new AnswerBudget(1 << 20).Begin();

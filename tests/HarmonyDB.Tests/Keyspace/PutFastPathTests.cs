@@ -18,7 +18,6 @@ public sealed class PutFastPathTests : IDisposable
         ["no key"] = Put(p => p.Key = ByteString.Empty),
         ["no value"] = Put(p => p.Value = ByteString.Empty),
         ["a key that is too long"] = Put(p => p.Key = ByteString.CopyFrom(new byte[ClusterVersion.MaxV1KeyBytes + 1])),
-        ["a value beyond two bytes of length"] = Put(p => p.Value = ByteString.CopyFrom(new byte[1 << 14])),
         ["a session without an id"] = OfSession(0, 1, 0),
         ["a request without a sequence"] = OfSession(1, 0, 0),
         ["a request that was answered already"] = OfSession(1, 5, 5),
@@ -69,7 +68,7 @@ public sealed class PutFastPathTests : IDisposable
             var plain = new CommandBatch();
             for (int i = random.Next(1, 20); i > 0; i--)
             {
-                byte[] value = new byte[random.Next(1, 600)];
+                byte[] value = new byte[random.Next(1, entry % 50 == 0 ? 100_000 : 600)];
                 random.NextBytes(value);
                 plain.Commands.Add(Put(p =>
                     (p.Key, p.Value) = (ByteString.CopyFromUtf8($"{random.Next(100)}"), ByteString.CopyFrom(value))));

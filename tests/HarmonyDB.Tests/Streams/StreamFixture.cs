@@ -37,8 +37,8 @@ internal sealed class StreamFixture : IDisposable
     /// <summary>Called after each page is read.</summary>
     public Action<StreamQuery>? AfterPage { get; set; }
 
-    public IEventStreams Journal(string name = "") =>
-        new EventStreams(new(MaxRequestBytes, WriteAsync, ReadAsync), name);
+    public IEventStreams Journal(string name = "", int maxRequestBytes = MaxRequestBytes) =>
+        new EventStreams(new(maxRequestBytes, WriteAsync, ReadAsync), name);
 
     public StreamResult Apply(StreamCommand command)
     {
@@ -73,6 +73,7 @@ internal sealed class StreamFixture : IDisposable
     {
         using ReadTransaction read = Keyspace.Store.BeginRead();
         Assert.Equal(KeyspaceReader.ComputeHash(read, CancellationToken.None).Value, KeyspaceReader.Hash(read).Value);
+        Keyspace.CheckFragments();
     }
 
     public void Dispose() => Keyspace.Dispose();

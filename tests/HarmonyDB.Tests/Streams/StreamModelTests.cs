@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
 using Xunit;
 
@@ -40,7 +41,10 @@ public sealed class StreamModelTests
             {
                 CatchUp();
                 fixture.Keyspace.RaiseClusterVersion();
-                replica.Keyspace.RaiseClusterVersion();
+                fixture.Keyspace.Repack();
+
+                // Version 4 applies the same commands, and splits no value.
+                replica.Keyspace.RaiseClusterVersion(seed % 2 == 0 ? ClusterVersion.V4 : ClusterVersion.Newest);
             }
 
             await journals[random.Next(2)].ChangeAsync();

@@ -1,3 +1,4 @@
+using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Storage.Tree;
@@ -15,6 +16,15 @@ internal sealed record DefragmentStore(int PagesMax, bool IsFirst) : ILocalMessa
 /// <param name="Progress">The progress so far; null if the disk was too full and nothing changed.</param>
 /// <param name="OlderDurable">The applied index of the older of the two checkpoints.</param>
 internal sealed record StoreDefragmented(CompactionProgress? Progress, LogIndex OlderDurable) : ILocalMessage;
+
+/// <summary>To StorageActor: run one step of repacking. The response is a <see cref="StoreRepacked"/>.</summary>
+/// <param name="From">Where the last step has ended.</param>
+internal sealed record RepackStore(RepackPosition From) : ILocalMessage;
+
+/// <summary>From StorageActor: a step of repacking is done and durable.</summary>
+/// <param name="Next">Where to continue; null if the disk was too full and nothing changed.</param>
+/// <param name="GrownBytes">By how much the step has extended the store.</param>
+internal sealed record StoreRepacked(RepackPosition? Next, long GrownBytes) : ILocalMessage;
 
 /// <summary>
 /// To StorageActor: subscribe the sender to changes. It gets a <see cref="RevisionApplied"/> at once, and whenever

@@ -47,13 +47,14 @@ internal struct StateHash
     public void AddTree(
         ReadTransaction transaction, ReadOnlySpan<byte> name, ulong part, CancellationToken cancellationToken = default)
     {
-        if (transaction.TryOpenTree(name, out var tree))
+        if (new TreeView(transaction, name) is { IsEmpty: false } tree)
         {
             using var cursor = tree.OpenCursor();
             for (var found = cursor.SeekCeiling([]); found; found = cursor.Next())
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                Add(cursor.Key, cursor.Value, part);
+                using var scope = new JoinScope();
+                Add(cursor.Key, tree.Whole(cursor.Value), part);
             }
         }
     }

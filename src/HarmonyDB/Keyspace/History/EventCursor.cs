@@ -4,7 +4,7 @@ namespace HarmonyDB.Keyspace;
 
 /// <summary>Iterates over the history's events in order. The events of one revision are consecutive.</summary>
 /// <remarks>
-/// For one thread, inside its snapshot. It copies nothing: its results are valid until the snapshot is disposed.
+/// For one thread, inside its snapshot. Its results are valid until the snapshot or the <see cref="JoinScope"/> ends.
 /// </remarks>
 internal ref struct EventCursor
 {
@@ -33,7 +33,7 @@ internal ref struct EventCursor
 
     /// <summary>The event that the cursor is on.</summary>
     /// <exception cref="KeyspaceCorruptException">It is damaged.</exception>
-    public EventRecord Current => EventRecord.Read(_at, _cursor.Value);
+    public EventRecord Current => EventRecord.Read(_at, _view.Events.Whole(_cursor.Value));
 
     /// <summary>Goes to the next event.</summary>
     /// <returns>Whether there is one.</returns>

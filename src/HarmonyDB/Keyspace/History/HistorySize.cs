@@ -16,7 +16,8 @@ internal static class HistorySize
     /// <summary>The bytes that deleting a range adds until the next compaction. Stops counting above a limit.</summary>
     public static long OfDelete(ReadTransaction transaction, RangeBounds range, long limit)
     {
-        if (range.IsEmpty || !transaction.TryOpenTree(KeyspaceLayout.LatestTree, out TreeReader latest))
+        var latest = new TreeView(transaction, KeyspaceLayout.LatestTree);
+        if (range.IsEmpty || latest.IsEmpty)
         {
             return 0;
         }
@@ -29,7 +30,8 @@ internal static class HistorySize
             found = cursor.Next())
         {
             // A value that a compaction has removed from the history goes back into it.
-            int value = KeyRecord.ReadLatest(cursor.Value).ModifiedAt < swept ? cursor.Value.Length : 0;
+            ReadOnlySpan<byte> stored = latest.Whole(cursor.Value);
+            int value = KeyRecord.ReadLatest(stored).ModifiedAt < swept ? stored.Length : 0;
             bytes += DeleteOverheadBytes + (4L * cursor.Key.Length) + (2L * value);
             if (bytes > limit)
             {

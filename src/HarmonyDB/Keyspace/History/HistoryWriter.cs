@@ -21,24 +21,25 @@ internal sealed class HistoryWriter
     /// </summary>
     private const int SweptBytesMax = 4 << 20;
 
-    private readonly TreeWriter _latest;
-    private readonly TreeWriter _events;
+    private readonly PackingWriter _latest;
+    private readonly PackingWriter _events;
     private readonly TreeWriter _deleted;
     private readonly ReadBudget _reads;
 
     /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
-    public HistoryWriter(WriteTransaction transaction, TreeWriter latest, KeyspaceState state, ReadBudget reads)
+    public HistoryWriter(
+        WriteTransaction transaction, PackingWriter latest, KeyspaceState state, ReadBudget reads, PackingRule packing)
     {
         _latest = latest;
         _reads = reads;
-        _events = transaction.OpenTree(KeyspaceLayout.HistoryTree);
+        _events = new PackingWriter(transaction, KeyspaceLayout.HistoryTree, packing);
         _deleted = transaction.OpenTree(KeyspaceLayout.DeletedTree);
         CompactedRevision = state.CompactedRevision;
         Swept = state.Swept;
     }
 
     /// <summary>The events.</summary>
-    public TreeWriter Events => _events;
+    public PackingWriter Events => _events;
 
     /// <summary>The deleted keys.</summary>
     public TreeWriter Deleted => _deleted;
@@ -139,7 +140,7 @@ internal sealed class HistoryWriter
         Span<byte> from = stackalloc byte[HistoryKey.Bytes];
         Swept.Write(from);
         long bytes = 0;
-        using var cursor = _events.OpenCursor();
+        using var cursor = _events.Tree.OpenCursor();
         for (var found = cursor.SeekCeiling(from); found; found = cursor.Next())
         {
             var at = HistoryKey.Read(cursor.Key);
@@ -154,7 +155,8 @@ internal sealed class HistoryWriter
                 return;
             }
 
-            var value = cursor.Value;
+            using var scope = new JoinScope();
+            var value = _events.View.Whole(cursor.Value);
             var read = value.Length + SweepEvent(EventRecord.Read(at, value));
             bytes += read;
             _reads.Count(read);
@@ -182,7 +184,7 @@ internal sealed class HistoryWriter
         }
 
         ReadOnlySpan<byte> stored = default;
-        if (isDelete || (_latest.TryGet(key, out stored) && KeyRecord.ReadLatest(stored).ModifiedAt == at))
+        if (isDelete || (_latest.View.TryGet(key, out stored) && KeyRecord.ReadLatest(stored).ModifiedAt == at))
         {
             TryRemove(at);
         }

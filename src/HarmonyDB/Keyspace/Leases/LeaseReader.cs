@@ -77,9 +77,9 @@ internal static class LeaseReader
     public static LeaseSize Measure(ReadTransaction transaction, long lease, LeaseSize limit)
     {
         LeaseSize size = default;
-        if (transaction.TryOpenTree(KeyspaceLayout.LeaseKeysTree, out var keys)
-            && transaction.TryOpenTree(KeyspaceLayout.LatestTree, out var latest))
+        if (transaction.TryOpenTree(KeyspaceLayout.LeaseKeysTree, out var keys))
         {
+            var latest = new TreeView(transaction, KeyspaceLayout.LatestTree);
             Span<byte> id = stackalloc byte[KeyspaceLayout.LeaseIdBytes];
             KeyspaceLayout.WriteLeaseId(id, lease);
             using var cursor = keys.OpenCursor();

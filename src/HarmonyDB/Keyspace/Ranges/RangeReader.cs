@@ -37,6 +37,7 @@ internal static class RangeReader
 
         if (request.RangeEnd.IsEmpty && !request.HasFilter() && deferred is null)
         {
+            using var scope = new JoinScope();
             return view.TryGet(request.Key.Span, revision, out var record)
                 ? new RangeResult(header, [Take(request.Key.Span, record, request)], More: false, Count: 1)
                 : new RangeResult(header, [], More: false, Count: 0);
@@ -139,7 +140,8 @@ internal static class RangeReader
         var bytes = 0L;
         more = false;
         using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
-        while (!more && scan.Next())
+        using var scope = new JoinScope();
+        for (; !more && scan.Next(); scope.Clear())
         {
             if (request.Matches(scan.Record))
             {
@@ -182,7 +184,8 @@ internal static class RangeReader
     {
         var (keys, bytes, largest) = (0L, 0L, 0L);
         using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
-        while (keys < maxKeys && scan.Next())
+        using var scope = new JoinScope();
+        for (; keys < maxKeys && scan.Next(); scope.Clear())
         {
             if (request.Matches(scan.Record))
             {

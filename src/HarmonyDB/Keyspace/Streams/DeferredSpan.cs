@@ -33,7 +33,8 @@ internal sealed class DeferredSpan
             found && journal.TryReadNext(cursor.Key, out long position) && position <= through;
             found = cursor.Next())
         {
-            ReadOnlySpan<byte> stored = cursor.Value;
+            using var scope = new JoinScope();
+            ReadOnlySpan<byte> stored = events.Whole(cursor.Value);
             long stream = (long)Varint.Read(ref stored);
             span.Add(stream, new IndexEntry((long)Varint.Read(ref stored), position));
         }

@@ -28,10 +28,11 @@ internal sealed class EventStreamWriter
     private long _sweepUnits;
 
     /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
-    public EventStreamWriter(WriteTransaction transaction, DeferredIndex deferred, ReadBudget reads)
+    public EventStreamWriter(
+        WriteTransaction transaction, DeferredIndex deferred, ReadBudget reads, PackingRule packing)
     {
         _reads = reads;
-        _trees = new StreamTrees(transaction);
+        _trees = new StreamTrees(transaction, packing);
         _index = new StreamIndexWriter(_trees, deferred, reads);
         _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
         _deletions = new DeletionMarks(_system);

@@ -25,8 +25,8 @@ internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index, 
     public StreamRecord Find(ByteString journal, JournalRecord counters, ReadOnlySpan<byte> name)
     {
         StreamRecord stored = StreamRecord.Find(
-            new TreeView(trees[StreamTree.Names]),
-            new TreeView(trees[StreamTree.Streams]),
+            trees[StreamTree.Names],
+            trees[StreamTree.Streams],
             new StreamKey(journal.Span),
             name);
         return Open(journal, counters).View.Of(stored.Number).Advance(stored);
@@ -142,7 +142,7 @@ internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index, 
         foreach (long number in streams[(found < 0 ? ~found : found)..])
         {
             StreamRecord stored = StreamRecord.Find(
-                new TreeView(trees[StreamTree.Streams]), journal, number, out ReadOnlySpan<byte> name);
+                trees[StreamTree.Streams], journal, number, out ReadOnlySpan<byte> name);
             var entries = new DeferredEntries(span.Of(number, long.MaxValue), []);
             long merged = number == deferral.MergedStream ? deferral.MergedSequence : 0;
             int next = entries.CountThrough(Math.Max(merged, stored.DeletedThrough));

@@ -127,6 +127,7 @@ internal sealed class StreamPageReader
         Span<byte> position = stackalloc byte[Varint.BytesMax];
         for (; next < last; next++)
         {
+            using var scope = new JoinScope();
             IndexEntry entry = deferred[next];
             if (!TryExamine(entry.Sequence, position[..Varint.Write(position, (ulong)entry.Position)]))
             {
@@ -150,7 +151,8 @@ internal sealed class StreamPageReader
             found && prefix.TryReadNext(cursor.Key, out long number) && number <= end;
             found = cursor.Next())
         {
-            if (!TryExamine(number, cursor.Value))
+            using var scope = new JoinScope();
+            if (!TryExamine(number, view.Whole(cursor.Value)))
             {
                 return false;
             }
@@ -199,7 +201,7 @@ internal sealed class StreamPageReader
                 return number;
             }
 
-            left -= TryFindEvent(number, cursor.Value, out _, out _) ? 1 : 0;
+            left -= TryFindEvent(number, view.Whole(cursor.Value), out _, out _) ? 1 : 0;
             found = cursor.Previous();
         }
 
@@ -304,7 +306,8 @@ internal sealed class StreamPageReader
                     return;
                 }
 
-                AddSnapshot(sequence, cursor.Value);
+                using var scope = new JoinScope();
+                AddSnapshot(sequence, view.Whole(cursor.Value));
                 _page.Through = sequence - 1;
                 found = cursor.Previous();
             }

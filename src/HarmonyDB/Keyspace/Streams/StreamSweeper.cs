@@ -39,7 +39,7 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks, Read
         {
             (StreamKey journal, JournalRecord counters, long number) = First();
             StreamRecord stream = StreamRecord.Find(
-                new TreeView(trees[StreamTree.Streams]), journal, number, out ReadOnlySpan<byte> name);
+                trees[StreamTree.Streams], journal, number, out ReadOnlySpan<byte> name);
             reads.Count(name.Length);
             bool isGone = stream.Number == 0;
             bool isMarked = isGone || !InternalStreams.Contains(name);
@@ -87,6 +87,7 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks, Read
             && trees.TryFirst(StreamTree.Index, index, 0, out long sequence, out ReadOnlySpan<byte> value)
             && sequence <= through)
         {
+            using var scope = new JoinScope();
             long position = (long)Varint.Read(ref value);
             StreamKey key = journal.With(position);
             if (!trees[StreamTree.Events].TryGet(key.Span, out ReadOnlySpan<byte> stored))

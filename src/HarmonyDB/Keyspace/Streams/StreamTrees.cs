@@ -4,9 +4,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>The trees of the streams in a write transaction. Every change goes through here, into the hash.</summary>
-internal sealed class StreamTrees(WriteTransaction transaction)
+internal sealed class StreamTrees(WriteTransaction transaction, PackingRule packing)
 {
-    private readonly TreeWriter?[] _trees = new TreeWriter?[StreamTree.Garbage - StreamTree.Journals + 1];
+    private readonly PackingWriter?[] _trees = new PackingWriter?[StreamTree.Garbage - StreamTree.Journals + 1];
     private readonly List<(byte[] Name, JournalRecord Record)> _journals = [];
     private StateHash _hash;
 
@@ -14,8 +14,7 @@ internal sealed class StreamTrees(WriteTransaction transaction)
     public ulong HashDifference => _hash.Value;
 
     /// <summary>A tree, to read. It is created when it is first used.</summary>
-    public TreeWriter this[StreamTree tree] =>
-        _trees[tree - StreamTree.Journals] ??= transaction.OpenTree(StreamLayout.NameOf(tree));
+    public TreeView this[StreamTree tree] => WriterOf(tree).View;
 
     /// <summary>A journal's counters, to change until <see cref="WriteJournals"/>; null if it does not exist.</summary>
     /// <param name="name">The journal.</param>
@@ -88,23 +87,25 @@ internal sealed class StreamTrees(WriteTransaction transaction)
         ReadOnlySpan<byte> value = buffer.AsSpan(0, length + rest.Length);
 
         // A position is never used twice.
-        if (tree != StreamTree.Events && this[tree].TryGetForPut(key, out ReadOnlySpan<byte> before))
+        PackingWriter writer = WriterOf(tree);
+        if (tree != StreamTree.Events && writer.Tree.TryGetForPut(key, out ReadOnlySpan<byte> before))
         {
-            _hash.Remove(key, before, (ulong)tree);
+            _hash.Remove(key, writer.Take(before), (ulong)tree);
         }
 
         _hash.Add(key, value, (ulong)tree);
-        this[tree].Put(key, value);
+        writer.Put(key, value);
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
     /// <summary>Deletes a key, if it is there.</summary>
     public void Delete(StreamTree tree, ReadOnlySpan<byte> key)
     {
-        if (this[tree].TryGet(key, out ReadOnlySpan<byte> before))
+        PackingWriter writer = WriterOf(tree);
+        if (writer.Tree.TryGet(key, out ReadOnlySpan<byte> before))
         {
-            _hash.Remove(key, before, (ulong)tree);
-            this[tree].Delete(key);
+            _hash.Remove(key, writer.Take(before), (ulong)tree);
+            writer.Tree.Delete(key);
         }
     }
 
@@ -126,7 +127,10 @@ internal sealed class StreamTrees(WriteTransaction transaction)
             return false;
         }
 
-        value = cursor.Value;
+        value = this[tree].Whole(cursor.Value);
         return true;
     }
+
+    private PackingWriter WriterOf(StreamTree tree) =>
+        _trees[tree - StreamTree.Journals] ??= new PackingWriter(transaction, StreamLayout.NameOf(tree), packing);
 }

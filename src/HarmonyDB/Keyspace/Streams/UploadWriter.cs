@@ -74,7 +74,10 @@ internal sealed class UploadWriter(StreamTrees trees, StreamSweeper sweeper)
         byte[] content = new byte[command.UploadBytes + command.Data.Length];
         StreamKey prefix = journal.With(number);
         int length = 0;
-        foreach (KeyRange.Entry chunk in trees[StreamTree.Chunks].Prefix(prefix.Span))
+        using Cursor chunk = trees[StreamTree.Chunks].OpenCursor();
+        for (bool found = chunk.SeekCeiling(prefix.Span);
+            found && chunk.Key.StartsWith(prefix.Span);
+            found = chunk.Next())
         {
             chunk.Value.CopyTo(content.AsSpan(length));
             length += chunk.Value.Length;

@@ -83,6 +83,7 @@ internal sealed class TxnApplier
     {
         if (compare.RangeEnd.IsEmpty)
         {
+            using var scope = new JoinScope();
             return view.TryGet(compare.Key.Span, view.State.Revision, out var record)
                 ? Holds(compare, record)
                 : HoldsWithoutKey(compare);

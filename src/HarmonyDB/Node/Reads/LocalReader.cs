@@ -91,6 +91,7 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
     {
         NodeIncarnation incarnation = node.Incarnation;
         using ReadTransaction snapshot = node.BeginRead(incarnation);
+        using var scope = new JoinScope();
         TResult result = read(Find(incarnation, snapshot, key), state);
 
         // As in StoreReads.Read: the next node writes to the same file.
@@ -129,6 +130,7 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
             KeyspaceState keyspace = KeyspaceReader.State(snapshot);
             var range = RangeBounds.Of(call.Key.Span, call.RangeEnd.Span);
             using var scan = new KeyScan(new KeyspaceView(snapshot, keyspace), range, keyspace.Revision);
+            using var scope = new JoinScope();
             bool wantsNext = true;
             while (wantsNext && !incarnation.EndOfScans.IsCancellationRequested && scan.Next())
             {
@@ -137,6 +139,7 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
                 isInReader = true;
                 wantsNext = call.Read(entry, call.State);
                 isInReader = false;
+                scope.Clear();
             }
 
             // As in StoreReads.Read: the next node writes to the same file.

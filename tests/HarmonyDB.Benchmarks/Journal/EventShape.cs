@@ -1,0 +1,61 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+
+namespace HarmonyDB.Benchmarks.Journal;
+
+/// <summary>The sizes and bytes of a load's events. Making one costs a copy, whatever its size.</summary>
+internal sealed class EventShape
+{
+    private const int SampleCount = 256;
+
+    private static readonly ConcurrentDictionary<string, EventShape> Shapes = new();
+
+    private readonly byte[][] _samples;
+
+    private EventShape(string name)
+    {
+        var random = new Random(1);
+        _samples = [.. Enumerable.Range(0, SampleCount).Select(i => name switch
+        {
+            "json" => Json(i),
+            "mix" => RandomBytes(random, LogNormal(random)),
+            _ => RandomBytes(random, int.Parse(name, provider: null)),
+        })];
+        MeanBytes = _samples.Average(sample => sample.Length);
+    }
+
+    public double MeanBytes { get; }
+
+    /// <param name="name">
+    /// A number of random bytes; <c>mix</c> for log-normal sizes with a median of 1.5 KB; or <c>json</c> for 4 KB.
+    /// </param>
+    public static EventShape Of(string name) => Shapes.GetOrAdd(name, static name => new EventShape(name));
+
+    /// <summary>An event that begins with the monotonic time.</summary>
+    public byte[] Next(long number)
+    {
+        byte[] data = [.. _samples[number % SampleCount]];
+        BitConverter.TryWriteBytes(data, Stopwatch.GetTimestamp());
+        return data;
+    }
+
+    private static byte[] Json(int stream)
+    {
+        IEnumerable<byte> items =
+            Enumerable.Range(0, 20).SelectMany(i => OrderEvents.Data(stream, i).Append((byte)','));
+        return [.. new byte[sizeof(long)], (byte)'[', .. items.SkipLast(1), (byte)']'];
+    }
+
+    private static int LogNormal(Random random)
+    {
+        double normal = Math.Sqrt(-2 * Math.Log(1 - random.NextDouble())) * Math.Cos(Math.Tau * random.NextDouble());
+        return (int)Math.Clamp(1_500 * Math.Exp(normal), 100, 100_000);
+    }
+
+    private static byte[] RandomBytes(Random random, int count)
+    {
+        byte[] bytes = new byte[count];
+        random.NextBytes(bytes);
+        return bytes;
+    }
+}
