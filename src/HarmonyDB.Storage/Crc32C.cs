@@ -56,6 +56,8 @@ internal static class Crc32C
         return ~BitOperations.Crc32C(~seed, value);
     }
 
+    // Unoptimized, it would slow a busy node until the JIT compiler returns to it.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static uint ComputeLanes(ref byte source, uint first)
     {
         uint second = 0;

@@ -31,7 +31,7 @@ internal sealed record LoggedWrite(string Kind, string Detail = "")
         from entry in chunk.Entries.Index()
         where entry.Item.Kind == (uint)EntryKind.Command
         let index = chunk.FirstIndex + (ulong)entry.Index
-        from write in CommandBatchDecoder.Decode(index, entry.Item.Payload.Span).Commands.Select(Of)
+        from write in CommandBatchDecoder.Decode(index, entry.Item.Payload.Memory).Commands.Select(Of)
         where write is not null
         select write with { Timeline = timeline, Index = index };
 

@@ -122,7 +122,7 @@ internal sealed class EntryApplier
     {
         if (entry.Kind == EntryKind.Command)
         {
-            return batch.TryApply(entry.Index.Value, entry.Payload.Span, out results);
+            return batch.TryApply(entry.Index.Value, entry.Payload, out results);
         }
 
         results = [];

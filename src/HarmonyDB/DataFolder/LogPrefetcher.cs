@@ -58,7 +58,7 @@ internal sealed class LogPrefetcher(NodeFiles files) : IThreadPoolWorkItem
             KeyspaceStateMachine keyspace = files.Keyspace;
             List<Command> commands = [.. entries
                 .Where(entry => entry.Index.Value > keyspace.AppliedIndex)
-                .SelectMany(entry => CommandBatchDecoder.Decode(entry.Index.Value, entry.Payload.Span).Commands)];
+                .SelectMany(entry => CommandBatchDecoder.Decode(entry.Index.Value, entry.Payload).Commands)];
             using ReadTransaction snapshot = files.Store.BeginRead();
             _prefetch.Request(snapshot, keyspace.DeferredIndex, commands);
         }

@@ -81,11 +81,11 @@ internal sealed class ApplyBatch : IDisposable
     /// reader of the store has been able to see.
     /// </summary>
     /// <param name="index">As in <see cref="Apply"/>.</param>
-    /// <param name="commandBatchPayload">As in <see cref="Apply"/>.</param>
+    /// <param name="payload">As in <see cref="Apply"/>.</param>
     /// <param name="results">As <see cref="Apply"/> returns them.</param>
     /// <returns>False if nothing was done: commit the batch, and begin another one with this entry.</returns>
     /// <inheritdoc cref="Apply" path="/exception"/>
-    public bool TryApply(ulong index, ReadOnlySpan<byte> commandBatchPayload, out IReadOnlyList<CommandResult> results)
+    public bool TryApply(ulong index, ReadOnlyMemory<byte> payload, out IReadOnlyList<CommandResult> results)
     {
         results = [];
         if (!TryBegin(index))
@@ -93,13 +93,13 @@ internal sealed class ApplyBatch : IDisposable
             return true;
         }
 
-        if (_commands.TryApplyPuts(index, commandBatchPayload) is { } puts)
+        if (_commands.TryApplyPuts(index, payload.Span) is { } puts)
         {
             results = End(index, puts);
             return true;
         }
 
-        IReadOnlyList<Command> commands = Decode(index, commandBatchPayload);
+        IReadOnlyList<Command> commands = Decode(index, payload);
         if (HasCompaction(commands))
         {
             if (_appliedIndex != _stateMachine.AppliedIndex)
@@ -117,16 +117,16 @@ internal sealed class ApplyBatch : IDisposable
 
     /// <summary>Applies an entry.</summary>
     /// <param name="index">Its index in the log: the next one, or one that was applied before.</param>
-    /// <param name="commandBatchPayload">The entry's data, a <see cref="CommandBatch"/>. Not kept.</param>
+    /// <param name="payload">The entry's data, a <see cref="CommandBatch"/>. Not kept.</param>
     /// <returns>The result of each command, in order; none if the entry was applied before, as in a replay.</returns>
     /// <exception cref="ArgumentOutOfRangeException">An entry before this one is missing.</exception>
     /// <exception cref="KeyspaceCorruptException">
     /// This version cannot read all of the entry, or it has a command that no node would propose.
     /// </exception>
-    public IReadOnlyList<CommandResult> Apply(ulong index, ReadOnlySpan<byte> commandBatchPayload) => !TryBegin(index)
+    public IReadOnlyList<CommandResult> Apply(ulong index, ReadOnlyMemory<byte> payload) => !TryBegin(index)
         ? []
-        : End(index, _commands.TryApplyPuts(index, commandBatchPayload)
-            ?? _commands.Apply(index, Decode(index, commandBatchPayload)));
+        : End(index, _commands.TryApplyPuts(index, payload.Span)
+            ?? _commands.Apply(index, Decode(index, payload)));
 
     /// <summary>Stores an entry's configuration, so that the store names the members at its applied index.</summary>
     /// <param name="index">As in <see cref="Apply"/>.</param>
@@ -240,7 +240,7 @@ internal sealed class ApplyBatch : IDisposable
         return false;
     }
 
-    private RepeatedField<Command> Decode(ulong index, ReadOnlySpan<byte> entry) =>
+    private RepeatedField<Command> Decode(ulong index, ReadOnlyMemory<byte> entry) =>
         CommandBatchDecoder.Decode(index, entry, _writer.ClusterVersion).Commands;
 
     // The batch counts as failed until the entry ends: an entry applied in part must never be committed.

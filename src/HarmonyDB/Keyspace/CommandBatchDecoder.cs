@@ -14,18 +14,18 @@ internal static class CommandBatchDecoder
 
     /// <summary>The commands of an entry.</summary>
     /// <param name="index">Its index in the log, for the exception.</param>
-    /// <param name="payload">Its data. Not kept.</param>
+    /// <param name="payload">Its data, which the commands may refer to.</param>
     /// <param name="clusterVersion">The cluster version that the entry is applied at.</param>
     /// <exception cref="KeyspaceCorruptException">
     /// The entry cannot be read in full by this version, or has a command that no node would propose.
     /// </exception>
     public static CommandBatch Decode(
-        ulong index, ReadOnlySpan<byte> payload, int clusterVersion = ClusterVersion.Newest)
+        ulong index, ReadOnlyMemory<byte> payload, int clusterVersion = ClusterVersion.Newest)
     {
         CommandBatch batch;
         try
         {
-            batch = WireParser.ParseStored(Parser, payload);
+            batch = BulkFields.StreamData.Parse(payload, static bytes => WireParser.ParseStored(Parser, bytes));
         }
         catch (MalformedMessageException e)
         {

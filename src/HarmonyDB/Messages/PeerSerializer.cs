@@ -115,10 +115,12 @@ public sealed class PeerSerializer : SerializerWithStringManifest
 
     private static object Decode(byte[] bytes, string manifest) => manifest switch
     {
-        FrameManifest => RaftMessageCodec.FromWire(WireParser.Parse(PeerFrameMessage.Parser, bytes)),
+        FrameManifest => RaftMessageCodec.FromWire(
+            BulkFields.EntryPayloads.Parse(bytes, static b => WireParser.Parse(PeerFrameMessage.Parser, b))),
         HelloManifest => FromWire(WireParser.Parse(HelloMessage.Parser, bytes)),
         HelloResponseManifest => FromWire(WireParser.Parse(HelloResponseMessage.Parser, bytes)),
-        ForwardedManifest => FromWire(WireParser.Parse(ForwardedBatchMessage.Parser, bytes)),
+        ForwardedManifest => FromWire(
+            BulkFields.ForwardedPayload.Parse(bytes, static b => WireParser.Parse(ForwardedBatchMessage.Parser, b))),
         ForwardedResponseManifest => FromWire(WireParser.Parse(ForwardedBatchAnswerMessage.Parser, bytes)),
         SnapshotChunkManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotChunkMessage.Parser, bytes)),
         SnapshotAckManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotAnswerMessage.Parser, bytes)),

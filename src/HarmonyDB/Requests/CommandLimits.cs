@@ -20,12 +20,12 @@ internal static class CommandLimits
     /// member can get past an entry that it cannot apply.
     /// </summary>
     public static string? BatchProblem(
-        ReadOnlySpan<byte> payload, LimitSettings limits, int clusterVersion = ClusterVersion.Newest)
+        ReadOnlyMemory<byte> payload, LimitSettings limits, int clusterVersion = ClusterVersion.Newest)
     {
         CommandBatch batch;
         try
         {
-            batch = WireParser.Parse(Parser, payload);
+            batch = BulkFields.StreamData.Parse(payload, static bytes => WireParser.Parse(Parser, bytes));
         }
         catch (MalformedMessageException e)
         {

@@ -183,7 +183,7 @@ internal sealed class RequestBroker
         {
             Reject(sender, batch.BatchId, BatchOutcome.NotTaken);
         }
-        else if (CommandLimits.BatchProblem(batch.Payload.Span, _limits, Node.ClusterVersion) is { } problem)
+        else if (CommandLimits.BatchProblem(batch.Payload, _limits, Node.ClusterVersion) is { } problem)
         {
             // It would go into the log of every member, so it is validated as strictly as what a client sends.
             _observer?.Rejected(sender, problem);

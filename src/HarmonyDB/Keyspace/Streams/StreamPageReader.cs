@@ -12,6 +12,8 @@ internal sealed class StreamPageReader
 {
     // Below the size of the large object heap, unless one event is larger.
     private const int MaxPageBytes = 60 << 10;
+    private const int GrownPageBytes = 8 << 10;
+    private const int MaxHeaderBytes = (2 * Varint.BytesMax) + StreamLayout.MaxNameBytes;
     private const int MaxExaminedKeys = 4096;
     private const int MaxPrefetchedEvents = 256;
 
@@ -230,6 +232,12 @@ internal sealed class StreamPageReader
             if (_namedStream != _stream.Number)
             {
                 _namedStream = StreamRecord.Find(_streams, _journal, _stream.Number, out name).Number;
+            }
+
+            // Doubling would copy a page of large events several times.
+            if (_data.WrittenCount > GrownPageBytes && _data.FreeCapacity < encoded.Length)
+            {
+                _ = _data.GetSpan(Math.Max(0, MaxPageBytes - _data.WrittenCount) + encoded.Length + MaxHeaderBytes);
             }
 
             EventCodec.Write(_data, position);
