@@ -70,8 +70,8 @@ public sealed class PackingTests
     public async Task EventsAndSnapshots_TakeLittleMoreThanTheirBytes(int bytes)
     {
         const int Count = 200;
-        using var fixture = new StreamFixture(ClusterVersion.V5);
-        IEventStreams journal = fixture.Journal(maxRequestBytes: 1 << 20);
+        using var fixture = new StreamFixture(ClusterVersion.V5) { RequestLimit = 1 << 20 };
+        IEventStreams journal = fixture.Journal();
         for (int i = 1; i <= Count; i++)
         {
             await journal.AppendAsync(new("a", [new StreamEvent(i, new byte[bytes])]));

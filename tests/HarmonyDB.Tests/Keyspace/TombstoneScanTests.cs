@@ -72,8 +72,8 @@ public sealed class TombstoneScanTests : IDisposable
             Assert.Equal(expected, Show(_keyspace.Range(past)));
             using var write = _keyspace.Store.BeginWrite();
             var view = new KeyspaceView(
-                write.OpenTree(KeyspaceLayout.LatestTree),
-                write.OpenTree(KeyspaceLayout.HistoryTree),
+                new PackingWriter(write, KeyspaceLayout.LatestTree, new PackingRule(4096)),
+                new PackingWriter(write, KeyspaceLayout.HistoryTree, new PackingRule(4096)),
                 write.OpenTree(KeyspaceLayout.DeletedTree),
                 _keyspace.StateMachine.State);
             Assert.Equal(expected, Show(RangeReader.Range(view, past, default)));

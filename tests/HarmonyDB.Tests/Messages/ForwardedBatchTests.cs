@@ -23,12 +23,14 @@ public sealed class ForwardedBatchTests
 
     [Fact]
     public void BatchProblem_FieldThatThisVersionDoesNotKnow_IsOne() => Assert.Contains(
-        "understands", CommandLimits.BatchProblem([.. Samples()[0], 0xF8, 0x3F, 1], Limits), StringComparison.Ordinal);
+        "understands",
+        CommandLimits.BatchProblem((byte[])[.. Samples()[0], 0xF8, 0x3F, 1], Limits),
+        StringComparison.Ordinal);
 
     [Fact]
     public void BatchProblem_NoCommandsOrNoOperation_IsOne()
     {
-        Assert.NotNull(CommandLimits.BatchProblem([], Limits));
+        Assert.NotNull(CommandLimits.BatchProblem((byte[])[], Limits));
         Assert.NotNull(
             CommandLimits.BatchProblem(new CommandBatch { Commands = { new Command() } }.ToByteArray(), Limits));
     }

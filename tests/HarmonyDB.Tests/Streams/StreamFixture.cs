@@ -28,6 +28,8 @@ internal sealed class StreamFixture : IDisposable
 
     public KeyspaceFixture Keyspace { get; } = new();
 
+    public int RequestLimit { get; init; } = MaxRequestBytes;
+
     /// <summary>The entries so far.</summary>
     public List<CommandBatch> Log { get; } = [];
 
@@ -37,8 +39,8 @@ internal sealed class StreamFixture : IDisposable
     /// <summary>Called after each page is read.</summary>
     public Action<StreamQuery>? AfterPage { get; set; }
 
-    public IEventStreams Journal(string name = "", int maxRequestBytes = MaxRequestBytes) =>
-        new EventStreams(new(maxRequestBytes, WriteAsync, ReadAsync), name);
+    public IEventStreams Journal(string name = "") =>
+        new EventStreams(new(RequestLimit, WriteAsync, ReadAsync), name);
 
     public StreamResult Apply(StreamCommand command)
     {
@@ -83,7 +85,7 @@ internal sealed class StreamFixture : IDisposable
         lock (_gate)
         {
             BeforeWrite?.Invoke(command);
-            Assert.InRange(command.CalculateSize(), 0, MaxRequestBytes);
+            Assert.InRange(command.CalculateSize(), 0, RequestLimit);
             return Task.FromResult(Apply(command));
         }
     }

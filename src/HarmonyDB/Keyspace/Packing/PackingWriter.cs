@@ -30,7 +30,7 @@ internal sealed class PackingWriter
     /// <summary>The entries with their whole values.</summary>
     public TreeView View => new(this);
 
-    /// <summary>Returns a stored value whole, and frees its fragments. The caller replaces or deletes its key.</summary>
+    /// <summary>Returns a stored value whole, and frees its fragments. The caller replaces or deletes it.</summary>
     public ReadOnlySpan<byte> Take(ReadOnlySpan<byte> stored)
     {
         if (Packed is null || !ValueStub.IsStub(stored))
