@@ -56,6 +56,35 @@ public sealed class ReleasedFilesTests : IDisposable
     }
 
     [Fact]
+    public async Task Defragment_AfterTheUpgrade_RepacksOldValues_WhichTheArchiveRestores()
+    {
+        const int Count = 1_000;
+        using var scenario = new ArchiveScenario();
+        string[] keys = [];
+        await RunAsync("data", scenario.Hocon("harmony.cluster.auto-upgrade = off"), async database =>
+        {
+            await PutAsync(database, Count);
+            long before = (await database.DefragmentAsync()).StoreBytes;
+            await database.FinalizeUpgradeAsync();
+
+            // The archive's first backup would keep the old pages.
+            await database.MarkArchiveAsync("upgraded");
+            long after = (await database.DefragmentAsync()).StoreBytes;
+            Assert.InRange(before - after, 2 * Count * 2_000, before);
+
+            await PutAsync(database, 10);
+            keys = [.. await KeysAsync(database)];
+            await database.MarkArchiveAsync("repacked");
+        });
+
+        await scenario.Archive.RestoreAsync(_folder.File("restored"), new() { Name = "n1" });
+        await RunAsync("restored", "", async database => Assert.Equal(keys, await KeysAsync(database)));
+
+        static Task PutAsync(IHarmonyDb database, int count) => Task.WhenAll(Enumerable.Range(0, count).Select(i =>
+            database.PutAsync(EmbeddedNode.Bytes($"large/{i}"), EmbeddedNode.Bytes($"{count + i}".PadRight(1_100)))));
+    }
+
+    [Fact]
     public async Task Archive_WaitsForTheUpgrade_AndThenHoldsAllKeys()
     {
         using var scenario = new ArchiveScenario();
