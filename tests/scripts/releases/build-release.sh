@@ -47,7 +47,7 @@ if [ ! -d "$build" ]; then
   } >"$sources/Release.slnx"
 
   # Into a file: a build server would keep the caller's pipe open.
-  dotnet build "$sources/Release.slnx" -c Release -o "$build.partial" --nologo -v q -clp:ErrorsOnly -m:1 \
+  dotnet build "$sources/Release.slnx" -o "$build.partial" --nologo -v q -clp:ErrorsOnly -m:1 \
     -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
     -p:GenerateDocumentationFile=false -p:ProduceReferenceAssembly=false -p:NuGetAudit=false \
     -p:ShouldUnsetParentConfigurationAndPlatform=false \
