@@ -27,6 +27,12 @@ tests:
       - { series: 'harmonydb_archive_age_seconds{job="harmony",node="cut-off"}', values: 0+60x30 }
       - { series: 'harmonydb_archive_degraded{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_projection_lag_seconds{job="harmony",projection="a",version="1"}', values: 2x30 }
+      - { series: 'harmonydb_job_given_up{job="harmony",job_name="a"}', values: 0x30 }
+      - { series: 'harmonydb_job_overdue{job="harmony",job_name="a"}', values: 0x30 }
+      - { series: 'harmonydb_queue_due_age_seconds{job="harmony",queue="a"}', values: 20x30 }
+      - { series: 'harmonydb_queue_dead_letters{job="harmony",queue="a"}', values: 0x30 }
+      - { series: 'harmonydb_job_given_up{job="harmony",job_name="b"}', values: 1x30 }
+      - { series: 'harmonydb_job_paused{job="harmony",job_name="b"}', values: 1x30 }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 28m, exp_samples: [] }
 
@@ -55,6 +61,10 @@ tests:
       - { series: 'harmonydb_archive_age_seconds{job="harmony"}', values: 0+60x30 }
       - { series: 'harmonydb_archive_degraded{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_projection_lag_seconds{job="harmony",projection="a",version="1"}', values: 0+60x30 }
+      - { series: 'harmonydb_job_given_up{job="harmony",job_name="a"}', values: 1x30 }
+      - { series: 'harmonydb_job_overdue{job="harmony",job_name="a"}', values: 1x30 }
+      - { series: 'harmonydb_queue_due_age_seconds{job="harmony",queue="a"}', values: 0+60x30 }
+      - { series: 'harmonydb_queue_dead_letters{job="harmony",queue="a"}', values: 1x30 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 28m
@@ -77,3 +87,7 @@ tests:
           - { labels: '{alertname="HarmonyDBArchiveTooOld"}', value: 1 }
           - { labels: '{alertname="HarmonyDBArchiveDegraded"}', value: 1 }
           - { labels: '{alertname="HarmonyDBProjectionLags"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBJobGivenUp"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBJobOverdue"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBQueueBacklog"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBDeadLetters"}', value: 1 }

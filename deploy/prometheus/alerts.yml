@@ -148,3 +148,35 @@ groups:
         annotations:
           summary: "The projection {{ $labels.projection }}, version {{ $labels.version }}, is over a minute behind."
           description: harmony projections list shows its owner and errors. A rebuild lags until it has caught up.
+
+      - alert: HarmonyDBJobGivenUp
+        expr: max by (job, database, job_name) (harmonydb_job_given_up unless harmonydb_job_paused == 1) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The job {{ $labels.job_name }} gave up a run, and has not succeeded since."
+          description: harmony jobs history shows its errors, and harmony jobs run starts it again.
+
+      - alert: HarmonyDBJobOverdue
+        expr: max by (job, database, job_name) (harmonydb_job_overdue) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The job {{ $labels.job_name }} is overdue."
+          description: Its run hangs, or no node takes it; see harmony jobs list. Pause a job that you have removed.
+
+      - alert: HarmonyDBQueueBacklog
+        expr: max by (job, database, queue) (harmonydb_queue_due_age_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Items of the queue {{ $labels.queue }} wait for over five minutes."
+          description: Check that its workers run, or raise their MaxConcurrency.
+
+      - alert: HarmonyDBDeadLetters
+        expr: max by (job, database, queue) (harmonydb_queue_dead_letters) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.queue }} has {{ $value }} dead letters."
+          description: harmony collections get NAME --dead shows their errors. Requeue or discard them.

@@ -12,6 +12,7 @@ using HarmonyDB.Cli.Commands.Collections;
 using HarmonyDB.Cli.Commands.Coordination;
 using HarmonyDB.Cli.Commands.Export;
 using HarmonyDB.Cli.Commands.Flags;
+using HarmonyDB.Cli.Commands.Jobs;
 using HarmonyDB.Cli.Commands.Journal;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Commands.Leases;
@@ -89,6 +90,7 @@ internal sealed class HarmonyCommandLine
         AddGroup(
             new Command("collections", "Look inside typed collections, queues and reminders."),
             CollectionsCommand.All(host, _globals));
+        AddGroup(new Command("jobs", "Inspect and control recurring jobs."), JobCommand.All(host, _globals));
         Add(_root, new SqlCommand(host, _globals));
         Add(_root, new StatusCommand(host, _globals));
         var member = new Command("member", "Manage the members of the cluster.");

@@ -40,6 +40,8 @@ public sealed class HarmonyCollections : ICollectionScope
         _scope = new StandaloneScope(catalog, _runner, options.ReadConsistency);
     }
 
+    internal TransactionRunner Runner => _runner;
+
     /// <summary>Runs calls from a transaction's body without letting them take part in it.</summary>
     /// <remarks>
     /// Their writes commit at once, stay if the transaction fails, and are repeated by each retry. A write to what the

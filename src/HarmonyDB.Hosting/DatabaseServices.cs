@@ -1,5 +1,6 @@
 using Akka.Actor;
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
@@ -20,6 +21,7 @@ internal static class DatabaseServices
         services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, key) => ResolveMember(provider, $"{key}"));
         Register(services, HostedCollections.Collections);
         Register(services, HostedCollections.Reminders);
+        RegisterJobs(services);
         services.AddHostedService<HostStop>();
 
         // That package is optional and references this one, so its service is found by name.
@@ -27,6 +29,15 @@ internal static class DatabaseServices
         {
             services.TryAddSingleton(projections, provider => ActivatorUtilities.CreateInstance(provider, projections));
         }
+    }
+
+    /// <summary>Registers <see cref="HarmonyJobs"/> for each service <see cref="HarmonyCollections"/>.</summary>
+    public static void RegisterJobs(IServiceCollection services)
+    {
+        services.TryAddSingleton(provider => new HarmonyJobs(provider.GetRequiredService<HarmonyCollections>()));
+        services.TryAddKeyedSingleton(
+            KeyedService.AnyKey,
+            (provider, key) => new HarmonyJobs(provider.GetRequiredKeyedService<HarmonyCollections>(key)));
     }
 
     /// <summary>A database of the host, started if need be; null is the unnamed one.</summary>

@@ -41,6 +41,9 @@ public sealed class HarmonyDb
     private readonly DatabaseWrites _writes;
     private readonly EndlessCalls _endless;
 
+    // Null unless the caller is the application: the server measures its own calls.
+    private readonly ApplicationCalls? _calls;
+
     // Null for trusted code.
     private readonly ReadGuard? _guard;
 
@@ -54,6 +57,7 @@ public sealed class HarmonyDb
         _node = node;
         _options = options;
         _endless = other?._endless ?? new();
+        _calls = options.IsApplication ? ApplicationCalls.For(node.Settings.DatabaseName) : null;
         _limits = node.Settings.Limits;
         _watches = other?._watches ?? new NodeWatches(
             node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Incarnation.TellWatch(message),
@@ -121,9 +125,10 @@ public sealed class HarmonyDb
     /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(
         _limits.RequestBytesMaximum,
-        _writes.WriteAsync,
+        (command, token) => Track(BeginCall(), _writes.WriteAsync(command, token), isWrite: true),
         (query, cancellationToken) =>
         {
+            _calls?.Count(isWrite: false);
             IAsyncEnumerable<StreamPage> pages = _reads.QueryAsync(query, cancellationToken);
             return _guard?.Guard(pages) ?? pages;
         },
@@ -191,22 +196,29 @@ public sealed class HarmonyDb
 
     /// <inheritdoc/>
     public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default) =>
-        _writes.PutAsync(request, cancellationToken);
+        Track(BeginCall(), _writes.PutAsync(request, cancellationToken), isWrite: true);
 
     /// <inheritdoc/>
     public Task<DeleteRangeResult> DeleteRangeAsync(
         DeleteRangeRequest request, CancellationToken cancellationToken = default) =>
-        _writes.DeleteRangeAsync(request, cancellationToken);
+        Track(BeginCall(), _writes.DeleteRangeAsync(request, cancellationToken), isWrite: true);
 
     /// <inheritdoc/>
-    public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
-        _writes.TxnAsync(
-            request,
-            (txn, consistency) => NodeActivities.TraceAsync(
+    public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default)
+    {
+        (long started, bool isWrite) = (BeginCall(), true);
+        Task<TxnResult> result = _writes.TxnAsync(request, OnlyReadAsync, cancellationToken);
+        return Track(started, result, isWrite);
+
+        Task<CommandResult> OnlyReadAsync(TxnCommand txn, ReadConsistency consistency)
+        {
+            isWrite = false;
+            return NodeActivities.TraceAsync(
                 "Txn",
                 (Reads: _reads, txn, request.Share, consistency, cancellationToken),
-                static call => call.Reads.TxnAsync(call.txn, call.Share, call.consistency, call.cancellationToken)),
-            cancellationToken);
+                static call => call.Reads.TxnAsync(call.txn, call.Share, call.consistency, call.cancellationToken));
+        }
+    }
 
     /// <inheritdoc/>
     public Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default) =>
@@ -216,8 +228,12 @@ public sealed class HarmonyDb
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return NodeActivities.TraceAsync("Range", (Node: this, request, cancellationToken), static call =>
-            call.Node.ReadAsync(call.request, call.cancellationToken));
+        long started = BeginCall();
+        Task<RangeResult> result = NodeActivities.TraceAsync(
+            "Range",
+            (Node: this, request, cancellationToken),
+            static call => call.Node.ReadAsync(call.request, call.cancellationToken));
+        return Track(started, result, isWrite: false);
     }
 
     /// <inheritdoc/>
@@ -232,6 +248,7 @@ public sealed class HarmonyDb
         try
         {
             ThrowIfStopped();
+            _calls?.Count(isWrite: false);
             _guard?.CheckRead(key, default);
             ThrowIfEmpty(key);
             return !NodeActivities.HasListeners
@@ -262,6 +279,7 @@ public sealed class HarmonyDb
         try
         {
             ThrowIfStopped();
+            _calls?.Count(isWrite: false);
             _guard?.CheckRead(key, rangeEnd);
             ThrowIfEmpty(key);
             var range = new RangeCall<TState>(key, rangeEnd, state, read, consistency, cancellationToken);
@@ -281,6 +299,7 @@ public sealed class HarmonyDb
     {
         ArgumentNullException.ThrowIfNull(request);
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
+        _calls?.Count(isWrite: false);
         IAsyncEnumerable<ScanPage> pages = ContinuedScan.RunAsync(request, _reads.ScanAsync, cancellationToken);
         return _guard?.Guard(request, pages) ?? pages;
     }
@@ -572,6 +591,14 @@ public sealed class HarmonyDb
             Members = view.Configuration is null ? []
                 : [.. view.Configuration.Members.Select(member => MemberAdministration.ToMember(member, view))],
         };
+    }
+
+    private long BeginCall() => _calls?.Begin() ?? 0;
+
+    private Task<T> Track<T>(long started, Task<T> call, bool isWrite)
+    {
+        _calls?.Track(started, call, isWrite);
+        return call;
     }
 
     private void ThrowIfStopped() => _node.ThrowIfStopped();

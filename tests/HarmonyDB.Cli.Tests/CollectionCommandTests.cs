@@ -8,7 +8,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-/// <summary>The commands under <c>harmony collections</c>.</summary>
+/// <summary>The commands under <c>harmony collections</c> and <c>harmony jobs</c>.</summary>
 public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     private const string Escape = "\u001b[2J";
@@ -132,6 +132,64 @@ public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<
     {
         await FillShopAsync();
         Assert.Equal(exitCode, (await RunAsync(arguments)).ExitCode);
+    }
+
+    [Fact]
+    public async Task Jobs_AreListedAndSteered_AndTheirErrorsStayText()
+    {
+        const string Root = "/harmony/collections/harmony.jobs";
+        const string Schedule = """{"Expression":"@daily","TimeZone":"UTC"}""";
+        const string Attempt = """
+            {"Due":"2020-01-02T00:00:00Z","Number":3,"Claim":7,"Node":"web-1","Started":"2020-01-02T00:00:00Z",
+             "Ended":"2020-01-02T00:00:02Z","Outcome":"Failed","Error":"no paper \u001b[2J"}
+            """;
+        await PutAsync(
+            $"{Root}/definition", """{"format":1,"kind":"dictionary","key":"string","value":"json","indexes":[]}""");
+        await PutAsync($"{Root}/e/sreport\0\u0001", $$"""
+            {"Declarations":[{"Schedule":{{Schedule}},"Seen":"2200-01-01T00:00:00Z"}],
+             "Next":{"Schedule":{{Schedule}},"After":"2200-01-01T00:00:00Z","Due":"2200-01-02T00:00:00Z"},
+             "Last":{{Attempt}} }
+            """);
+        await PutAsync($"{Root}.report/h/i00000001", $$"""{"Attempt":{{Attempt}},"StackTrace":"at Report"}""");
+
+        Assert.Matches("report +given up +@daily UTC +2020-01-02T00:00:00Z +failed +2200-", await JobsAsync("list"));
+        Assert.Matches(@"3 +web-1 +2\.000 +failed +.no paper", await JobsAsync("history", "report"));
+        Assert.Contains("\"stack_trace\":\"at Report\"", await JobsAsync("history", "report", "-w", "json"));
+        Assert.Equal("job report paused\n", await JobsAsync("pause", "report"));
+        Assert.True(JsonElement.Parse(await JobsAsync("list", "-w", "json")).GetProperty("paused").GetBoolean());
+        await JobsAsync("resume", "report");
+        await JobsAsync("run", "report");
+
+        byte[] switches = Encoding.UTF8.GetBytes($"{Root}.report/s/");
+        RangeResult left = await cluster.Database.RangeAsync(new RangeRequest(switches, RangeEnd.OfPrefix(switches)));
+        Assert.EndsWith("/requested", Encoding.UTF8.GetString(Assert.Single(left.KeyValues).Key.Span));
+        Assert.Equal(ExitCode.NotFound, (await cluster.RunAsync(["jobs", "run", "unknown"])).ExitCode);
+        Assert.Equal(ExitCode.Usage, (await cluster.RunAsync(["jobs", "pause", "a/b"])).ExitCode);
+
+        async Task<string> JobsAsync(params string[] arguments)
+        {
+            CommandRun run = await cluster.RunAsync(["jobs", .. arguments]);
+            Assert.True(run.ExitCode == ExitCode.Success, run.Error);
+            Assert.DoesNotContain('\u001b', run.Output);
+            return run.Output;
+        }
+    }
+
+    [Fact]
+    public async Task Discard_DeletesOneOrAllDeadLetters()
+    {
+        HarmonyQueue<string> queue = _collections.Open(new QueueDefinition<string>("faxes") { MaxAttempts = 1 });
+        foreach (string id in (string[])["a", "b", "c"])
+        {
+            await queue.EnqueueAsync(id, id: id);
+            await queue.RetryAsync(await queue.ReceiveAsync(TimeSpan.FromHours(1)).FirstAsync());
+        }
+
+        Assert.Equal(ExitCode.Usage, (await RunAsync("discard", "faxes")).ExitCode);
+        Assert.Equal("1 dead letter discarded\n", await OutputAsync("discard", "faxes", "a"));
+        Assert.Equal(ExitCode.Failed, (await RunAsync("discard", "faxes", "a")).ExitCode);
+        Assert.Equal("2 dead letters discarded\n", await OutputAsync("discard", "faxes", "--all"));
+        Assert.Equal((0, 0), (await queue.CountAsync(), await queue.DeadLettersAsync().CountAsync()));
     }
 
     private static string[] Lines(string text) =>

@@ -40,7 +40,7 @@ public sealed class FormatTests
     public void Job_IsStoredAsTheGoldenJson()
     {
         byte[] golden = File.ReadAllBytes(PathOf("job.json"));
-        byte[] stored = JobStore.Jobs.Codec.Encode(JobStore.Jobs.Codec.Decode(golden));
+        byte[] stored = JobKeys.Jobs.Codec.Encode(JobKeys.Jobs.Codec.Decode(golden));
 
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(golden), JsonNode.Parse(stored)));
     }

@@ -99,6 +99,10 @@ public sealed class FullStoreTests
             time.Advance(TimeSpan.FromSeconds(1));
             return ran.Task.IsCompleted;
         });
+        HarmonyJobs jobs = host.Services.GetRequiredService<HarmonyJobs>();
+        await jobs.PauseAsync("cleanup");
+        await jobs.RunNowAsync("cleanup");
+        await Poll.UntilAsync("it runs on request", async () => (await jobs.HistoryAsync("cleanup")).Count >= 2);
         await host.StopAsync();
     }
 

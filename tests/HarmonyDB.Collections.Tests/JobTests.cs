@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
@@ -29,6 +30,8 @@ public sealed class JobTests(SharedCluster shared)
     private volatile bool _isCutOff;
 
     private JobStore Store => new(With(_database), _name, new("@daily", "UTC"), new());
+
+    private HarmonyJobs Jobs => new(With(_database));
 
     [Fact]
     public void BadDeclaration_FailsAtOnce()
@@ -86,9 +89,10 @@ public sealed class JobTests(SharedCluster shared)
             "30 * * * *");
         Report report = await BeginsAtAsync(First);
         _time.Advance(TimeSpan.FromMinutes(59));
-        Assert.False(Logged("skips"));
+        Assert.False(Logged("skips") || (await Jobs.GetAsync(_name))!.IsOverdue);
         _time.Advance(TimeSpan.FromMinutes(60));
         Assert.Equal((true, false), (Logged("skips"), report.IsDisposed));
+        await HasHealthAsync(host, HealthStatus.Degraded, "is overdue");
 
         _time.Advance(TimeSpan.FromMinutes(1));
 
@@ -156,6 +160,7 @@ public sealed class JobTests(SharedCluster shared)
         _isCutOff = false;
 
         Assert.Equal((JobOutcome.Failed, 0), (job.Last!.Outcome, _begun.Reader.Count));
+        Assert.Contains("crashed", Assert.Single(await Jobs.HistoryAsync(_name)).Error);
     }
 
     [Fact]
@@ -182,7 +187,7 @@ public sealed class JobTests(SharedCluster shared)
         using var limit = new CancellationTokenSource(Limit);
         await using var claims = store.Queue.ReceiveAsync(TimeSpan.FromHours(1), 1, limit.Token).GetAsyncEnumerator();
         await claims.MoveNextAsync();
-        JobAttempt attempt = await store.BeginAsync(claims.Current);
+        JobAttempt attempt = (await store.BeginAsync(claims.Current))!;
 
         await store.Queue.RetryAsync(claims.Current);
 
@@ -197,14 +202,157 @@ public sealed class JobTests(SharedCluster shared)
     {
         await Store.DeclareAsync(new JobDeclarer(Store.Own, _time.GetUtcNow()), default);
         _time.Advance(TimeSpan.FromDays(39));
+        Assert.True(await Jobs.GetAsync(_name) is { IsOverdue: true, IsDeclared: false });
+        await Jobs.PauseAsync(_name);
         await Store.SweepAsync(default);
         Assert.Equal(1, await Store.Queue.CountAsync());
 
         _time.Advance(TimeSpan.FromDays(2));
         await Store.SweepAsync(default);
         Assert.Empty(await shared.KeysAsync($"harmony.jobs.{_name}"));
-        Assert.False(await With(_database).Open(JobStore.Jobs).ContainsKeyAsync(_name));
+        Assert.False(await With(_database).Open(JobKeys.Jobs).ContainsKeyAsync(_name));
     }
+
+    [Fact]
+    public async Task EachDayOfAFakeClock_HasItsRecordedRun_AndTheHistoryKeepsTwenty()
+    {
+        using var telemetry = new WorkTelemetry(_name);
+        using IHost host = await StartAsync();
+        for (int day = 0; day < 22; day++)
+        {
+            _time.Advance(TimeSpan.FromDays(1));
+            Task<HarmonyJobStatus> recorded = WaitAsync();
+            (await NextAsync()).Done.SetResult();
+            Assert.Equal(_time.GetUtcNow(), (await recorded).LastSuccess);
+        }
+
+        await host.StopAsync();
+        Assert.Equal(
+            Enumerable.Range(0, 20).Select(ago => _time.GetUtcNow().AddDays(-ago)),
+            (await Jobs.HistoryAsync(_name)).Select(run => run.Started));
+        Assert.Equal(22, telemetry.Spans.DistinctBy(span => span.TraceId).Count());
+    }
+
+    [Fact]
+    public async Task GivenUp_ShowsInHistoryMetricsAndHealth_UntilASuccess()
+    {
+        using var telemetry = new WorkTelemetry(_name);
+        using IHost host = await StartAsync(options => options.MaxAttempts = 1);
+        (await BeginsAtAsync(First)).Done.SetResult();
+        await WaitAsync();
+        Report report = await BeginsAtAsync(Second);
+        _time.Advance(TimeSpan.FromSeconds(3));
+        report.Done.SetException(new IOException("no paper", new FormatException("torn \ud800")));
+        await WaitAsync();
+
+        RecordedRun run = (await Jobs.HistoryAsync(_name))[0];
+        Assert.Equal((JobOutcome.Failed, Environment.MachineName, 3), (run.Outcome, run.Node, run.Duration?.Seconds));
+        Assert.Matches("(?s)no paper.*torn.* at ", run.StackTrace);
+        Assert.Equal(
+            ["attempts given_up 1", "attempts succeeded 1", "duration given_up 3", "duration succeeded 0"],
+            telemetry.Recorded("harmonydb.job."));
+        Assert.Equal(
+            ["given_up 1", "overdue 0", "paused 0", "success.age 84603"],
+            await telemetry.GaugesAsync(With(_database), "harmonydb.job."));
+
+        await Jobs.RunNowAsync(_name);
+        report = await NextAsync();
+        await HasHealthAsync(host, HealthStatus.Degraded, "gave up");
+        report.Done.SetResult();
+        await HasHealthAsync(host, HealthStatus.Healthy, "No job");
+        _isCutOff = true;
+        await HasHealthAsync(host, HealthStatus.Degraded, "cannot be read");
+    }
+
+    [Fact]
+    public async Task RunNow_WithoutASchedule_NeverOverlaps_AndEndsTheWaitForARetry()
+    {
+        await Assert.ThrowsAsync<KeyNotFoundException>(() => Jobs.RunNowAsync(_name));
+        using IHost one = await StartAsync(options => options.RetryDelay = Limit, cron: null);
+        using IHost other = await StartAsync(options => options.RetryDelay = Limit, cron: null);
+        Assert.True(await WaitAsync() is { Schedule: null, NextRun: null, LastRun: null });
+        await Jobs.RunNowAsync(_name);
+        Report first = await NextAsync();
+
+        await Task.WhenAll(Jobs.RunNowAsync(_name), Jobs.RunNowAsync(_name));
+        await Store.DeclareAsync(new JobDeclarer(JobSchedule.None, _time.GetUtcNow()), default);
+        first.Done.SetResult();
+        Report second = await NextAsync();
+        Assert.Equal(JobOutcome.Succeeded, Assert.Single(await Jobs.HistoryAsync(_name)).Outcome);
+        second.Done.SetException(new IOException("no paper"));
+        Assert.Equal(_time.GetUtcNow() + Limit, (await WaitAsync()).NextRun);
+        await Jobs.RunNowAsync(_name);
+        (await NextAsync()).Done.SetResult();
+
+        Assert.True(await WaitAsync() is { NextRun: null, LastRun.Attempt: 2 });
+        Assert.NotEqual(first.Run.Due, second.Run.Due);
+    }
+
+    [Fact]
+    public async Task Pause_SurvivesADeployment_AllowsRunNow_AndResumeMakesUpOneRun()
+    {
+        using IHost old = await StartAsync();
+        Report report = await BeginsAtAsync(First);
+        await Jobs.PauseAsync(_name);
+        report.Done.SetResult();
+        await old.StopAsync();
+        _time.Advance(TimeSpan.FromDays(3));
+        using IHost updated = await StartAsync(cron: "0 4 * * *");
+        await UntilAsync(job => job.InForce().Expression == "0 4 * * *");
+        Assert.True(await WaitAsync() is { IsPaused: true, IsOverdue: false, NextRun: null });
+
+        await Jobs.RunNowAsync(_name);
+        (await BeginsAtAsync(_time.GetUtcNow())).Done.SetResult();
+        await WaitAsync();
+        _time.Advance(TimeSpan.FromDays(3));
+        await WaitAsync();
+        await Jobs.ResumeAsync(_name);
+        (await NextAsync()).Done.SetResult();
+
+        Assert.True((await WaitAsync()).NextRun > _time.GetUtcNow());
+        Assert.Equal(3, (await Jobs.HistoryAsync(_name)).Count);
+    }
+
+    [Fact]
+    public async Task RunNow_DuringALastAttemptThatCrashes_StillRuns()
+    {
+        JobStore store = Store;
+        _time.SetUtcNow((await store.DeclareAsync(new JobDeclarer(store.Own, _time.GetUtcNow()), default)).Next.Due);
+        await store.BeginAsync(await store.Queue.ReceiveAsync(Limit).FirstAsync());
+        await Jobs.RunNowAsync(_name);
+        _time.Advance(2 * Limit);
+
+        using IHost host = await StartAsync(options => options.MaxAttempts = 1);
+
+        await BeginsAtAsync(_time.GetUtcNow());
+    }
+
+    [Fact]
+    public async Task Pause_AfterTheClaim_BeginsNoAttempt()
+    {
+        JobStore store = Store;
+        _time.SetUtcNow((await store.DeclareAsync(new JobDeclarer(store.Own, _time.GetUtcNow()), default)).Next.Due);
+        Delivery<DateTimeOffset> claimed = await store.Queue.ReceiveAsync(Limit).FirstAsync();
+
+        await Jobs.PauseAsync(_name);
+
+        Assert.Null(await store.BeginAsync(claimed));
+
+        // Release 0.5.0 leaves an item with the right value alone, and replaces a missing one.
+        QueueItem<DateTimeOffset> item = (await store.Queue.PeekAsync(_name))!;
+        Assert.Equal((claimed.Item, DateTimeOffset.MaxValue), (item.Item, item.Due));
+        await Jobs.ResumeAsync(_name);
+        Assert.Null(await store.Queue.PeekAsync(_name));
+    }
+
+    private static Task HasHealthAsync(IHost host, HealthStatus level, string text) => Poll.UntilAsync(text, async () =>
+    {
+        HealthReport report = await host.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(check => !check.Tags.Contains("ready"));
+        return report.Status == level && report.Entries["harmonydb.jobs"].Description!.Contains(text);
+    });
+
+    private Task<HarmonyJobStatus> WaitAsync() => Jobs.WaitAsync(_name).WaitAsync(Limit);
 
     private HarmonyCollections With(IHarmonyDb db) => new(db, new CollectionOptions { TimeProvider = _time });
 
@@ -227,14 +375,14 @@ public sealed class JobTests(SharedCluster shared)
         await Poll.UntilAsync("the job has the expected state", async () =>
         {
             _time.Advance(TimeSpan.FromSeconds(seconds));
-            (_, job) = await With(_database).Open(JobStore.Jobs).TryGetAsync(_name);
+            (_, job) = await With(_database).Open(JobKeys.Jobs).TryGetAsync(_name);
             return job is not null && condition(job);
         });
         return job!;
     }
 
     private async Task<IHost> StartAsync(
-        Action<HarmonyJobOptions>? configure = null, string cron = "30 2 * * *", bool canBeCutOff = true)
+        Action<HarmonyJobOptions>? configure = null, string? cron = "30 2 * * *", bool canBeCutOff = true)
     {
         IHarmonyDb database = ObservedDatabase.Of(_database, _ =>
         {
@@ -245,15 +393,19 @@ public sealed class JobTests(SharedCluster shared)
         });
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(_logs);
-        builder.Services.AddKeyedSingleton("work", With(database)).AddSingleton(_begun);
-        builder.Services.AddHarmonyJob<Report>(_name, new CronSchedule(cron, Berlin), options =>
-        {
-            (options.Database, options.RetryDelay) = ("work", TimeSpan.Zero);
-            configure?.Invoke(options);
-        });
+        builder.Services.AddKeyedSingleton("work", With(database)).AddSingleton(_begun).AddHealthChecks();
+        _ = cron is null
+            ? builder.Services.AddHarmonyJob<Report>(_name, Configure)
+            : builder.Services.AddHarmonyJob<Report>(_name, new CronSchedule(cron, Berlin), Configure);
         IHost host = builder.Build();
         await host.StartAsync();
         return host;
+
+        void Configure(HarmonyJobOptions options)
+        {
+            (options.Database, options.RetryDelay) = ("work", TimeSpan.Zero);
+            configure?.Invoke(options);
+        }
     }
 
     public sealed class Report(Channel<Report> begun) : IRecurringJob, IDisposable

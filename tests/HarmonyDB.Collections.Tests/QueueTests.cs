@@ -192,6 +192,23 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    public async Task DeadLetters_AreAllRequeuedOrDiscarded_AndTheirErrorsStayWhole()
+    {
+        const string Error = "failed\n\u001e{";
+        HarmonyQueue<int> queue = Collections.Open(new QueueDefinition<int>(NewName()) { MaxAttempts = 1 });
+        await Collections.TransactAsync(
+            _ => Task.WhenAll(Enumerable.Range(0, 70).Select(i => queue.EnqueueAsync(i, id: $"{i}").AsTask())));
+        await Task.WhenAll(Enumerable.Range(0, 70).Select(
+            async _ => await queue.RetryAsync(await queue.ReceiveAsync(Minute, 1).FirstAsync(_limit.Token), Error)));
+        await queue.EnqueueAsync(0, id: "7");
+
+        Assert.Equal(69, await queue.RequeueAllAsync());
+        Assert.Equal(Error, (await queue.DeadLettersAsync().SingleAsync()).LastError);
+        Assert.Equal((1, 0), (await queue.DiscardAllAsync(), await queue.DiscardAllAsync()));
+        Assert.Equal(70, await queue.CountAsync());
+    }
+
+    [Fact]
     public async Task IdleConsumer_SendsNothing_UntilAnItemIsDue()
     {
         int requests = 0;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
@@ -214,6 +215,7 @@ public sealed class WorkerTests(SharedCluster shared)
         for (int i = 0; i < 3; i++)
         {
             await Jobs.RetryAsync(await DeliverAsync());
+            await Jobs.CancelAsync(await Jobs.EnqueueAsync(0));
         }
 
         Assert.Equal((false, 0.1), (throttle.FailsAlone, throttle.Pause.TotalSeconds));
@@ -229,7 +231,7 @@ public sealed class WorkerTests(SharedCluster shared)
         async Task<Delivery<int>> DeliverAsync()
         {
             await Jobs.EnqueueAsync(1);
-            return await Jobs.ReceiveAsync(Limit).FirstAsync();
+            return Assert.Single(await DeliveriesAsync(Jobs, isIdle: true));
         }
     }
 
@@ -258,6 +260,7 @@ public sealed class WorkerTests(SharedCluster shared)
         Assert.Empty(await CrashAsync());
         QueueItem<int> dead = await Jobs.DeadLettersAsync().SingleAsync();
         Assert.StartsWith($"Attempt 4 on {Environment.MachineName} had no outcome", dead.LastError);
+        Assert.Equal(Environment.MachineName, dead.LastAttempt?.Node);
 
         async Task<List<int>> CrashAsync()
         {
@@ -267,15 +270,65 @@ public sealed class WorkerTests(SharedCluster shared)
         }
     }
 
-    // What one round claims for a worker that never reports an outcome.
-    private static async Task<List<int>> ClaimAsync(HarmonyQueue<int> queue, bool isIdle = true)
+    [Fact]
+    public async Task EachAttempt_IsASpanOfTheEnqueuer_AndTheDeadLetterKeepsTheLast()
+    {
+        _jobs = new(NewName()) { MaxAttempts = 3, RetryDelay = TimeSpan.Zero };
+        using var telemetry = new WorkTelemetry(_jobs.Name);
+        using Activity request = new Activity("request") { TraceStateString = "shop=1" }.Start();
+        await EnqueueAsync(1);
+        request.Stop();
+        Assert.Null((await Jobs.PeekAsync("1"))!.LastError);
+        await ClaimAsync(Jobs);
+        _time.Advance(Limit);
+
+        using IHost host = await StartAsync(Limit);
+        (await NextAsync()).Done.SetException(new IOException("no line"));
+        Handler last = await NextAsync();
+        _time.Advance(TimeSpan.FromSeconds(2));
+        last.Done.SetException(new IOException("no card"));
+        await host.StopAsync();
+
+        Assert.Equal(
+            Enumerable.Repeat((request.SpanId, ActivityKind.Consumer, ActivityStatusCode.Error, "shop=1"), 2),
+            telemetry.Spans.Select(span => (span.ParentSpanId, span.Kind, span.Status, span.TraceStateString!)));
+        Assert.Equal(["failed 0", "failed 2"], telemetry.Recorded("harmonydb.queue.attempt.duration "));
+        FailedAttempt attempt = (await Jobs.DeadLettersAsync().SingleAsync()).LastAttempt!;
+        Assert.Equal((Environment.MachineName, 2), (attempt.Node, attempt.Duration?.Seconds));
+        Assert.Matches("(?s)no card.*Handler.HandleAsync", attempt.StackTrace);
+    }
+
+    [Fact]
+    public async Task Gauges_ShowAQueueWithoutWorkers_AndReadNothingWithoutAListener()
+    {
+        await EnqueueAsync(3);
+        await Jobs.RetryAsync(await Jobs.ReceiveAsync(Limit, prefetch: 1).FirstAsync());
+        _time.Advance(TimeSpan.FromSeconds(7));
+
+        using var telemetry = new WorkTelemetry(_jobs.Name);
+        Assert.Equal(
+            ["dead_letters 1", "depth 2", "due.age 7"], await telemetry.GaugesAsync(Collections, "harmonydb.queue."));
+
+        // A server in this process may listen to every meter that exists.
+        int requests = 0;
+        var unheard = new WorkGauges(With(ObservedDatabase.Of(shared.Database, _ => requests++)), null);
+        unheard.Dispose();
+        await unheard.SampleAsync(default);
+        Assert.Equal(0, requests);
+    }
+
+    private static async Task<List<int>> ClaimAsync(HarmonyQueue<int> queue, bool isIdle = true) =>
+        (await DeliveriesAsync(queue, isIdle)).ConvertAll(delivery => delivery.Item);
+
+    // What one round claims for a worker.
+    private static async Task<List<Delivery<int>>> DeliveriesAsync(HarmonyQueue<int> queue, bool isIdle)
     {
         var demand = new Demand(Limit, () => 8) { IsIdle = () => isIdle };
         var round = new ClaimRound(queue.Store);
         round.NoteNewWatch();
         await round.RunAsync([demand], long.MaxValue, default);
         demand.Done.TrySetResult([]);
-        return [.. (await demand.Done.Task).Select(claim => queue.DeliveryOf(claim).Item)];
+        return (await demand.Done.Task).ConvertAll(queue.DeliveryOf);
     }
 
     private HarmonyCollections With(IHarmonyDb db) => new(db, new CollectionOptions { TimeProvider = _time });

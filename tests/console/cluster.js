@@ -14,7 +14,7 @@ const BUILD = `bin/${process.env.CONFIGURATION ?? 'Release'}/net10.0`;
 /** The path of a file that a project has built. */
 export const built = (project, file) => fileURLToPath(new URL(`../../${project}/${BUILD}/${file}`, import.meta.url));
 
-const HARMONY = built('src/HarmonyDB.Cli', 'harmony.dll');
+export const HARMONY = built('src/HarmonyDB.Cli', 'harmony.dll');
 
 export const base64 = text => Buffer.from(text).toString('base64');
 

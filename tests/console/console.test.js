@@ -1,10 +1,12 @@
 // The console as an operator uses it. The tests share one cluster and run in order.
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFile, rename } from 'node:fs/promises';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
-import { Cluster, base64, until } from './cluster.js';
+import { Cluster, HARMONY, base64, until } from './cluster.js';
 import { Samples } from './samples.js';
 
 const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
@@ -311,7 +313,63 @@ describe('web console', () => {
   const cells = () => page.locator('main table').evaluate(table => [...table.tBodies[0].rows]
     .map(line => [...line.cells].map(cell => cell.textContent).join('|')));
 
-  test('jobs show their last and their next run', async () => {
+  const QUEUE = '{"format":1,"kind":"queue","key":"string","value":"json","indexes":[]}';
+  const under = folder => ({ key: base64(folder), range_end: base64(folder.replace(/\/$/, '0')) });
+  const keysUnder = async folder =>
+    ((await node.call('kv/range', under(folder))).kvs ?? []).map(({ key }) => atob(key).slice(folder.length));
+  const bytes = (...parts) => Buffer.concat(parts.map(part => Buffer.from(part)));
+  const integer = (number, length) => Buffer.from(number.toString(16).padStart(2 * length, '0'), 'hex');
+  const ticksOf = time => (time instanceof Date ? BigInt(+time) * 10000n + 621355968000000000n : time);
+  const record = (time, error, payload) =>
+    bytes(integer(ticksOf(time), 8), integer(3, 4), integer(Buffer.byteLength(error), 2), error, payload);
+  const putItem = async (queue, id, time) => {
+    const due = bytes('t', integer(ticksOf(time) + (1n << 63n), 8));
+    await node.put(bytes(queue, 'q/', due, `s${id}\0\x01`), record(time, '', '1'));
+    await node.put(`${queue}e/s${id}\0\x01`, bytes(due, 'i12345678'));
+  };
+
+  test('the overview leads to a backlog and to dead letters, which are requeued and discarded', async () => {
+    const queue = '/harmony/collections/mail/';
+    const attempt = JSON.stringify({ Node: 'web-2', Ticks: 25000000, StackTrace: `${MARKUP}\n   at Mailer.Send` });
+    const ids = [`a#dead-${'0'.repeat(32)}`, 'b', 'taken', ...Array.from({ length: 40 }, (_, i) => `z${i}`)];
+    const letter = record(new Date(), `IOException: café ${MARKUP}\n\x1e${attempt}`, '"hello"');
+    await node.put(`${queue}definition`, QUEUE);
+    await putItem(queue, 'taken', new Date(Date.now() - 7200000));
+    await Promise.all(ids.map(id => node.put(`${queue}x/s${id}\0\x01`, letter)));
+    await open('');
+    await see(/1 item due, the oldest for 2(\.\d+)? h/);
+    await see('43 items out of attempts');
+    await page.getByRole('link', { name: /^Projection .* v\d/ }).first().waitFor();
+    await picture('application');
+    await link('Queue mail').first().click();
+    await row('"b"').getByText(`IOException: café ${MARKUP}`, { exact: true }).waitFor();
+
+    const act = async (name, result, left) => {
+      await press(name);
+      await confirm(name.split(' ')[0]);
+      await see(result);
+      await page.locator('.tile', { hasText: `Dead letters${left}out` }).waitFor();
+    };
+    await press('View "b"');
+    await see('ran on web-2 for 2.5 s');
+    assert.equal(await page.getByLabel('Stack trace').textContent(), JSON.parse(attempt).StackTrace);
+    await picture('dead-letter');
+    await act('Discard', 'Discarded 1 of 1', 42);
+    await press(`View "${ids[0]}"`);
+    await act('Requeue', 'Requeued 1 of 1', 41);
+    await act('Requeue all', 'Requeued 40 of 41', 1);
+    await act('Discard all', 'There are no dead letters', 0);
+
+    // The library finds the item through its receipt.
+    const { stdout } = await promisify(execFile)('dotnet',
+      [HARMONY, 'collections', 'get', 'mail', 'a', '-w', 'json', '--endpoints', node.url], { timeout: 60000 });
+    const { due, ...item } = JSON.parse(stdout);
+    assert.deepEqual(item, { key: 'a', value: 'hello', attempts: 0, error: `IOException: café ${MARKUP}` });
+    assert.ok(performance.timeOrigin < Date.parse(due) && Date.parse(due) <= Date.now(), due);
+    await node.call('kv/deleterange', under(queue));
+  });
+
+  test('jobs show their runs, and are paused, resumed and started', async () => {
     const job = JSON.parse(await readFile(new URL('../HarmonyDB.Collections.Tests/Golden/job.json', import.meta.url)));
     const seenAt = Seen => ({ ...job, Declarations: [{ ...job.Declarations[0], Seen }] });
     const declared = seenAt(new Date());
@@ -320,7 +378,7 @@ describe('web console', () => {
       ['report', declared, /Europe\/Berlin2027-03-27 01:30:00 Succeeded11 min · on worker-12027-03-28 01:00:00$/],
       ['fresh', { ...declared, Last: null }, /Never2027-03-28 01:00:00$/],
       ['busy', begun({ Outcome: 'Running', Ended: null }), /Running.*After this run$/],
-      ['flaky', begun({ Outcome: 'Failed', Number: 2, Error: MARKUP }), /Failed.*attempt 2A retry of 2027-03-28/],
+      ['flaky', begun({ Outcome: 'Failed', Number: 2, Error: MARKUP }), /Failed.*attempt 2.*A retry of 2027-03-28/],
       ['removed', seenAt('2020-01-02T03:04:05Z'), /Not declaredsince 2020-01-02 03:04:05$/],
       ['damaged', {}, /^damaged$/],
     ];
@@ -335,7 +393,40 @@ describe('web console', () => {
     }
     await see(MARKUP);
     await see('cannot be decoded');
+    const queue = '/harmony/collections/harmony.jobs.flaky/';
+    await putItem(queue, 'flaky', new Date('2127-03-28T01:00:08Z'));
+    await row('flaky').getByText('2127-03-28 01:00:08').waitFor();
     await picture('jobs');
+
+    const Attempt = { ...job.Last, Outcome: 'Failed', Error: MARKUP };
+    await node.put(`${queue}h/i00000001`, JSON.stringify({ Attempt, StackTrace: `${MARKUP}\n   at Report.RunAsync` }));
+    await open('');
+    await link('Job flaky').click();
+    await page.locator('summary').click();
+    await see('at Report.RunAsync');
+    assert.equal(await page.locator('main img, main b').count(), 0);
+    await press('Pause');
+    await see('When resumed');
+    await picture('job-history');
+    await press('Resume');
+    await see('2127-03-28 01:00:08');
+
+    // A node parks the item of a paused job.
+    await press('Pause');
+    await node.call('kv/deleterange', under(`${queue}q/`));
+    await putItem(queue, 'flaky', 3155378975999999999n);
+    await press('Resume');
+    await press('Run now');
+    await confirm('Run');
+    await row('flaky').getByText('Requested').waitFor();
+    await until(async () => String(await keysUnder(queue)) === 'h/i00000001,s/requested');
+
+    await node.put(`${queue}definition`, QUEUE);
+    await open('collections');
+    await see('There are no collections');
+    await link('Queues of jobs').click();
+    await link('harmony.jobs.flaky').waitFor();
+    await node.call('kv/deleterange', under(queue));
     await Promise.all(jobs.map(([name]) => node.call('kv/deleterange', { key: base64(keyOf(name)) })));
   });
 
@@ -493,6 +584,18 @@ describe('web console', () => {
       await picture('sample-read-model');
     });
 
+    test('the overview charts the calls of the application that embeds the node', async () => {
+      await open('', samples.shop);
+      await page.locator('.findings', { hasText: /Healthy.*1 projection/ }).waitFor();
+      await until(async () => {
+        await fetch(`${samples.shop.salesUrl}/water`, { method: 'POST', signal: AbortSignal.timeout(20000) });
+        return / [\d.]*[1-9]/.test(await page.locator('.legend', { hasText: 'writes' }).textContent());
+      });
+      assert.match(await (await fetch(`${samples.shop.url}/metrics`)).text(),
+        /^harmonydb_application_call_duration_seconds_count [1-9]/m);
+      await picture('sample-overview');
+    });
+
     test('an order and its reminder are found, and the message is readable', async () => {
       await open('collections?name=orders', samples.orders);
       await search('2', ['2']);
@@ -629,6 +732,12 @@ describe('web console', () => {
     await confirm('Log in');
     await link('jobs').waitFor();
     assert.equal((await cells()).length, 1);
+    await link('jobs').click();
+    await link('Show dead letters').click();
+    await press('Discard all');
+    await confirm('Discard');
+    await see('Permission denied');
+    await confirm('Cancel');
     await press('Log out worker');
     await page.getByLabel('Password').waitFor();
   });

@@ -173,7 +173,13 @@ public sealed class CollectionInspector
             {
                 var record = QueueRecord.Parse(name, key, value);
                 string? error = record.Error.Length == 0 ? null : record.Error;
-                entry = entry with { Due = record.DueTime, Attempts = record.Attempts, Error = error };
+                entry = entry with
+                {
+                    Due = record.DueTime,
+                    Attempts = record.Attempts,
+                    Error = error,
+                    LastAttempt = record.LastAttempt,
+                };
                 value = record.Payload;
             }
 

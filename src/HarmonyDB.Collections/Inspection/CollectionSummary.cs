@@ -71,6 +71,9 @@ public sealed record InspectedEntry(string Position, JsonElement? Key)
     /// <summary>The error of an item's last reported attempt.</summary>
     public string? Error { get; init; }
 
+    /// <inheritdoc cref="QueueItem{T}.LastAttempt"/>
+    public FailedAttempt? LastAttempt { get; internal init; }
+
     /// <summary>Why the key or the value cannot be decoded, with the collection and the key; else null.</summary>
     public string? Problem { get; init; }
 
@@ -81,7 +84,8 @@ public sealed record InspectedEntry(string Position, JsonElement? Key)
         (string Name, object? Value)[] properties =
         [
             ("key", Key), ("value", Value), ("base64", Bytes), ("due", Due?.UtcDateTime), ("attempts", Attempts),
-            ("error", Error), ("problem", Problem),
+            ("error", Error), ("node", LastAttempt?.Node), ("duration_seconds", LastAttempt?.Duration?.TotalSeconds),
+            ("stack_trace", LastAttempt?.StackTrace), ("problem", Problem),
         ];
         foreach ((string name, object? value) in properties.Where(property => property.Value is not null))
         {

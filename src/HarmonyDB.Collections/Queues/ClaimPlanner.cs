@@ -97,7 +97,8 @@ internal sealed class ClaimPlanner(QueueStore store)
         long until = now + demand.ClaimFor.Ticks + (isPrefetched ? demand.BufferFor.Ticks : 0);
         long backoff = attempt < store.Retries.MaxAttempts ? store.Retries.TicksAfter(attempt) : 0;
         ItemNotes notes = demand.IsWorker ? record.Notes with { Holder = ItemNotes.ThisNode } : record.Notes;
-        QueueRecord claimed = record with { Due = until + backoff, Attempts = attempt, Notes = notes };
+        QueueRecord claimed =
+            record with { Due = until + backoff, Attempts = attempt, Notes = notes, LastAttempt = null };
         byte[] receipt = claimed.NewReceipt();
         TxnRequest request = Replace(
             item.Stored,

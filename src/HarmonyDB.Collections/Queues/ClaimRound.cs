@@ -150,7 +150,8 @@ internal sealed class ClaimRound(QueueStore store)
     {
         QueueRecord[] records = [.. due.Select(item => QueueRecord.ParseItem(store.Stored.Name, store.Keys, item))];
         var reader = new SnapshotReader(store.Runner.Database, store.Runner.Optimistic);
-        IEnumerable<int> noted = Enumerable.Range(0, due.Length).Where(i => withNotes && records[i].Attempts > 0);
+        IEnumerable<int> noted = Enumerable.Range(0, withNotes ? due.Length : 0)
+            .Where(i => records[i].Attempts > 0 || QueueSpans.HasListeners);
         foreach (int[] some in noted.Chunk(QueueLimits.MaxBatchItems))
         {
             byte[][] keys = Array.ConvertAll(some, i => store.Keys.Entry(records[i].Id));

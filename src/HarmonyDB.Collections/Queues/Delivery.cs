@@ -34,6 +34,9 @@ public class QueueItem<T>
     /// </summary>
     public string? LastError => _record.Error.Length == 0 ? null : _record.Error;
 
+    /// <summary>For a dead letter whose last attempt was a worker's, that attempt; else null.</summary>
+    public FailedAttempt? LastAttempt => _record.LastAttempt;
+
     internal QueueRecord Record => _record;
 
     internal string Queue => _stored.Name;

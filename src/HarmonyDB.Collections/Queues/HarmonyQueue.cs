@@ -49,7 +49,10 @@ public sealed class HarmonyQueue<T>
         }
 
         string chosen = id ?? ItemIds.Next();
-        var record = new QueueRecord(Encode(chosen), due?.UtcTicks ?? _store.Now, 0, "", payload);
+        var record = new QueueRecord(Encode(chosen), due?.UtcTicks ?? _store.Now, 0, "", payload)
+        {
+            Notes = QueueSpans.OfCaller(),
+        };
         return _scope.RunAsync(
             async tx =>
             {
@@ -167,8 +170,13 @@ public sealed class HarmonyQueue<T>
     /// <param name="error">Why it failed; the first 1,024 characters are stored with the item.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="DeliveryLostException">The delivery no longer holds its item.</exception>
-    public async ValueTask RetryAsync(
-        Delivery<T> delivery, string? error = null, CancellationToken cancellationToken = default)
+    public ValueTask RetryAsync(
+        Delivery<T> delivery, string? error = null, CancellationToken cancellationToken = default) =>
+        FailAsync(delivery, error, null, cancellationToken);
+
+    /// <summary>As <see cref="RetryAsync"/>. A dead letter keeps the attempt.</summary>
+    internal async ValueTask FailAsync(
+        Delivery<T> delivery, string? error, FailedAttempt? attempt, CancellationToken cancellationToken)
     {
         string text = error?[..Math.Min(error.Length, QueueLimits.MaxErrorChars)] ?? "";
         QueueRecord record = ClaimOf(delivery).Record.Reported(_store.Now) with { Error = text };
@@ -182,7 +190,8 @@ public sealed class HarmonyQueue<T>
             await RemoveAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
             if (isLast)
             {
-                tx.Put(_store.DeadLetterKey(isIdTaken ? DeadLetterIds.Unique(record.Id) : record.Id), record.ToBytes());
+                byte[] key = _store.DeadLetterKey(isIdTaken ? DeadLetterIds.Unique(record.Id) : record.Id);
+                tx.Put(key, (record with { LastAttempt = attempt }).ToBytes());
                 tx.Committed += () => _store.ReportBuried(record);
             }
             else
@@ -217,6 +226,16 @@ public sealed class HarmonyQueue<T>
     /// <summary>Deletes a dead letter, and returns whether it existed.</summary>
     public ValueTask<bool> DiscardAsync(string id, CancellationToken cancellationToken = default) =>
         RemoveDeadLetterAsync(id, requeues: false, cancellationToken);
+
+    /// <summary>Requeues the current dead letters as <see cref="RequeueAsync"/> does, and returns how many.</summary>
+    /// <remarks>Outside of a transaction it is not atomic. After an interruption, call it again.</remarks>
+    public ValueTask<long> RequeueAllAsync(CancellationToken cancellationToken = default) =>
+        RemoveDeadLettersAsync(requeues: true, cancellationToken);
+
+    /// <summary>Deletes the current dead letters, and returns how many.</summary>
+    /// <inheritdoc cref="RequeueAllAsync" path="/remarks"/>
+    public ValueTask<long> DiscardAllAsync(CancellationToken cancellationToken = default) =>
+        RemoveDeadLettersAsync(requeues: false, cancellationToken);
 
     /// <summary>Reads the items whose ids start with a prefix, by id.</summary>
     internal CollectionScan<QueueItem<T>> ScanAsync(string prefix, CancellationToken cancellationToken) =>
@@ -356,9 +375,31 @@ public sealed class HarmonyQueue<T>
         _store.Held.Remove(delivery.Claim);
     }
 
+    private async ValueTask<long> RemoveDeadLettersAsync(bool requeues, CancellationToken token)
+    {
+        long removed = 0;
+        List<string> ids = [];
+        await foreach (QueueItem<T> dead in DeadLettersAsync(token).ConfigureAwait(false))
+        {
+            ids.Add(dead.Id);
+            removed += ids.Count == QueueLimits.MaxBatchItems ? await RemoveSomeAsync().ConfigureAwait(false) : 0;
+        }
+
+        return removed + await RemoveSomeAsync().ConfigureAwait(false);
+
+        async Task<int> RemoveSomeAsync()
+        {
+            bool[] done = await Task.WhenAll(ids.Select(id => RemoveDeadLetterAsync(id, requeues, token).AsTask()))
+                .ConfigureAwait(false);
+            ids.Clear();
+            return done.Count(isDone => isDone);
+        }
+    }
+
     private ValueTask<bool> RemoveDeadLetterAsync(string id, bool requeues, CancellationToken token)
     {
         ArgumentNullException.ThrowIfNull(id);
+        ItemNotes notes = QueueSpans.OfCaller();
         byte[] itemId = Encode(DeadLetterIds.ItemIdOf(id));
         byte[] key = _store.DeadLetterKey(KeyEncoding.Encode(id));
         return _scope.RunAsync(
@@ -374,7 +415,7 @@ public sealed class HarmonyQueue<T>
                 if (requeues)
                 {
                     var record = QueueRecord.Parse(_store.Stored.Name, itemId, dead.Value);
-                    _store.Put(tx, record with { Due = _store.Now, Attempts = 0 });
+                    _store.Put(tx, record with { Due = _store.Now, Attempts = 0, LastAttempt = null, Notes = notes });
                 }
 
                 tx.Delete(key);

@@ -9,7 +9,10 @@ namespace HarmonyDB.Collections;
 /// </summary>
 /// <param name="Holder">The node whose worker has claimed the item and owes an outcome; empty if none does.</param>
 /// <param name="LostClaims">How many of the workers' claims in a row have run out.</param>
-internal sealed record ItemNotes(string Holder = "", int LostClaims = 0)
+/// <param name="TraceParent">The W3C context of the span that enqueued it; empty for none.</param>
+/// <param name="TraceState">The vendors' part of that context.</param>
+internal sealed record ItemNotes(
+    string Holder = "", int LostClaims = 0, string TraceParent = "", string TraceState = "")
 {
     public static readonly ItemNotes None = new();
 
@@ -19,12 +22,14 @@ internal sealed record ItemNotes(string Holder = "", int LostClaims = 0)
     private const int EndBytes = QueueRecord.DueKeyBytes;
 
     public static ItemNotes Parse(ReadOnlySpan<byte> receipt) => receipt.Length > 2 * EndBytes
-        && Encoding.UTF8.GetString(receipt[EndBytes..^EndBytes]).Split('\n') is [var holder, var lost, ..]
+        && Encoding.UTF8.GetString(receipt[EndBytes..^EndBytes]).Split('\n')
+            is [var holder, var lost, var parent, var state, ..]
         && int.TryParse(lost, CultureInfo.InvariantCulture, out int count)
-            ? new(holder, count)
+            ? new(holder, count, parent, state)
             : None;
 
     public byte[] ToBytes() => this == None
         ? []
-        : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Holder}\n{LostClaims}"));
+        : Encoding.UTF8.GetBytes(
+            string.Create(CultureInfo.InvariantCulture, $"{Holder}\n{LostClaims}\n{TraceParent}\n{TraceState}"));
 }

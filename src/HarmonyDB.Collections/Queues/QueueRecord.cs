@@ -24,6 +24,9 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
     /// <summary>What its receipt says; none unless that was read.</summary>
     public ItemNotes Notes { get; init; } = ItemNotes.None;
 
+    /// <summary>For a worker's dead letter, its last attempt. It is stored behind the error.</summary>
+    public FailedAttempt? LastAttempt { get; init; }
+
     /// <summary>Decodes the value of an item or a dead letter.</summary>
     public static QueueRecord Parse(string queue, byte[] id, ReadOnlyMemory<byte> value)
     {
@@ -31,12 +34,17 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
         {
             ReadOnlySpan<byte> header = value.Span[..HeaderBytes];
             int errorBytes = BinaryPrimitives.ReadUInt16BigEndian(header[ErrorLengthOffset..]);
+            (string error, FailedAttempt? attempt) =
+                FailedAttempt.Split(Encoding.UTF8.GetString(value.Span.Slice(HeaderBytes, errorBytes)));
             return new QueueRecord(
                 id,
                 new DateTime(BinaryPrimitives.ReadInt64BigEndian(header), DateTimeKind.Utc).Ticks,
                 checked((int)BinaryPrimitives.ReadUInt32BigEndian(header[AttemptsOffset..])),
-                Encoding.UTF8.GetString(value.Span.Slice(HeaderBytes, errorBytes)),
-                value[(HeaderBytes + errorBytes)..]);
+                error,
+                value[(HeaderBytes + errorBytes)..])
+            {
+                LastAttempt = attempt,
+            };
         }
         catch (Exception e) when (e is ArgumentOutOfRangeException or OverflowException)
         {
@@ -72,6 +80,7 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
     public QueueRecord FoundDue(ItemNotes notes) => notes.Holder.Length == 0 ? this with { Notes = notes } : this with
     {
         Error = $"Attempt {Attempts} on {notes.Holder} had no outcome: its process ended, or lost the claim.",
+        LastAttempt = new FailedAttempt(notes.Holder),
         Notes = notes with { Holder = "", LostClaims = notes.LostClaims + 1 },
     };
 
@@ -89,12 +98,13 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     public byte[] ToBytes()
     {
-        int errorBytes = Encoding.UTF8.GetByteCount(Error);
+        string error = LastAttempt?.AppendTo(Error) ?? Error;
+        int errorBytes = Encoding.UTF8.GetByteCount(error);
         byte[] value = new byte[HeaderBytes + errorBytes + Payload.Length];
         BinaryPrimitives.WriteInt64BigEndian(value, Due);
         BinaryPrimitives.WriteInt32BigEndian(value.AsSpan(AttemptsOffset), Attempts);
         BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(ErrorLengthOffset), (ushort)errorBytes);
-        Encoding.UTF8.GetBytes(Error, value.AsSpan(HeaderBytes));
+        Encoding.UTF8.GetBytes(error, value.AsSpan(HeaderBytes));
         Payload.Span.CopyTo(value.AsSpan(HeaderBytes + errorBytes));
         return value;
     }

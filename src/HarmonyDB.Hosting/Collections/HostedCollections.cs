@@ -38,6 +38,10 @@ internal sealed class HostedCollections : Setup
         builder.AddStartup((system, registry) =>
         {
             _ = Task.Run(() => IndexCheck.RunAsync(system, options));
+            var stop = new CancellationTokenSource();
+            system.RegisterOnTermination(stop.Cancel);
+            _ = Background.RunAsync(
+                () => WorkGauges.RunAsync(Collections(system, options.Database), options.Database, stop.Token));
         });
         return hosted;
     }

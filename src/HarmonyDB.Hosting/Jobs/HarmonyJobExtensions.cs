@@ -9,7 +9,20 @@ namespace HarmonyDB.Hosting;
 /// <summary>Adds recurring jobs to the generic host.</summary>
 public static class HarmonyJobExtensions
 {
-    private const int MaxNameChars = 100;
+    /// <summary>Declares a job without a schedule, which <see cref="HarmonyJobs.RunNowAsync"/> starts.</summary>
+    /// <typeparam name="TJob">The handler. It becomes a scoped service, unless it is a service already.</typeparam>
+    /// <param name="services">The host's services.</param>
+    /// <param name="name">Identifies the job in its database: 1 to 100 ASCII letters, digits, '.', '-' and '_'.</param>
+    /// <returns>The same services.</returns>
+    /// <exception cref="ArgumentException">The name is invalid or taken.</exception>
+    public static IServiceCollection AddHarmonyJob<TJob>(this IServiceCollection services, string name)
+        where TJob : class, IRecurringJob => Add<TJob>(services, name, JobSchedule.None, null);
+
+    /// <summary>Declares a job without a schedule, and sets its options.</summary>
+    /// <inheritdoc cref="AddHarmonyJob{TJob}(IServiceCollection, string)"/>
+    public static IServiceCollection AddHarmonyJob<TJob>(
+        this IServiceCollection services, string name, Action<HarmonyJobOptions> configure)
+        where TJob : class, IRecurringJob => Add<TJob>(services, name, JobSchedule.None, configure);
 
     /// <summary>Declares a recurring job whose cron expression is in UTC.</summary>
     /// <typeparam name="TJob">The handler. It becomes a scoped service, unless it is a service already.</typeparam>
@@ -44,28 +57,34 @@ public static class HarmonyJobExtensions
         Action<HarmonyJobOptions>? configure = null)
         where TJob : class, IRecurringJob
     {
-        ArgumentNullException.ThrowIfNull(services);
-        ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(schedule);
-        if (name.Length > MaxNameChars || !CollectionDefinition.IsValidName(name))
-        {
-            throw new ArgumentException(
-                $"\"{name}\" is not a valid name. Use 1 to {MaxNameChars} ASCII letters, digits, '.', '-' and '_'.",
-                nameof(name));
-        }
-
         if (schedule.NextAfter(DateTimeOffset.UnixEpoch) is null)
         {
             throw new ArgumentException(
                 $"\"{schedule.Expression}\" never occurs. Check its day and month.", nameof(schedule));
         }
 
+        return Add<TJob>(services, name, new(schedule.Expression, schedule.TimeZone), configure);
+    }
+
+    private static IServiceCollection Add<TJob>(
+        IServiceCollection services, string name, JobSchedule schedule, Action<HarmonyJobOptions>? configure)
+        where TJob : class, IRecurringJob
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        HarmonyJobs.ThrowIfInvalid(name);
         var options = new HarmonyJobOptions();
         configure?.Invoke(options);
-        var identity = new Identity(options.Database, name);
+        var identity = new DeclaredJob(options.Database, name);
         if (services.Any(service => !service.IsKeyedService && identity.Equals(service.ImplementationInstance)))
         {
             throw new ArgumentException($"The job \"{name}\" is declared twice. Give each its own name.", nameof(name));
+        }
+
+        if (!services.Any(service => service.ServiceType == typeof(DeclaredJob)))
+        {
+            DatabaseServices.RegisterJobs(services);
+            JobHealthCheck.Register(services);
         }
 
         services.AddSingleton(identity).TryAddScoped<TJob>();
@@ -73,7 +92,7 @@ public static class HarmonyJobExtensions
             new HostedWorker(provider, $"The job \"{name}\"", options.Worker, collections =>
             {
                 ILogger log = provider.GetRequiredService<ILogger<TJob>>();
-                var store = new JobStore(collections, name, new(schedule.Expression, schedule.TimeZone), options);
+                var store = new JobStore(collections, name, schedule, options);
                 var registration = new JobRegistration(store, log);
                 var consumer = new JobConsumer<TJob>(provider, store, options);
                 return async (stop, abort) =>
@@ -85,6 +104,4 @@ public static class HarmonyJobExtensions
                 };
             }));
     }
-
-    private sealed record Identity(string? Database, string Name);
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using HarmonyDB.Collections;
 using Microsoft.Extensions.Logging;
 
@@ -18,10 +17,16 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
 
     protected override async Task HandleAsync(Delivery<DateTimeOffset> delivery, CancellationToken token)
     {
-        JobAttempt attempt = await PersistAsync(() => store.BeginAsync(delivery)).ConfigureAwait(false);
+        if (await BeginAsync(delivery).ConfigureAwait(false) is not { } attempt)
+        {
+            delivery.IsSettled = true;
+            Queue.Store.Held.Remove(delivery.Claim);
+            return;
+        }
+
         if (attempt.Claim != delivery.Claim.Token)
         {
-            await GiveUpAsync(null, attempt.Error ?? "Its node crashed or lost the claim.").ConfigureAwait(false);
+            await GiveUpAsync(null).ConfigureAwait(false);
             return;
         }
 
@@ -41,40 +46,68 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
         }
         catch (Exception e) when (IsLackOfSpace(e))
         {
-            await EndAsync(JobOutcome.Cancelled, Describe(e), isFinal: false).ConfigureAwait(false);
+            await EndAsync(JobOutcome.Cancelled, e, isFinal: false).ConfigureAwait(false);
             throw;
         }
         catch (Exception e) when (attempt.Number < options.MaxAttempts)
         {
-            await EndAsync(JobOutcome.Failed, Describe(e), isFinal: false).ConfigureAwait(false);
+            await EndAsync(JobOutcome.Failed, e, isFinal: false).ConfigureAwait(false);
             throw;
         }
         catch (Exception e)
         {
-            await GiveUpAsync(e, Describe(e)).ConfigureAwait(false);
+            await GiveUpAsync(e).ConfigureAwait(false);
             throw;
         }
 
         LogSucceeded(Logger, store.Name, attempt.Due);
         await EndAsync(JobOutcome.Succeeded, null, isFinal: true).ConfigureAwait(false);
 
-        Task GiveUpAsync(Exception? cause, string error)
+        string? ErrorOf(Exception? cause) => cause is null ? attempt.Error : FailedAttempt.ErrorOf(cause);
+
+        Task GiveUpAsync(Exception? cause)
         {
-            LogGivesUp(Logger, cause, store.Name, attempt.Due, attempt.Number, error);
-            return EndAsync(JobOutcome.Failed, error, isFinal: true);
+            LogGivesUp(Logger, cause, store.Name, attempt.Due, attempt.Number, ErrorOf(cause));
+            return EndAsync(JobOutcome.Failed, cause, isFinal: true);
         }
 
-        async Task EndAsync(JobOutcome outcome, string? error, bool isFinal)
+        async Task EndAsync(JobOutcome outcome, Exception? cause, bool isFinal)
         {
-            JobAttempt ended = attempt with { Outcome = outcome, Error = error, Ended = store.Time.GetUtcNow() };
+            JobAttempt ended = attempt with { Outcome = outcome, Error = ErrorOf(cause), Ended = Time.GetUtcNow() };
+            string? stackTrace = cause is null ? null : FailedAttempt.StackTraceOf(cause);
+            string result = outcome switch
+            {
+                JobOutcome.Succeeded => "succeeded",
+                JobOutcome.Cancelled => "cancelled",
+                _ => isFinal ? "given_up" : "failed",
+            };
+            WorkMetrics.JobEnded(options.Database, store.Name, result, ended.Ended.Value - ended.Started);
             try
             {
-                await PersistAsync(() => store.EndAsync(delivery, ended, isFinal)).ConfigureAwait(false);
+                await PersistAsync(() => store.EndAsync(delivery, ended, isFinal, stackTrace)).ConfigureAwait(false);
             }
             catch (DeliveryLostException)
             {
                 // An earlier try has committed, or another node runs the occurrence now.
             }
+        }
+    }
+
+    protected override void Measure(string outcome, TimeSpan duration)
+    {
+        // A job has its own instruments, and not each of its deliveries is an attempt.
+    }
+
+    // Returns null if the item was replaced since its claim, as by a pause.
+    private async Task<JobAttempt?> BeginAsync(Delivery<DateTimeOffset> delivery)
+    {
+        try
+        {
+            return await PersistAsync(() => store.BeginAsync(delivery)).ConfigureAwait(false);
+        }
+        catch (DeliveryLostException)
+        {
+            return null;
         }
     }
 
@@ -86,14 +119,6 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
         return left > MaxOverrunWait
             ? null
             : Time.CreateTimer(_ => LogSkips(Logger, store.Name, attempt.Due, following), null, left, TimeSpan.Zero);
-    }
-
-    // Encoding replaces half of a surrogate pair, which a strict codec would refuse.
-    private static string Describe(Exception failure)
-    {
-        string text = $"{failure.GetType().Name}: {failure.Message}";
-        int length = Math.Min(text.Length, QueueLimits.MaxErrorChars);
-        return Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text, 0, length));
     }
 
     [LoggerMessage(LogLevel.Information, "The job \"{Job}\" begins attempt {Attempt} of its run of {Due:u}.")]
@@ -118,5 +143,5 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
         LogLevel.Error,
         "The job \"{Job}\" gives up its run of {Due:u} after {Attempts} attempts, and waits for the next: {Error}")]
     private static partial void LogGivesUp(
-        ILogger logger, Exception? cause, string job, DateTimeOffset due, int attempts, string error);
+        ILogger logger, Exception? cause, string job, DateTimeOffset due, int attempts, string? error);
 }

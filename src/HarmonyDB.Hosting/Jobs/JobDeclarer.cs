@@ -1,3 +1,5 @@
+using HarmonyDB.Collections;
+
 namespace HarmonyDB.Hosting;
 
 /// <summary>How one node's declaration changes a stored job. It has no I/O. For one caller at a time.</summary>
@@ -34,7 +36,7 @@ internal sealed class JobDeclarer(JobSchedule own, DateTimeOffset started)
         Declaration previous = job.Declarations[^1];
         Declaration[] declarations = WithOwn([.. job.Declarations.Where(each => !IsWithdrawn(each))], now);
         job = declarations.SequenceEqual(job.Declarations) ? job : job with { Declarations = declarations };
-        if (job.InForce() != own || isClaimed)
+        if (job.InForce() != own || isClaimed || job.IsRequested())
         {
             return job;
         }

@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Hosting;
@@ -41,12 +42,15 @@ internal sealed partial class JobRegistration(JobStore store, ILogger log)
 
     public async Task KeepAsync(CancellationToken stop)
     {
+        Task following = FollowSwitchesAsync(stop);
         while (!HasEnded(stop))
         {
             await Task.Delay(JobDeclarer.RoundInterval, store.Time, stop)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await RegisterAsync(stop).ConfigureAwait(false);
         }
+
+        await following.ConfigureAwait(false);
     }
 
     [LoggerMessage(LogLevel.Warning, "Cannot register the job \"{Job}\" now, and will keep trying: {Reason}")]
@@ -58,6 +62,18 @@ internal sealed partial class JobRegistration(JobStore store, ILogger log)
     private bool HasEnded(CancellationToken stop) =>
         stop.IsCancellationRequested || store.Queue.Store.Held.Stopping.IsCancellationRequested;
 
+    // The rounds would apply them too, but later, and never while a test's clock stands still.
+    private async Task FollowSwitchesAsync(CancellationToken stop)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, store.Queue.Store.Held.Stopping);
+        for (int failures = 1; !ended.IsCancellationRequested; failures++)
+        {
+            await store.FollowSwitchesAsync(ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Backoff.After(failures), ended.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     private async Task RoundAsync(CancellationToken stop)
     {
         StoredJob job = await store.DeclareAsync(_declarer, stop).ConfigureAwait(false);
@@ -65,7 +81,10 @@ internal sealed partial class JobRegistration(JobStore store, ILogger log)
         if (job.InForce() != _inForce)
         {
             _inForce = job.InForce();
-            LogFollows(log, store.Name, _inForce, job.Next.Due);
+            if (_inForce != JobSchedule.None)
+            {
+                LogFollows(log, store.Name, _inForce, job.Next.Due);
+            }
         }
 
         if (++_roundsInARow % RoundsPerSweep == 0)

@@ -9,12 +9,14 @@ namespace HarmonyDB.Hosting;
 /// </summary>
 internal sealed class JobStore(HarmonyCollections collections, string name, JobSchedule own, HarmonyJobOptions options)
 {
-    public static readonly DictionaryDefinition<string, StoredJob> Jobs = new("harmony.jobs");
+    private const string Crashed = "Its node crashed or lost the claim.";
 
     private static readonly TimeSpan KeepUndeclaredFor = TimeSpan.FromDays(40);
 
+    private readonly JobKeys _keys = new(name);
+
     // The job counts the attempts itself, and a dead letter would end it.
-    private readonly QueueDefinition<DateTimeOffset> _queue = new(QueueName(name))
+    private readonly QueueDefinition<DateTimeOffset> _queue = new(new JobKeys(name).Queue.Name)
     {
         MaxAttempts = int.MaxValue,
         RetryDelay = options.RetryDelay,
@@ -33,76 +35,156 @@ internal sealed class JobStore(HarmonyCollections collections, string name, JobS
     public Task<StoredJob> DeclareAsync(JobDeclarer declarer, CancellationToken token) => collections.TransactAsync(
         async scope =>
         {
-            (_, StoredJob? old) = await scope.Open(Jobs).TryGetAsync(name, token).ConfigureAwait(false);
-            QueueItem<DateTimeOffset>? item = await scope.Open(_queue).PeekAsync(name, token).ConfigureAwait(false);
-            bool isClaimed = item is { Attempts: > 0 };
-            StoredJob job = declarer.Declare(old, isClaimed, Time.GetUtcNow());
-            if (job != old)
-            {
-                await scope.Open(Jobs).SetAsync(name, job, null, token).ConfigureAwait(false);
-            }
-
-            if (item?.Item != job.Next.Due)
-            {
-                await scope.Open(_queue).EnqueueAsync(job.Next.Due, job.Next.Due, name, token).ConfigureAwait(false);
-            }
-
-            return job;
+            JobSnapshot stored = await _keys.ReadAsync(scope, token).ConfigureAwait(false);
+            StoredJob job = declarer.Declare(stored.Job, stored.Item is { Attempts: > 0 }, Time.GetUtcNow());
+            return await SaveAsync(scope, stored, job).ConfigureAwait(false);
         },
         token);
 
-    /// <summary>Records the start of an attempt. If the attempts are used up, it returns the last one.</summary>
-    /// <exception cref="DeliveryLostException">The claim is lost.</exception>
-    public Task<JobAttempt> BeginAsync(Delivery<DateTimeOffset> delivery) => collections.TransactAsync(async scope =>
+    /// <summary>Applies pauses and requests to run as they are written, until something fails.</summary>
+    public async Task FollowSwitchesAsync(CancellationToken token)
     {
-        StoredJob job = await ReadClaimedAsync(scope, delivery).ConfigureAwait(false);
+        var switches = KeyRange.Of(_keys.Switches);
+        await foreach (WatchResponse _ in collections.Runner.Database
+            .WatchAsync(new WatchRequest(switches.Start, switches.End), token).ConfigureAwait(false))
+        {
+            await collections.TransactAsync(ApplyAsync, token).ConfigureAwait(false);
+        }
+
+        async Task ApplyAsync(ICollectionScope scope)
+        {
+            if (await _keys.ReadAsync(scope, token).ConfigureAwait(false) is { Job: { } job } stored)
+            {
+                await SaveAsync(scope, stored, job).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Records the start of an attempt.</summary>
+    /// <returns>The last attempt if they are used up; null if a pause or a request has replaced the item.</returns>
+    /// <exception cref="DeliveryLostException">The claim is lost.</exception>
+    public Task<JobAttempt?> BeginAsync(Delivery<DateTimeOffset> delivery) => collections.TransactAsync(async scope =>
+    {
+        JobSnapshot stored = await ReadClaimedAsync(scope, delivery).ConfigureAwait(false);
+        (StoredJob job, DateTimeOffset now) = (stored.Job!, Time.GetUtcNow());
         JobAttempt? before = job.Begun();
-        int used = before is { Outcome: JobOutcome.Cancelled } ? before.Number - 1 : before?.Number ?? 0;
-        if (before is not null && (before.Claim == delivery.Claim.Token || used >= options.MaxAttempts))
+        if (before?.Claim == delivery.Claim.Token)
         {
             return before;
         }
 
-        JobAttempt attempt =
-            new(job.Next.Due, used + 1, delivery.Claim.Token, Environment.MachineName, Time.GetUtcNow());
-        await scope.Open(Jobs).SetAsync(name, job with { Last = attempt }).ConfigureAwait(false);
-        return attempt;
+        if (before?.Outcome == JobOutcome.Running)
+        {
+            before = before with { Outcome = JobOutcome.Failed, Error = Crashed, Ended = now };
+            job = job with { Last = before };
+            await _keys.RecordAsync(scope, before, null).ConfigureAwait(false);
+        }
+
+        int used = UsedAttempts(job);
+        if (used < options.MaxAttempts && (stored.IsSuspended || stored.RequestedAt > 0))
+        {
+            await SaveAsync(scope, stored, job).ConfigureAwait(false);
+            return null;
+        }
+
+        job = used >= options.MaxAttempts ? job : job with
+        {
+            Last = new JobAttempt(job.Next.Due, used + 1, delivery.Claim.Token, ItemNotes.ThisNode, now),
+            Succeeded = job.LastSuccess(),
+            GaveUp = job.IsGivenUp(),
+            Following = NextOf(job, now).Due,
+        };
+        await scope.Open(JobKeys.Jobs).SetAsync(name, job).ConfigureAwait(false);
+        return job.Last;
     });
 
     /// <summary>Records an outcome. A final one replaces the occurrence with the next.</summary>
     /// <exception cref="DeliveryLostException">The claim is lost.</exception>
-    public Task<StoredJob> EndAsync(Delivery<DateTimeOffset> delivery, JobAttempt attempt, bool isFinal) =>
+    public Task<StoredJob> EndAsync(
+        Delivery<DateTimeOffset> delivery, JobAttempt attempt, bool isFinal, string? stackTrace = null) =>
         collections.TransactAsync(async scope =>
         {
-            StoredJob job = await ReadClaimedAsync(scope, delivery).ConfigureAwait(false) with { Last = attempt };
-            if (isFinal)
+            JobSnapshot stored = await ReadClaimedAsync(scope, delivery).ConfigureAwait(false);
+            StoredJob job = stored.Job! with { Last = attempt };
+            if (stored.IsRunning)
             {
-                job = job with { Next = NextOf(job, attempt.Ended > attempt.Due ? attempt.Ended.Value : attempt.Due) };
-                await scope.Open(_queue).AckAsync(delivery).ConfigureAwait(false);
-                await scope.Open(_queue).EnqueueAsync(job.Next.Due, job.Next.Due, name).ConfigureAwait(false);
+                await _keys.RecordAsync(scope, attempt, stackTrace).ConfigureAwait(false);
             }
 
-            await scope.Open(Jobs).SetAsync(name, job).ConfigureAwait(false);
-            return job;
+            if (isFinal)
+            {
+                DateTimeOffset after = attempt.Ended > attempt.Due ? attempt.Ended.Value : attempt.Due;
+                job = job with { Next = NextOf(job, after), Request = null };
+                stored = stored with { Item = null };
+                await scope.Open(_queue).AckAsync(delivery).ConfigureAwait(false);
+            }
+
+            return await SaveAsync(scope, stored, job).ConfigureAwait(false);
         });
 
     /// <summary>Deletes the jobs that no node has declared for a long time.</summary>
     public async Task SweepAsync(CancellationToken token)
     {
-        HarmonyDictionary<string, StoredJob> jobs = collections.Open(Jobs, ReadConsistency.Linearizable);
+        HarmonyDictionary<string, StoredJob> jobs = collections.Open(JobKeys.Jobs, ReadConsistency.Linearizable);
         await foreach ((string other, StoredJob job) in jobs.ScanAsync(default, token).ConfigureAwait(false))
         {
             if (job.Declarations.All(each => Time.GetUtcNow() - each.Seen > KeepUndeclaredFor))
             {
                 // The state goes last, so that the next sweep completes an interrupted one.
-                await collections.DropAsync(new QueueDefinition<DateTimeOffset>(QueueName(other)), token)
-                    .ConfigureAwait(false);
+                await collections.DropAsync(new JobKeys(other).Queue, token).ConfigureAwait(false);
                 await jobs.RemoveAsync(other, token).ConfigureAwait(false);
             }
         }
     }
 
-    private static string QueueName(string job) => $"{Jobs.Name}.{job}";
+    private static int UsedAttempts(StoredJob job) =>
+        job.Begun() is { } last ? last.Number - (last.Outcome == JobOutcome.Cancelled ? 1 : 0) : 0;
+
+    // Due times identify occurrences, so they differ even if the clock stands still.
+    private static StoredJob WithRequest(JobSnapshot stored, DateTimeOffset now)
+    {
+        StoredJob job = stored.Job!;
+        bool isPending = job.Begun() is not null || (job.Next.Due <= now && !stored.IsSuspended);
+        DateTimeOffset due = isPending ? job.Next.Due
+            : job.Last is { } last && last.Due >= now && last.Due < now.AddSeconds(1) ? last.Due.AddTicks(1)
+            : now;
+        return job with { Next = job.Next with { Due = due }, Request = new(due, stored.RequestedAt) };
+    }
+
+    // Writes the job, and the item that follows from it and from its switches.
+    private async Task<StoredJob> SaveAsync(ICollectionScope scope, JobSnapshot stored, StoredJob job)
+    {
+        // The next occurrence does not belong to the trace of this one.
+        BackgroundWork.Begin();
+        JobSnapshot next = stored with { Job = job };
+        DateTimeOffset now = Time.GetUtcNow();
+
+        // The switches wait for a running attempt, and for an occurrence that has yet to be given up.
+        bool hasAttempts = UsedAttempts(job) < options.MaxAttempts;
+        bool takesRequest = stored.RequestedAt > 0 && !next.IsRunning && hasAttempts;
+        if (takesRequest)
+        {
+            job = WithRequest(next, now);
+            next = next with { Job = job };
+            await JobKeys.SwitchAsync(scope, _keys.Requested, isOn: false).ConfigureAwait(false);
+        }
+
+        if (job != stored.Job)
+        {
+            await scope.Open(JobKeys.Jobs).SetAsync(name, job).ConfigureAwait(false);
+        }
+
+        DateTimeOffset due = next.IsSuspended && hasAttempts ? DateTimeOffset.MaxValue
+            : job.IsRequested() ? now
+            : job.Next.Due;
+        bool changesParking = !next.IsRunning && stored.IsParked != (due == DateTimeOffset.MaxValue);
+        if (takesRequest || changesParking || stored.Item?.Item != job.Next.Due)
+        {
+            await scope.Open(_queue).EnqueueAsync(job.Next.Due, due, name).ConfigureAwait(false);
+        }
+
+        return job;
+    }
 
     private Occurrence NextOf(StoredJob job, DateTimeOffset after)
     {
@@ -117,11 +199,11 @@ internal sealed class JobStore(HarmonyCollections collections, string name, JobS
         }
     }
 
-    private async Task<StoredJob> ReadClaimedAsync(ICollectionScope scope, Delivery<DateTimeOffset> delivery)
+    private async Task<JobSnapshot> ReadClaimedAsync(ICollectionScope scope, Delivery<DateTimeOffset> delivery)
     {
         await scope.Open(_queue).ThrowIfLostAsync(delivery).ConfigureAwait(false);
-        return await scope.Open(Jobs).TryGetAsync(name).ConfigureAwait(false) is (true, var job)
-            ? job
+        return await _keys.ReadAsync(scope, default).ConfigureAwait(false) is { Job: not null } stored
+            ? stored
             : throw new InvalidOperationException($"The job \"{name}\" was deleted. It registers again by itself.");
     }
 }

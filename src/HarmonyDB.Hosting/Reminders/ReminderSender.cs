@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 
 namespace HarmonyDB.Hosting;
@@ -113,6 +114,8 @@ internal sealed class ReminderSender(
     private async Task AcceptLateReplyAsync(
         Delivery<StoredReminder> delivery, Task<object> reply, CancellationTokenSource listening)
     {
+        // The next occurrence does not belong to the trace of this one.
+        BackgroundWork.Begin();
         try
         {
             using CancellationTokenRegistration stop = Queue.Store.Held.Stopping.Register(listening.Cancel);

@@ -52,19 +52,19 @@ internal sealed class FailureThrottle(QueueStore queue)
         }
     }
 
-    // A receipt that goes without a new dead letter was acknowledged, or else cancelled.
+    // An item that a worker held, and that goes without a new dead letter, is done.
     private async Task WatchAsync(CancellationToken token)
     {
         var keys = KeyRange.Of(queue.Keys.Prefix);
+        var request = new WatchRequest(keys.Start, keys.End) { PreviousKeyValues = true };
         while (!token.IsCancellationRequested)
         {
             try
             {
-                await foreach (WatchResponse response in queue.Runner.Database
-                    .WatchAsync(new WatchRequest(keys.Start, keys.End), token).ConfigureAwait(false))
+                await foreach (WatchResponse response in queue.Runner.Database.WatchAsync(request, token)
+                    .ConfigureAwait(false))
                 {
-                    if (Count(response, queue.Keys.Entries, WatchEventType.Delete)
-                        > Count(response, queue.Keys.DeadLetters, WatchEventType.Put))
+                    if (response.Events.Count(RemovesAHeldItem) > response.Events.Count(AddsADeadLetter))
                     {
                         Volatile.Write(ref _othersSucceeded, queue.Now);
                     }
@@ -79,6 +79,9 @@ internal sealed class FailureThrottle(QueueStore queue)
         }
     }
 
-    private static int Count(WatchResponse response, byte[] prefix, WatchEventType type) =>
-        response.Events.Count(change => change.Type == type && change.KeyValue.Key.Span.StartsWith(prefix));
+    private bool RemovesAHeldItem(WatchEvent change) => change is { Type: WatchEventType.Delete, Previous: { } receipt }
+        && receipt.Key.Span.StartsWith(queue.Keys.Entries) && ItemNotes.Parse(receipt.Value.Span).Holder.Length > 0;
+
+    private bool AddsADeadLetter(WatchEvent change) =>
+        change.Type == WatchEventType.Put && change.KeyValue.Key.Span.StartsWith(queue.Keys.DeadLetters);
 }

@@ -34,6 +34,7 @@ internal sealed class HostedWorker(
                 + "and services.AddHarmonyDb() if the callback of AddAkka has a block body.");
         WorkerLoop loop = create(collections);
         _running = Background.RunAsync(() => loop(_stop.Token, _abort.Token));
+        _ = Background.RunAsync(() => WorkGauges.RunAsync(collections, options.Database, _stop.Token));
 
         // The host stops its services in turn; this makes all workers drain at the same time.
         services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(() =>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 
@@ -86,6 +87,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     protected abstract Task HandleAsync(Delivery<T> delivery, CancellationToken token);
 
     protected virtual Task AcknowledgeAsync(Delivery<T> delivery) => queue.AckAsync(delivery).AsTask();
+
+    protected virtual void Measure(string outcome, TimeSpan duration) => WorkMetrics.ItemEnded(Name, outcome, duration);
 
     protected abstract void LogWarning(Exception? cause, string message);
 
@@ -185,24 +188,25 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     {
         Interlocked.Increment(ref _running);
         Delivery<T> delivery = queue.DeliveryOf(claim);
+        long started = Time.GetTimestamp();
         bool isHandled = false;
         try
         {
             try
             {
-                long started = Time.GetTimestamp();
-                await HandleAndRenewAsync(delivery, abort).ConfigureAwait(false);
-                _prefetch.Succeeded(Time.GetElapsedTime(started));
-                _throttle.Reset();
+                await TraceAsync(delivery, abort).ConfigureAwait(false);
+                _prefetch.Succeeded(End("succeeded"));
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {
+                End("cancelled");
                 await RecordAsync(() => queue.Store.ReleaseAsync([delivery.Claim])).ConfigureAwait(false);
                 return;
             }
             catch (Exception e) when (IsLackOfSpace(e))
             {
                 // The pause keeps the whole backlog from failing in a loop.
+                End("cancelled");
                 _prefetch.Close();
                 LogWarning(e, $"\"{delivery.Id}\" of {Name} waits for space, and keeps its attempt: {e.Message}");
                 Claim later = delivery.Claim with { WasDue = queue.Store.Now + SpacePause.Ticks };
@@ -215,9 +219,10 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 _prefetch.Close();
                 _throttle.Failed(Limit);
                 queue.Store.Failures.Add(claim.Record);
-                string error = $"{e.GetType().Name}: {e.Message}";
+                var attempt = new FailedAttempt(ItemNotes.ThisNode, End("failed"), e);
+                string error = FailedAttempt.ErrorOf(e);
                 LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
-                await RecordAsync(() => queue.RetryAsync(delivery, error, CancellationToken.None).AsTask())
+                await RecordAsync(() => queue.FailAsync(delivery, error, attempt, CancellationToken.None).AsTask())
                     .ConfigureAwait(false);
                 return;
             }
@@ -230,6 +235,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             }
 
             await RecordAsync(() => AcknowledgeAsync(delivery)).ConfigureAwait(false);
+
+            // Not earlier, or it could take this acknowledgement for another node's.
+            _throttle.Reset();
         }
         catch (DeliveryLostException)
         {
@@ -251,6 +259,27 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         }
 
         Task RecordAsync(Func<Task> write) => PersistOutcomeAsync(delivery, write, stop);
+
+        TimeSpan End(string outcome)
+        {
+            TimeSpan duration = Time.GetElapsedTime(started);
+            Measure(outcome, duration);
+            return duration;
+        }
+    }
+
+    private async Task TraceAsync(Delivery<T> delivery, CancellationToken abort)
+    {
+        using Activity? span = QueueSpans.StartAttempt(delivery);
+        try
+        {
+            await HandleAndRenewAsync(delivery, abort).ConfigureAwait(false);
+        }
+        catch (Exception e) when (span is not null)
+        {
+            span.SetTag("error.type", e.GetType().FullName).SetStatus(ActivityStatusCode.Error, e.Message);
+            throw;
+        }
     }
 
     private async Task HandleAndRenewAsync(Delivery<T> delivery, CancellationToken abort)

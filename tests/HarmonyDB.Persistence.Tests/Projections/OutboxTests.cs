@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using HarmonyDB.Collections;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.ProjectionCalls;
@@ -13,6 +14,27 @@ public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionH
     private string Name => _plugins.Identifier;
 
     private QueueDefinition<string> Mail => field ??= new(Name);
+
+    [Fact]
+    public async Task Item_CarriesTheSpanOfItsBatch()
+    {
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == "HarmonyDB",
+            Sample = (ref span) => span.Name == $"project {Name}" ? ActivitySamplingResult.AllData : default,
+        };
+        ActivitySource.AddActivityListener(listener);
+        await _plugins.WriteAsync("a", 1, "one");
+        _projections.Start(Sender(1, async (_, mail) => await mail.EnqueueAsync(Activity.Current!.Id!)));
+        await _projections.WaitForAsync(Name);
+
+        HarmonyQueue<string> queue = _collections.Open(Mail);
+        var worker = new Demand(TimeSpan.FromHours(1), () => 1) { IsIdle = () => true };
+        await new ClaimRound(queue.Store).RunAsync([worker], long.MaxValue, default);
+
+        Claim claim = Assert.Single(await worker.Done.Task.WaitAsync(TimeSpan.Zero));
+        Assert.Equal(queue.DeliveryOf(claim).Item, claim.Record.Notes.TraceParent);
+    }
 
     [Theory]
     [InlineData(false)]

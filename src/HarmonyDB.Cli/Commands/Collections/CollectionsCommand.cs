@@ -31,7 +31,8 @@ internal abstract class CollectionsCommand(CommandHost host, GlobalOptions globa
         new CollectionsListCommand(host, globals),
         new CollectionsGetCommand(host, globals),
         new CollectionsExportCommand(host, globals),
-        new CollectionsRequeueCommand(host, globals),
+        new DeadLetterCommand(host, globals, requeues: true),
+        new DeadLetterCommand(host, globals, requeues: false),
     ];
 
     /// <inheritdoc/>

@@ -35,7 +35,8 @@ internal sealed class CollectionsGetCommand(CommandHost host, GlobalOptions glob
     /// <inheritdoc/>
     public override string Notes =>
         "Each line has the key and the value as JSON, separated by a tab. An item of a queue also has its due time, "
-        + "its attempts and its last error. A value in an application's own format is printed as Base64.";
+        + "its attempts and its last error. A value in an application's own format is printed as Base64. With "
+        + "-w json, a worker's dead letter also has the node, duration and stack trace of its last attempt.";
 
     protected override Command DescribeOwn()
     {

@@ -7,6 +7,7 @@ import { toRequest, withPrefix, within } from './key-ranges.js';
 
 const COLLECTIONS = '/harmony/collections/';
 export const READ_MODELS = '/harmony/projections/data/';
+export const JOB_QUEUES = `${COLLECTIONS}harmony.jobs.`;
 const PLACE = new RegExp(`^(?:${COLLECTIONS}|${READ_MODELS}(?<model>[\\w.-]+/\\d+)/)(?<name>[\\w.-]+)/`);
 
 export const rootOf = model => (model ? `${READ_MODELS}${model}/` : COLLECTIONS);

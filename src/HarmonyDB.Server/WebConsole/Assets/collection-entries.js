@@ -2,8 +2,9 @@
 import { only, prefixOf } from './collection-catalog.js';
 import { keyText, queueItem, toBytes } from './collection-format.js';
 import { exampleKey, searchRange } from './collection-search.js';
+import { deadLetterButtons } from './dead-letters.js';
 import { address, button, el, fill, form, notice, pager, reveal, table } from './dom.js';
-import { size, toText, visible } from './format.js';
+import { duration, size, toText, visible, visibleLines } from './format.js';
 import { withPrefix } from './key-ranges.js';
 import { shortType } from './message.js';
 import { holdsReminders, readReminder, reminderView } from './reminder.js';
@@ -40,7 +41,7 @@ async function matches(read, collection, isDead, search) {
   const empty = search ? 'Nothing matches.' : isDead ? 'There are no dead letters.' : 'The collection is empty.';
   const pages = pager(async start => {
     const { rows, next } = await readPage(read, collection, isDead, keys, start);
-    fill(list, entryTable(collection, isDead, rows, empty));
+    fill(list, entryTable(read, collection, isDead, rows, empty));
     return next;
   });
   await pages.reload();
@@ -60,15 +61,16 @@ async function readPage(read, collection, isDead, keys, start) {
     const key = `${prefix}q/${receipt.slice(0, DUE_KEY_BYTES)}${id}`;
     return (await read(only(key), { revision: header.revision })).entries[0]?.value ?? '';
   };
-  const rows = await Promise.all(entries.map(async ({ key, value }) => {
+  const rows = await Promise.all(entries.map(async stored => {
+    const { key, value } = stored;
     const id = key.slice(folder.length + (isByDueTime ? DUE_KEY_BYTES : 0));
     const item = isQueue ? queueItem(isDead || isByDueTime ? value : await itemOf(id, value)) : { payload: value };
-    return { ...item, key: keyText(id), reminder: holdsReminders(collection) && readReminder(item.payload) };
+    return { ...item, stored, key: keyText(id), reminder: holdsReminders(collection) && readReminder(item.payload) };
   }));
   return { rows, next: more ? `${entries.at(-1).key}\0` : undefined };
 }
 
-function entryTable(collection, isDead, rows, empty) {
+function entryTable(read, collection, isDead, rows, empty) {
   const { kind, value: codec } = collection;
   const isQueue = kind === 'queue';
   const list = el('div');
@@ -87,18 +89,26 @@ function entryTable(collection, isDead, rows, empty) {
     },
     ...isQueue && {
       [isDead ? 'Since (UTC).number.minor' : 'Due (UTC).number.minor']: row => row.due?.slice(0, 19).replace('T', ' '),
-      'Attempts.number': row => row.attempts,
+      [`Attempts.number${isDead ? '.minor' : ''}`]: row => row.attempts,
     },
+    ...isDead && { 'Error.wrap': row => shorten(row.error ?? '') },
     ...codec && {
       '.number': row => button(opened === row ? 'Hide' : 'View', () => toggle(row),
         { 'aria-label': `View ${shorten(row.key)}`, 'data-focus': `entry ${rows.indexOf(row)}` }),
     },
   }, rows, empty, row => opened === row && [
     row.error && notice(visible(row.error), 'warn'),
+    row.attempt && attemptView(row.attempt),
     row.reminder ? reminderView(row.reminder) : valueView(toBytes(row.payload)),
+    isDead && el('div.row', {}, deadLetterButtons(read, collection, row.stored)),
   ]));
   return draw();
 }
+
+const attemptView = ({ Node: node, Ticks, StackTrace }) => [
+  el('p.muted', {}, `The last attempt ran on ${visible(node)}${Ticks ? ` for ${duration(Ticks / 1e7)}` : ''}.`),
+  StackTrace && el('pre', { 'aria-label': 'Stack trace' }, visibleLines(String(StackTrace))),
+];
 
 const shorten = text => visible(text.length > PREVIEW_CHARACTERS ? `${text.slice(0, PREVIEW_CHARACTERS)}…` : text);
 

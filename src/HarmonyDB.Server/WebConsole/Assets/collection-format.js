@@ -81,10 +81,32 @@ export function keyText(key) {
   }
 }
 
+const bigEndian = (number, bytes) =>
+  number.toString(16).padStart(2 * bytes, '0').replace(/../g, byte => String.fromCharCode(parseInt(byte, 16)));
+
+const ticksOf = date => BigInt(date.getTime()) * 10000n + TICKS_OF_1970;
+
+/** A time in ticks as a key. */
+export const timeKey = ticks => `t${bigEndian(ticks + SIGN, 8)}`;
+
 /** The part of an item's key for a due time. */
-export function dueKey(date) {
-  const ticks = BigInt(date.getTime()) * 10000n + TICKS_OF_1970 + SIGN;
-  return `t${ticks.toString(16).replace(/../g, byte => String.fromCharCode(parseInt(byte, 16)))}`;
+export const dueKey = date => timeKey(ticksOf(date));
+
+/** The value of an item that has no attempts yet. */
+export function newItem(due, error, payload) {
+  const bytes = String.fromCharCode(...new TextEncoder().encode(error));
+  return bigEndian(ticksOf(due), 8) + bigEndian(0, 4) + bigEndian(bytes.length, 2) + bytes + payload;
+}
+
+// A dead letter's last attempt follows its error.
+function splitError(text) {
+  try {
+    const [, error, json] = /^(.*)\n\x1e(.*)$/s.exec(text);
+    const attempt = JSON.parse(json);
+    return typeof attempt.Node === 'string' ? { error, attempt } : { error: text };
+  } catch {
+    return { error: text };
+  }
 }
 
 /** An item or a dead letter. If the bytes are not one, they are all payload. */
@@ -94,7 +116,7 @@ export function queueItem(value) {
     return {
       due: isoTime(unsigned(value.slice(0, 8))),
       attempts: Number(unsigned(value.slice(8, 12))),
-      error: utf8(value.slice(14, end)),
+      ...splitError(utf8(value.slice(14, end))),
       payload: value.slice(end),
     };
   } catch {

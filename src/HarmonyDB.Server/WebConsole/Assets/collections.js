@@ -1,9 +1,10 @@
 // Typed collections and read models: their sizes, and the entries of one.
-import { READ_MODELS, describe, placesIn, prefixOf, reader, rootOf } from './collection-catalog.js';
+import { JOB_QUEUES, READ_MODELS, describe, placesIn, prefixOf, reader, rootOf } from './collection-catalog.js';
 import { entryList } from './collection-entries.js';
+import { deadLetterButtons } from './dead-letters.js';
 import { address, badge, button, card, el, fill, notice, pager, table, tile } from './dom.js';
 import { visible } from './format.js';
-import { readableRanges, withPrefix } from './key-ranges.js';
+import { readableRanges, withPrefix, without } from './key-ranges.js';
 
 const PAGE_ROWS = 25;
 
@@ -18,8 +19,13 @@ export default async function collectionsPage(signal, query) {
     return listView(read, readable, rootOf(encodeURI(model)), [`Read model ${modelName(model)}`, allLink()],
       'This read model has no collections.');
   }
+  if (query.has('jobs')) {
+    return listView(read, readable, JOB_QUEUES, ['Queues of jobs', allLink()], 'There are no jobs.');
+  }
+  const [hasJobs] = await placesIn(read, readable, withPrefix(JOB_QUEUES), 1);
+  const jobQueues = hasJobs && el('a', { href: address('collections', { jobs: '' }) }, 'Queues of jobs');
   return Promise.all([
-    listView(read, readable, rootOf(), ['Collections'],
+    listView(read, without(readable, withPrefix(JOB_QUEUES)), rootOf(), ['Collections', jobQueues],
       'There are no collections. Applications create them with HarmonyDB.Collections.'),
     listView(read, readable, READ_MODELS, ['Read models'], 'There are no read models. Projections write them.'),
   ]);
@@ -69,7 +75,9 @@ async function collectionView(read, { model, name }, showsDead, search) {
   const other = isQueue && el('a', { href: address('collections', { name, dead: isDead ? undefined : '' }) },
     isDead ? 'Show items' : 'Show dead letters');
   const title = isDead ? 'Dead letters' : isQueue ? 'Items' : 'Entries';
-  return el('div.stack', {}, tiles, card([title, other, back], await entryList(read, collection, isDead, search)));
+  const actions = isDead && dead !== '0' && el('div.row', {}, deadLetterButtons(read, collection));
+  return el('div.stack', {}, tiles,
+    card([title, other, back], actions, await entryList(read, collection, isDead, search)));
 }
 
 const allLink = () => el('a', { href: address('collections') }, 'All collections');

@@ -35,6 +35,9 @@ export const visible = text => text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, charac
   return code < 0x100 ? `\\x${hexByte(code)}` : `\\u${code.toString(16).padStart(4, '0')}`;
 });
 
+/** As `visible`, but keeps line breaks. */
+export const visibleLines = text => text.split(/\r?\n/).map(visible).join('\n');
+
 /** One line for base64 bytes, with \xNN for what is not text. */
 export function line(base64, maxLength = 160) {
   const bytes = fromBase64(base64);

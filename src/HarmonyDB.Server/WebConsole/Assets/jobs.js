@@ -1,72 +1,126 @@
-// Recurring jobs, with their last and their next run. docs/format.md describes their keys.
-import { prefixOf, reader } from './collection-catalog.js';
-import { keyText, utf8 } from './collection-format.js';
-import { badge, button, card, el, fill, notice, pager, table } from './dom.js';
-import { duration, visible } from './format.js';
+// Jobs with their last and their next run, the history of one, and the buttons that steer them.
+import { only, reader } from './collection-catalog.js';
+import { address, badge, button, card, delay, dialog, el, fill, notice, pager, table, toast } from './dom.js';
+import { duration, visible, visibleLines } from './format.js';
+import { JOBS, keyOf, pause, readHistory, readJob, resume, runNow, stateOf } from './job-state.js';
 import { readableRanges, withPrefix, within } from './key-ranges.js';
 
-const JOBS = `${prefixOf({ name: 'harmony.jobs' })}e/`;
 const PAGE_JOBS = 25;
+const REFRESH_MILLISECONDS = 3000;
 const TONES = new Map([['Succeeded', 'good'], ['Failed', 'bad'], ['Cancelled', 'warn'], ['Interrupted', 'warn']]);
 
-// Nodes confirm their jobs every minute.
-const DECLARED_FOR_MILLISECONDS = 3 * 60000;
-
-export default async function jobsPage(signal) {
+export default async function jobsPage(signal, query) {
   const read = reader(signal);
   const readable = await readableRanges(signal);
-  const list = el('div');
-  const pages = pager(async (start = JOBS) => {
-    const [range] = within(readable, { ...withPrefix(JOBS), start });
+  const name = encodeURI(query.get('name') ?? '');
+  const keys = name ? only(keyOf(name)) : withPrefix(JOBS);
+  const [list, history] = [el('div'), el('div')];
+  let shown;
+  const pages = pager(async (start = keys.start) => {
+    const [range] = within(readable, { ...keys, start });
     const { entries = [], more } = range ? await read(range, { limit: PAGE_JOBS }) : {};
-    const empty = range ? 'There are no jobs. Applications declare them with AddHarmonyJob.' : 'You may not read jobs.';
-    fill(list, table({
-      'Name.mono': job => job.name,
-      'Schedule.mono.minor': job => job.schedule,
-      'Last run (UTC)': job => job.last,
-      'Next run (UTC)': job => job.next,
-    }, entries.map(jobRow), empty, job => job.error && notice(job.error, 'warn')));
+    const jobs = await Promise.all(entries.map(entry => readJob(read, entry)));
+    fill(list, jobTable(jobs, pages.reload, !range ? 'You may not read jobs.'
+      : name ? 'There is no such job.'
+      : 'There are no jobs. Applications declare them with AddHarmonyJob.'));
+
+    // The history stays as it is while a stack trace is open.
+    const last = JSON.stringify([jobs[0]?.last]);
+    if (name && range && last !== shown && !history.querySelector('[open]')) {
+      fill(history, historyTable(await readHistory(read, name)));
+      shown = last;
+    }
     return more ? `${entries.at(-1).key}\0` : undefined;
   });
+  const follow = async () => {
+    for (await delay(REFRESH_MILLISECONDS, signal); !signal.aborted; await delay(REFRESH_MILLISECONDS, signal)) {
+      // The header shows a lost connection.
+      await pages.reload().catch(() => {});
+    }
+  };
   await pages.reload();
-  return card(['Jobs', button('Refresh', pages.reload)], list, pages.element);
+  follow();
+  return name
+    ? [card(['Job', el('a', { href: address('jobs') }, 'All jobs')], list), card('History', history)]
+    : card(['Jobs', button('Refresh', pages.reload)], list, pages.element);
 }
 
-function jobRow({ key, value }) {
-  const name = visible(keyText(key.slice(JOBS.length)).replace(/^"|"$/g, ''));
+const jobTable = (jobs, reload, empty) => table({
+  'Name.mono': row => row.title,
+  'Schedule.mono.minor': row => row.schedule,
+  'Last run (UTC)': row => row.last,
+  'Next run (UTC)': row => row.next,
+}, jobs.map(job => jobRow(job, reload)), empty, row => [row.error && notice(row.error, 'warn'), row.actions]);
+
+function jobRow(job, reload) {
+  const { name, schedule, last } = job;
+  const damaged = { title: visible(name), error: 'The job cannot be decoded.' };
+  const href = address('jobs', { name });
   try {
-    const { Declarations, Next, Last } = JSON.parse(utf8(value));
-    const { Expression, TimeZone } = Declarations.at(-1).Schedule;
-    const seen = Math.max(...Declarations.map(({ Seen }) => Date.parse(Seen)));
-    const isDeclared = Date.now() - seen < DECLARED_FOR_MILLISECONDS;
-    return {
-      name,
-      schedule: [visible(Expression), detail(TimeZone), Declarations.length > 1 && badge('Changing', 'warn')],
-      last: Last ? lastRun(Last, isDeclared) : 'Never',
-      next: isDeclared ? nextRun(Next, Last) : [badge('Not declared', 'warn'), detail(`since ${time(seen)}`)],
-      error: Last?.Error && visible(Last.Error),
+    return job.isDamaged ? damaged : {
+      title: [el('a', { href, 'data-focus': href }, visible(name)), stateOf(job) && [' ', badge(...stateOf(job))]],
+      schedule: [
+        schedule ? [visible(schedule.Expression), detail(schedule.TimeZone)] : 'None ',
+        job.isChanging && badge('Changing', 'warn'),
+      ],
+      last: last ? lastRun(last, job.isDeclared) : 'Never',
+      next: job.isDeclared ? nextRun(job) : [badge('Not declared', 'warn'), detail(`since ${time(job.seen)}`)],
+      error: last?.Error && visible(last.Error),
+      actions: actions(job, reload),
     };
   } catch {
-    return { name, error: 'The job cannot be decoded.' };
+    return damaged;
   }
 }
 
-function lastRun({ Started, Ended, Outcome, Node: node, Number: attempt }, isDeclared) {
-  const outcome = Outcome === 'Running' && !isDeclared ? 'Interrupted' : Outcome;
-  const took = Ended && duration((Date.parse(Ended) - Date.parse(Started)) / 1000);
+function actions({ name, isPaused }, reload) {
+  const run = async () => {
+    const text = el('p', {}, 'A run in progress ends first.');
+    if (await dialog(`Run ${visible(name)} now?`, text, 'Run', () => runNow(name))) {
+      toast('Run requested.');
+      await reload();
+    }
+  };
+  const toggle = async () => {
+    await (isPaused ? resume : pause)(name);
+    toast(isPaused ? 'Job resumed.' : 'Job paused.');
+    await reload();
+  };
+  return el('div.row', { role: 'group', 'aria-label': visible(name) },
+    button('Run now', run, { 'data-focus': `run ${name}` }),
+    button(isPaused ? 'Resume' : 'Pause', toggle, { 'data-focus': `pause ${name}` }));
+}
+
+function lastRun(run, isDeclared) {
+  const outcome = run.Outcome === 'Running' && !isDeclared ? 'Interrupted' : run.Outcome;
   return [
-    `${time(Started)} `,
-    badge(visible(outcome), TONES.get(outcome)),
-    detail([took, `on ${node}`, attempt > 1 && `attempt ${attempt}`].filter(Boolean).join(' · ')),
+    `${time(run.Started)} `,
+    outcomeBadge(outcome),
+    detail([took(run), `on ${run.Node}`, run.Number > 1 && `attempt ${run.Number}`].filter(Boolean).join(' · ')),
   ];
 }
 
-function nextRun(next, last) {
-  if (last?.Due !== next.Due) {
-    return time(next.Due);
-  }
-  return last.Outcome === 'Running' ? 'After this run' : `A retry of ${time(next.Due)}`;
+function nextRun({ due, last, schedule, hasBegun, isRunning, isPaused, isRequested }) {
+  return isRequested ? 'Requested'
+    : isPaused ? 'When resumed'
+    : isRunning ? (schedule ? 'After this run' : 'On request')
+    : !due ? 'On request'
+    : [time(due), hasBegun && detail(`A retry of ${time(last.Due)}`)];
 }
+
+const historyTable = runs => table({
+  'Started (UTC)': ({ Attempt }) => time(Attempt.Started),
+  'Outcome': ({ Attempt }) => outcomeBadge(Attempt.Outcome),
+  'Node': ({ Attempt }) => visible(Attempt.Node),
+  'Attempt.number.minor': ({ Attempt }) => Attempt.Number,
+  'Duration.number': ({ Attempt }) => took(Attempt),
+}, runs, 'No run is recorded.', ({ Attempt: { Error: error }, StackTrace }) => error && (StackTrace
+  ? el('details', {}, el('summary', {}, visible(error)), el('pre', {}, visibleLines(StackTrace)))
+  : visible(error)));
+
+const outcomeBadge = outcome => badge(visible(outcome), TONES.get(outcome));
+
+const took = ({ Started, Ended }) => Ended && duration((Date.parse(Ended) - Date.parse(Started)) / 1000);
 
 const detail = text => el('div.muted', {}, visible(text));
 

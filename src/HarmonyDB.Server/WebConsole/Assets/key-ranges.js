@@ -21,6 +21,10 @@ export const within = (ranges, { start, end }) => ranges
   .map(range => ({ start: range.start > start ? range.start : start, end: range.end < end ? range.end : end }))
   .filter(range => range.start < range.end);
 
+/** The parts of sorted ranges that lie outside another. */
+export const without = (ranges, { start, end }) =>
+  [...within(ranges, { start: '', end: start }), ...within(ranges, { start: end, end: END })];
+
 /** The ranges that the user may read: sorted, and without overlaps. */
 export async function readableRanges(signal) {
   // Asks for a login if one is needed.

@@ -5,7 +5,9 @@ const WRITE = /grpc_method="(Put|DeleteRange|Txn|Write|Upload)"/;
 
 /** Reads the counters that the charts need from Prometheus' text format. */
 export function readCounters(text) {
-  const counters = { time: performance.now(), requests: 0, writes: 0, calls: new Map(), flushes: new Map() };
+  const counters = {
+    time: performance.now(), requests: 0, writes: 0, calls: new Map(), ownCalls: new Map(), flushes: new Map(),
+  };
   for (const [, name, labels = '', number] of text.matchAll(/^(\w+)(\{.*\})? (\S+)$/gm)) {
     const value = Number(number);
     const addTo = buckets => {
@@ -16,6 +18,11 @@ export function readCounters(text) {
       addTo(counters.flushes);
     } else if (name === 'grpc_server_handling_seconds_bucket' && DATA_CALL.test(labels) && labels.includes('"unary"')) {
       addTo(counters.calls);
+    } else if (name === 'harmonydb_application_call_duration_seconds_bucket') {
+      addTo(counters.ownCalls);
+    } else if (name === 'harmonydb_application_calls_total') {
+      counters.requests += value;
+      counters.writes += labels.includes('kind="write"') ? value : 0;
     } else if (name === 'grpc_server_handled_total' && DATA_CALL.test(labels)) {
       counters.requests += value;
       counters.writes += WRITE.test(labels) ? value : 0;
@@ -27,11 +34,15 @@ export function readCounters(text) {
 /** What happened between two readings. A latency is undefined if nothing was timed. */
 export function between(before, after) {
   const perSecond = name => Math.max(0, after[name] - before[name]) * 1000 / (after.time - before.time);
+
+  // The server's calls and the application's have different buckets, so the latency is that of the slower kind.
+  const latency = share =>
+    Math.max(...['calls', 'ownCalls'].map(kind => quantile(share, before[kind], after[kind]) ?? 0)) || undefined;
   return {
     requests: perSecond('requests'),
     writes: perSecond('writes'),
-    requestMedian: quantile(0.5, before.calls, after.calls),
-    requestTail: quantile(0.99, before.calls, after.calls),
+    requestMedian: latency(0.5),
+    requestTail: latency(0.99),
     flushMedian: quantile(0.5, before.flushes, after.flushes),
     flushTail: quantile(0.99, before.flushes, after.flushes),
   };

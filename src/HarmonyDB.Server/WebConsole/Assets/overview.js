@@ -1,5 +1,6 @@
-// Members, leader, alarms, the archive and live charts.
+// Members, leader, alarms, the application, the archive and live charts.
 import { call } from './api.js';
+import { applicationCard } from './application.js';
 import { chart } from './chart.js';
 import { cluster, memberName, onUpdate } from './cluster.js';
 import { badge, button, card, delay, dialog, el, fill, notice, table, tile, toast } from './dom.js';
@@ -11,6 +12,7 @@ export default function overviewPage(signal) {
   const contents = {};
   countContents(contents, signal);
   const [problems, tiles, members, charts] = [el('div.stack'), el('div.tiles'), el('div'), el('div.pair')];
+  const application = el('div', {}, applicationCard(signal));
   const range = el('p');
   const archive = card('Archive', range);
   onUpdate(() => {
@@ -25,6 +27,7 @@ export default function overviewPage(signal) {
     if (range.textContent !== restorable) {
       fill(range, restorable);
     }
+    application.hidden = Boolean(error) || application.firstChild.hidden;
     archive.hidden = !restorable;
     if (status) {
       // What a node said before it stopped responding is no longer known to be true.
@@ -38,7 +41,7 @@ export default function overviewPage(signal) {
         chart('Store size', samples, { file: 'file', 'in use': 'used' }, size, 2));
     }
   }, signal);
-  return [problems, tiles, card('Members', members), archive, charts];
+  return [problems, tiles, application, card('Members', members), archive, charts];
 }
 
 const progressOf = (status, member) => status.member_progress?.find(progress => progress.ID === member.ID);

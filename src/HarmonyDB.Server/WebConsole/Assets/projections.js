@@ -22,7 +22,8 @@ export default async function projectionsPage(signal) {
     'Offset.number.minor': ({ checkpoint }) => count(checkpoint.position),
     '.number': projection => button(projection.paused === undefined ? 'Pause' : 'Resume', () => toggle(projection),
       { 'data-focus': projection.path }),
-  }, await load(signal), 'There are no projections. An application adds one with WithHarmonyProjection.', problemsOf));
+  }, await loadProjections(signal),
+  'There are no projections. An application adds one with WithHarmonyProjection.', problemsOf));
 
   const problemsOf = projection => {
     const { checkpoint: { missed_position: missed, restored_position: restored }, failure } = projection;
@@ -75,7 +76,7 @@ function nameOf({ name, version, path, checkpoint }) {
     : label;
 }
 
-function stateOf({ checkpoint, owner, paused, dropping, failure }) {
+export function stateOf({ checkpoint, owner, paused, dropping, failure }) {
   return dropping !== undefined ? ['Dropping', 'plain']
     : paused !== undefined ? ['Paused', 'warn']
     : failure ? ['Failing', 'bad']
@@ -92,7 +93,8 @@ const eventLink = ({ checkpoint }, { persistence_id: id, sequence_number: at }) 
   el('a', { href: address('journal', { journal: checkpoint.definition.journal || undefined, id, at }) },
     `${visible(id)} #${count(at)}`);
 
-async function load(signal) {
+/** All versions of all projections. */
+export async function loadProjections(signal) {
   const { kvs = [] } = await call('kv/range', toRequest(withPrefix(`${ROOT}/state/`)), signal);
   const found = new Map();
   for (const { key, value } of kvs) {

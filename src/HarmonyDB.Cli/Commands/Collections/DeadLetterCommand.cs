@@ -7,26 +7,32 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Collections;
 
-/// <summary><c>harmony collections requeue</c>: moves dead letters back into their queue.</summary>
-internal sealed class CollectionsRequeueCommand(CommandHost host, GlobalOptions globals) : ICommand
+/// <summary><c>harmony collections requeue</c> and <c>discard</c>: remove dead letters.</summary>
+internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals, bool requeues) : ICommand
 {
     private const int ConcurrentRequests = 32;
 
     private readonly Argument<string> _name = new("NAME") { Description = "The queue." };
     private readonly Argument<string[]> _ids = new("ID") { Description = "The ids of the dead letters." };
-    private readonly Option<bool> _all = new("--all") { Description = "Requeue all of its dead letters." };
+    private readonly Option<bool> _all = new("--all") { Description = "All of its dead letters." };
 
     /// <inheritdoc/>
     public string[] Examples =>
-        ["harmony collections requeue emails remind/ada", "harmony collections requeue emails --all"];
+        [$"harmony collections {Verb} emails remind/ada", $"harmony collections {Verb} emails --all"];
 
     /// <inheritdoc/>
-    public string Notes =>
-        "Each becomes due now, with no attempts. A dead letter stays while the queue has another item with its id; "
-        + "the command then fails after it has requeued the others.";
+    public string Notes => requeues
+        ? "Each becomes due now, with no attempts. A dead letter stays while the queue has another item with its id; "
+            + "the command then fails after it has requeued the others."
+        : "This cannot be undone. To keep a copy, run harmony collections export first.";
+
+    private string Verb => requeues ? "requeue" : "discard";
+
+    private string Done => requeues ? "requeued" : "discarded";
 
     /// <inheritdoc/>
-    public Command Describe() => new("requeue", "Move dead letters back into their queue.") { _name, _ids, _all };
+    public Command Describe() =>
+        new(Verb, requeues ? "Move dead letters back into their queue." : "Delete dead letters.") { _name, _ids, _all };
 
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
@@ -50,14 +56,15 @@ internal sealed class CollectionsRequeueCommand(CommandHost host, GlobalOptions 
         IAsyncEnumerable<string> chosen = ids.Length > 0
             ? ids.Distinct().ToAsyncEnumerable()
             : queue.DeadLettersAsync(cancellationToken).Select(dead => dead.Id);
-        long requeued = 0;
+        Func<string, CancellationToken, ValueTask<bool>> remove = requeues ? queue.RequeueAsync : queue.DiscardAsync;
+        long removed = 0;
         long skipped = 0;
         try
         {
             await foreach (string[] some in chosen.Chunk(ConcurrentRequests))
             {
-                bool[] done = await Task.WhenAll(some.Select(id => queue.RequeueAsync(id, cancellationToken).AsTask()));
-                requeued += done.Count(isDone => isDone);
+                bool[] done = await Task.WhenAll(some.Select(id => remove(id, cancellationToken).AsTask()));
+                removed += done.Count(isDone => isDone);
                 skipped += done.Count(isDone => !isDone);
             }
         }
@@ -68,11 +75,12 @@ internal sealed class CollectionsRequeueCommand(CommandHost host, GlobalOptions 
         }
 
         host.Terminal.WriteLine(globals.Format(arguments) == OutputFormat.Json
-            ? JsonReport.Write(json => JsonReport.Number(json, "requeued", requeued))
-            : $"{ByteText.Count(requeued, "dead letter")} requeued");
+            ? JsonReport.Write(json => JsonReport.Number(json, Done, removed))
+            : $"{ByteText.Count(removed, "dead letter")} {Done}");
         return skipped == 0 ? ExitCode.Success : throw new CommandException(
             ExitCode.Failed,
-            $"{ByteText.Count(skipped, "id")} skipped: no such dead letter, or the queue has an item with that id",
+            $"{ByteText.Count(skipped, "id")} skipped: no such dead letter"
+                + (requeues ? ", or the queue has an item with that id" : ""),
             $"harmony collections get {name} --dead");
     }
 

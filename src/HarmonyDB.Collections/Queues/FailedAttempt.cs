@@ -1,0 +1,60 @@
+using System.Text;
+using System.Text.Json;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>A worker's last attempt at an item that became a dead letter. Immutable.</summary>
+public sealed class FailedAttempt
+{
+    private const int MaxStackTraceChars = 8192;
+
+    // A line break and ASCII's record separator.
+    private const string Separator = "\n\u001e";
+
+    private readonly Stored _stored;
+
+    internal FailedAttempt(string node, TimeSpan? duration = null, Exception? failure = null) =>
+        _stored = new(node, duration?.Ticks, failure is null ? null : StackTraceOf(failure));
+
+    private FailedAttempt(Stored stored) => _stored = stored;
+
+    /// <summary>The name of the machine that ran it.</summary>
+    public string Node => _stored.Node;
+
+    /// <summary>How long it took; null if its claim ran out.</summary>
+    public TimeSpan? Duration => _stored.Ticks is { } ticks ? new TimeSpan(ticks) : null;
+
+    /// <summary>Its exception in full, up to 8,192 characters; null if its claim ran out.</summary>
+    public string? StackTrace => _stored.StackTrace;
+
+    internal static string ErrorOf(Exception failure) =>
+        Cut($"{failure.GetType().Name}: {failure.Message}", QueueLimits.MaxErrorChars);
+
+    internal static string StackTraceOf(Exception failure) => Cut(failure.ToString(), MaxStackTraceChars);
+
+    /// <summary>Separates a stored error from the attempt that may follow it.</summary>
+    internal static (string Error, FailedAttempt? Attempt) Split(string text)
+    {
+        int at = text.LastIndexOf(Separator, StringComparison.Ordinal);
+        try
+        {
+            Stored? stored = at < 0
+                ? null
+                : JsonSerializer.Deserialize<Stored>(text[(at + Separator.Length)..], ValueCodec.JsonOptions);
+            return stored?.Node is null ? (text, null) : (text[..at], new FailedAttempt(stored));
+        }
+        catch (JsonException)
+        {
+            return (text, null);
+        }
+    }
+
+    internal string AppendTo(string error) =>
+        error + Separator + JsonSerializer.Serialize(_stored, ValueCodec.JsonOptions);
+
+    // Encoding replaces half of a surrogate pair, which a strict codec would refuse.
+    private static string Cut(string text, int maxChars) =>
+        Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text, 0, Math.Min(text.Length, maxChars)));
+
+    private sealed record Stored(string Node, long? Ticks, string? StackTrace);
+}

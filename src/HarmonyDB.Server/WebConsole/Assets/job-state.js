@@ -1,0 +1,91 @@
+// Reads and steers jobs as HarmonyJobs does. docs/format.md describes their keys.
+import { call } from './api.js';
+import { prefixOf } from './collection-catalog.js';
+import { keyText, queueItem, timeKey, utf8 } from './collection-format.js';
+import { withPrefix } from './key-ranges.js';
+
+export const JOBS = `${prefixOf({ name: 'harmony.jobs' })}e/`;
+
+/** How late a run or an item may be, in milliseconds. */
+export const TOLERANCE = 60000;
+
+// Nodes confirm their jobs every minute.
+const DECLARED_FOR_MILLISECONDS = 3 * 60000;
+const NO_SCHEDULE = '0 0 30 2 *';
+const NEVER_TICKS = 3155378975999999999n;
+
+const idOf = name => `s${name}\0\x01`;
+
+const queueOf = name => prefixOf({ name: `harmony.jobs.${name}` });
+
+export const keyOf = name => JOBS + idOf(name);
+
+/** The job of a stored entry. One that cannot be decoded has only its name. */
+export async function readJob(read, { key, value }) {
+  const name = keyText(key.slice(JOBS.length)).replace(/^"|"$/g, '');
+  const [switches, [item]] = await Promise.all(['s/', 'q/'].map(folder => entriesOf(read, name, folder)));
+  const isOn = which => switches.some(entry => entry.key.endsWith(`/${which}`));
+  try {
+    const { Declarations, Next, Last, GaveUp, Following } = JSON.parse(utf8(value));
+    const { Schedule } = Declarations.at(-1);
+    const seen = Math.max(...Declarations.map(({ Seen }) => Date.parse(Seen)));
+    const due = (item && queueItem(item.value).due) ?? Next.Due;
+    const hasBegun = Last?.Due === Next.Due;
+    const isRunning = hasBegun && Last.Outcome === 'Running';
+    const overruns = isRunning && Date.parse(Following) > Date.parse(Last.Started) && isLate(Following);
+    return {
+      name,
+      schedule: Schedule.Expression === NO_SCHEDULE ? null : Schedule,
+      isChanging: Declarations.length > 1,
+      seen,
+      isDeclared: Date.now() - seen < DECLARED_FOR_MILLISECONDS,
+      last: Last,
+      due: due.startsWith('9999-') ? null : due,
+      hasBegun,
+      isRunning,
+      isPaused: isOn('paused'),
+      isRequested: isOn('requested'),
+      isOverdue: overruns || isLate(due),
+      isGivenUp: Last?.Outcome !== 'Succeeded' && (GaveUp || (Last?.Outcome === 'Failed' && !hasBegun)),
+    };
+  } catch {
+    return { name, isDamaged: true };
+  }
+}
+
+/** What an operator should know about a job, as a text and a tone; undefined if nothing. */
+export const stateOf = job => (job.isPaused ? ['Paused', 'warn']
+  : job.isOverdue ? ['Overdue', 'bad']
+  : job.isGivenUp ? ['Given up', 'bad']
+  : job.last?.Outcome === 'Failed' ? ['Retrying', 'warn']
+  : undefined);
+
+/** The attempts that have ended, newest first. */
+export const readHistory = async (read, name) =>
+  (await read(withPrefix(`${queueOf(name)}h/`))).entries.map(({ value }) => JSON.parse(utf8(value))).reverse();
+
+export const runNow = name => change(name, { request_put: { key: btoa(`${queueOf(name)}s/requested`) } });
+
+export const pause = name => change(name, { request_put: { key: btoa(`${queueOf(name)}s/paused`) } });
+
+// A pause parks the job's item. A node of any release replaces a missing one.
+export function resume(name) {
+  const remove = rest => ({ request_delete_range: { key: btoa(queueOf(name) + rest) } });
+  const parked = `q/${timeKey(NEVER_TICKS)}${idOf(name)}`;
+  return change(name, remove('s/paused'),
+    { request_txn: { compare: [exists(queueOf(name) + parked)], success: [parked, `e/${idOf(name)}`].map(remove) } });
+}
+
+async function change(name, ...success) {
+  if (!(await call('kv/txn', { compare: [exists(keyOf(name))], success })).succeeded) {
+    throw new Error('The job was deleted.');
+  }
+}
+
+const exists = key => ({ key: btoa(key), target: 'VERSION', result: 'GREATER', version: 0 });
+
+const isLate = time => Date.now() - Date.parse(time) > TOLERANCE;
+
+// A role may cover the jobs, but not their queues.
+const entriesOf = (read, name, folder) => read(withPrefix(queueOf(encodeURI(name)) + folder), { limit: 10 })
+  .then(({ entries }) => entries, error => (error.isDenied ? [] : Promise.reject(error)));
