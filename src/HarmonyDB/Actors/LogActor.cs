@@ -143,7 +143,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
 
         if (!_log.IsStalled)
         {
-            _meter.Time("allocation of the reserve", _files.TakeReserve);
+            _meter.Time("preallocation of the reserve", _files.TakeReserve);
             _meter.Time("write to the log", _log.Vouch);
         }
 

@@ -13,6 +13,7 @@ internal static class CommandRefusals
     {
         CommandRefusal.NoSpace => new DiskSpaceException(
             "The NOSPACE alarm is raised, so the cluster accepts no new data. Nothing was written. "
+            + "Delete data or let workers empty their queues. "
             + "Run harmony compact, harmony defrag and harmony alarm disarm."),
         CommandRefusal.Corrupt => new CorruptClusterException(
             "The alarm CORRUPT is raised: the cluster rejects all changes until it is cleared (harmony alarm disarm). "

@@ -29,11 +29,14 @@ public sealed class OpenFileLimitTests
         var flood = Enumerable.Range(0, 700).Select(_ => new Socket(SocketType.Stream, ProtocolType.Tcp)).ToList();
         try
         {
-            flood.ForEach(socket => socket.Connect(node.Host, node.ClientPort));
+            foreach (Socket socket in flood)
+            {
+                // With a request it is not idle, so only the limit can close it. Any of them may be admitted first.
+                await socket.ConnectAsync(node.Host, node.ClientPort);
+                Request(socket);
+            }
 
-            // Closed for lack of capacity, not for being idle: otherwise the first connection would be closed too.
-            Assert.True(flood[^1].Poll(TimeSpan.FromMinutes(1), SelectMode.SelectRead));
-            Assert.False(flood[0].Poll(TimeSpan.Zero, SelectMode.SelectRead));
+            Assert.InRange(flood.Count(GetsResponse), 1, 88);
             Assert.Equal(before.Header.Revision + 1, (await client.PutAsync(put)).Header.Revision);
             Assert.Contains(
                 "limit is 600, so the node accepts 88 connections",
@@ -44,5 +47,15 @@ public sealed class OpenFileLimitTests
         {
             flood.ForEach(socket => socket.Dispose());
         }
+    }
+
+    private static void Request(Socket socket) =>
+        socket.Send("GET /version HTTP/1.1\r\nHost: node\r\n\r\n"u8, SocketFlags.None, out _);
+
+    // False if the node has closed the connection instead.
+    private static bool GetsResponse(Socket socket)
+    {
+        Assert.True(socket.Poll(TimeSpan.FromMinutes(1), SelectMode.SelectRead));
+        return socket.Available > 0;
     }
 }

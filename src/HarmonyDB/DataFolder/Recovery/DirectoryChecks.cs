@@ -120,8 +120,8 @@ internal static class DirectoryChecks
     /// <summary>The rejection of a log or store that is intact, but of another format.</summary>
     public static DataFolderException OtherFormat(string path, Exception cause) => new(
         $"'{path}' is intact, but cannot be used: {cause.Message} Nothing was changed. Start the release of HarmonyDB "
-            + "that wrote it, or a later one. To move its data to this release, use harmony snapshot save and harmony "
-            + "snapshot restore.",
+            + "that wrote it, or a later one. To go back to this release, run harmony snapshot restore with a "
+            + "snapshot from before the upgrade.",
         cause);
 
     /// <summary>Rejects a store that was created for another directory.</summary>
