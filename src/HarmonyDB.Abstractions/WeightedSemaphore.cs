@@ -6,7 +6,7 @@ namespace HarmonyDB.Client;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class WeightedSemaphore(long capacity)
 {
-    private readonly LinkedList<(long Weight, TaskCompletionSource Admitted)> _waiters = new();
+    private readonly LinkedList<(long Weight, TaskCompletionSource Woken)> _waiters = new();
     private long _free = capacity;
 
     /// <summary>Returns a permit, unless it is full. Disposing a permit returns its weight, once.</summary>
@@ -33,7 +33,7 @@ internal sealed class WeightedSemaphore(long capacity)
         long weight, TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        LinkedListNode<(long Weight, TaskCompletionSource Admitted)> waiter;
+        LinkedListNode<(long Weight, TaskCompletionSource Woken)> waiter;
         lock (_waiters)
         {
             if (TryAcquire(weight) is { } permit)
@@ -44,8 +44,14 @@ internal sealed class WeightedSemaphore(long capacity)
             waiter = _waiters.AddLast((weight, new(TaskCreationOptions.RunContinuationsAsynchronously)));
         }
 
-        await waiter.Value.Admitted.Task.WaitAsync(timeout, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // Task.WaitAsync would capture a stack trace for each timeout, which costs more than the work that waited.
+        TaskCompletionSource woken = waiter.Value.Woken;
+        using (timeout == Timeout.InfiniteTimeSpan ? null : new Timer(Wake, woken, timeout, Timeout.InfiniteTimeSpan))
+        using (cancellationToken.UnsafeRegister(Wake, woken))
+        {
+            await woken.Task.ConfigureAwait(false);
+        }
+
         lock (_waiters)
         {
             if (waiter.List is null)
@@ -60,6 +66,8 @@ internal sealed class WeightedSemaphore(long capacity)
         return null;
     }
 
+    private static void Wake(object? woken) => ((TaskCompletionSource)woken!).TrySetResult();
+
     private void Release(long weight)
     {
         lock (_waiters)
@@ -69,7 +77,7 @@ internal sealed class WeightedSemaphore(long capacity)
             {
                 _waiters.RemoveFirst();
                 _free -= first.Value.Weight;
-                first.Value.Admitted.SetResult();
+                Wake(first.Value.Woken);
             }
         }
     }

@@ -349,14 +349,11 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
 
     private static async Task<T> CallAsync<T>(Task<T> call, Func<EtcdException, HarmonyException> toException)
     {
-        try
-        {
-            return await call.ConfigureAwait(false);
-        }
-        catch (EtcdException exception)
-        {
-            throw toException(exception);
-        }
+        // Under overload most calls fail, and a catch would throw once more for each.
+        await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return call.Exception?.InnerException is EtcdException failure
+            ? throw toException(failure)
+            : await call.ConfigureAwait(false);
     }
 
     private async IAsyncEnumerable<WatchResponse> WatchAsync(
