@@ -20,13 +20,14 @@ internal static class ContinuedScan
         ScanRequest rest = request with { ContinueAfterCompaction = false };
         while (true)
         {
-            await using var pages = scan(rest, token).ConfigureAwait(false).GetAsyncEnumerator();
+            IAsyncEnumerator<ScanPage> pages = scan(rest, token).GetAsyncEnumerator(token);
+            await using var _ = pages.ConfigureAwait(false);
             ScanPage? last = null;
             while (true)
             {
                 try
                 {
-                    if (!await pages.MoveNextAsync())
+                    if (!await pages.MoveNextAsync().ConfigureAwait(false))
                     {
                         yield break;
                     }

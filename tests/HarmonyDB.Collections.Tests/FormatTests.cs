@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.Time.Testing;
 
