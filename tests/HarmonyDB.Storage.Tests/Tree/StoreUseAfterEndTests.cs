@@ -206,6 +206,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
         {
             ["Key"] = static (ref cursor) => _ = cursor.Key,
             ["Value"] = static (ref cursor) => _ = cursor.Value,
+            ["ValueLength"] = static (ref cursor) => _ = cursor.ValueLength,
             ["SeekFirst"] = static (ref cursor) => cursor.SeekFirst(),
             ["SeekLast"] = static (ref cursor) => cursor.SeekLast(),
             ["SeekExact"] = static (ref cursor) => cursor.SeekExact([1]),
