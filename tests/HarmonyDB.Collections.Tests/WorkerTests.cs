@@ -200,6 +200,7 @@ public sealed class WorkerTests(SharedCluster shared)
         handler.Done.SetException(new IOException("no card"));
         await stopped;
         await Jobs.EnqueueAsync(2, id: "2");
+        _time.Advance(TimeSpan.FromSeconds(1));
 
         Assert.Equal([2], await ClaimAsync(Jobs));
         Assert.Equal([1], await ClaimAsync(With(shared.Database).Open(_jobs)));

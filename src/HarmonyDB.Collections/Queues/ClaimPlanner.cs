@@ -17,6 +17,8 @@ internal sealed class ClaimPlanner(QueueStore store)
     // The timestamp since which each plan has found a suspect.
     private long? _suspectsSince;
 
+    public ClaimContention Contention { get; } = new();
+
     /// <summary>How many items the last plan has left for a later time, or for other nodes.</summary>
     public int Postponed { get; private set; }
 
@@ -58,7 +60,7 @@ internal sealed class ClaimPlanner(QueueStore store)
 
         (Demand demand, int taken) = turns.Peek();
         bool runsAlone = demand.IsWorker && IsSuspect(item);
-        if (runsAlone ? store.Held.Isolation.IsTaken : store.Failures.IsLeftToOthers(record, now))
+        if (runsAlone ? store.Held.Isolation.IsTaken : store.Failures.IsLeftToOthers(record, now, Contention))
         {
             Postponed++;
             return null;

@@ -12,7 +12,6 @@ internal sealed class ClaimRound(QueueStore store)
     private const int MaxPostponed = 256;
     private const int MaxHeadBytes = 2 << 20;
 
-    private readonly ClaimContention _contention = new();
     private readonly ClaimPlanner _planner = new(store);
     private KeyValue? _descriptor;
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
@@ -21,10 +20,12 @@ internal sealed class ClaimRound(QueueStore store)
     private int _coveredWatches;
 
     /// <inheritdoc cref="ClaimContention.Pause"/>
-    public TimeSpan Pause => _contention.Pause;
+    public TimeSpan Pause => Contention.Pause;
 
     /// <summary>Whether the last round has left due items, which its result does not cover.</summary>
     public bool HasPostponed => _planner.Postponed > 0;
+
+    private ClaimContention Contention => _planner.Contention;
 
     /// <summary>Makes the next read linearizable, so that it finds all that precedes a watch. Thread-safe.</summary>
     public void NoteNewWatch() => Interlocked.Increment(ref _watches);
@@ -35,7 +36,7 @@ internal sealed class ClaimRound(QueueStore store)
     {
         int wanted = Math.Min(_maxItems, demands.Sum(demand => demand.MaxItems));
         int postponed = Math.Min(MaxPostponed, _planner.Postponed);
-        RangeResult head = await ReadHeadAsync(_contention.Choices(wanted) + postponed, token).ConfigureAwait(false);
+        RangeResult head = await ReadHeadAsync(Contention.Choices(wanted) + postponed, token).ConfigureAwait(false);
         if (_descriptor is null)
         {
             Transaction read = store.Runner.BeginRead();
@@ -55,7 +56,7 @@ internal sealed class ClaimRound(QueueStore store)
         }
 
         DueItem[] items = await DecodeAsync(due, demands.Any(demand => demand.IsWorker), token).ConfigureAwait(false);
-        if (_contention.IsContended)
+        if (Contention.IsContended)
         {
             Random.Shared.Shuffle(items);
         }
@@ -93,7 +94,7 @@ internal sealed class ClaimRound(QueueStore store)
             }
 
             won.AddRange(parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded));
-            _contention.Record(parts.Count, won.Count, Stopwatch.GetElapsedTime(sent));
+            Contention.Record(parts.Count, won.Count, Stopwatch.GetElapsedTime(sent));
             return won;
         }
         finally

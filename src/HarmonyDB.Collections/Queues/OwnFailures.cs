@@ -27,7 +27,7 @@ internal sealed class OwnFailures(RetryPolicy retries)
     }
 
     /// <summary>Whether a due item is still left to other nodes, at a time in UTC ticks.</summary>
-    public bool IsLeftToOthers(QueueRecord item, long now)
+    public bool IsLeftToOthers(QueueRecord item, long now, ClaimContention contention)
     {
         lock (_items)
         {
@@ -36,10 +36,11 @@ internal sealed class OwnFailures(RetryPolicy retries)
                 return false;
             }
 
-            // The stopwatch ends the head start if a test's clock stands still.
-            long headStart = Math.Clamp(retries.TicksAfter(item.Attempts) / 2, MinHeadStart.Ticks, MaxHeadStart.Ticks);
+            // It counts from when the retry is found, since a slow commit can end after the due time.
+            long ticks = Math.Max(retries.TicksAfter(item.Attempts) / 2, (MinHeadStart + contention.RivalsDelay).Ticks);
             long found = failed.Found ?? Stopwatch.GetTimestamp();
-            return Math.Max(now - item.Due, Stopwatch.GetElapsedTime(found).Ticks) < headStart
+            return now - item.Due < MaxHeadStart.Ticks
+                && Stopwatch.GetElapsedTime(found).Ticks < Math.Min(ticks, MaxHeadStart.Ticks)
                 && _items.TryAdd(item.Id, (failed.Attempt, found));
         }
     }
