@@ -208,6 +208,18 @@ public sealed class CommandLineTests
         }
     }
 
+    [Theory]
+    [InlineData("a:1", "30s", 24)]
+    [InlineData("a:1,b:2,c:3", "30s", 8)]
+    [InlineData("a:1,b:2,c:3", "2s", 1)]
+    public async Task Connecting_GetsItsShareOfTheTimeout(string endpoints, string timeout, int seconds)
+    {
+        var run = await CommandRun.OfAsync(
+            new FakeCluster().With("a", "1"), "get", "a", "--endpoints", endpoints, "--timeout", timeout);
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), run.LastConnectTimeout);
+    }
+
     [Fact]
     public async Task Endpoints_FromTheEnvironment_AreUsed()
     {

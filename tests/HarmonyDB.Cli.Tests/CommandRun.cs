@@ -42,6 +42,8 @@ internal sealed class CommandRun
 
     public TimeSpan LastTimeout { get; private set; }
 
+    public TimeSpan LastConnectTimeout { get; private set; }
+
     public TlsClientOptions? LastTls { get; private set; }
 
     public CancellationToken OutputReaderGone { get; set; }
@@ -80,6 +82,7 @@ internal sealed class CommandRun
         LastTls = options.Tls;
         LastEndpoints = [.. options.Endpoints.Select(endpoint => new Uri(endpoint))];
         LastTimeout = options.RequestTimeout;
+        LastConnectTimeout = options.ConnectTimeout;
         options = options with { RequestTimeout = TimeSpan.FromMinutes(1), ConnectTimeout = TimeSpan.FromMinutes(1) };
         return UsesSockets ? new EtcdClient(options) : new EtcdClient(options, ClientFor(LastEndpoints[0]));
     }

@@ -53,6 +53,10 @@ internal sealed record CommandHost(
         {
             Endpoints = [.. endpoints.Select(endpoint => endpoint.GetLeftPart(UriPartial.Authority))],
             RequestTimeout = timeout,
+
+            // The endpoints share the time, except for a fifth that is left for the request.
+            ConnectTimeout =
+                TimeSpan.FromSeconds(Math.Max(1, 0.8 * timeout.TotalSeconds / Math.Max(1, endpoints.Count))),
             Tls = tls,
             Credentials = credentials,
         });

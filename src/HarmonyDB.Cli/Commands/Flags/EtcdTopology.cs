@@ -1,4 +1,5 @@
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Cli.Commands.Flags;
 

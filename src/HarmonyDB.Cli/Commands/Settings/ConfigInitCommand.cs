@@ -3,6 +3,7 @@ using System.Text;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Cli.Commands.Settings;
 
