@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using System.Text.Json;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
 
@@ -74,7 +73,7 @@ internal sealed class ClusterLayout : IDisposable
         string cluster = !_options.HasAkkaCluster ? "" : $$"""
             akka.actor.provider = cluster
             akka.cluster {
-              roles = {{JsonSerializer.Serialize(RolesOf(name))}}
+              roles = {{HoconText.List(RolesOf(name))}}
               split-brain-resolver { keep-majority.role = harmony, lease-majority.role = harmony }
               gossip-interval = 100ms
               leader-actions-interval = 100ms
@@ -126,9 +125,9 @@ internal sealed class ClusterLayout : IDisposable
         return $$"""
             {
               name = "{{(_options.MembersFromAkkaCluster || _withoutData.Contains(name) ? "" : name)}}"
-              data-dir = {{JsonSerializer.Serialize(directory)}}
+              data-dir = {{HoconText.Quote(directory)}}
               cluster {
-                actor-system = {{JsonSerializer.Serialize(_options.SystemName)}}
+                actor-system = {{HoconText.Quote(_options.SystemName)}}
                 birth-probe-interval = 50ms
                 {{membership}}
               }

@@ -34,7 +34,7 @@ public static class ValueCodec
     /// public setter are restored. The options become read-only at the codec's first use.
     /// </param>
     public static IValueCodec<T> Json<T>(JsonSerializerOptions? options = null) =>
-        new JsonCodec<T>(options ?? JsonOptions);
+        new JsonCodec<T>(Usable(options));
 
     /// <summary>JSON exactly as System.Text.Json writes and reads it, which was the default in 0.3.0.</summary>
     /// <remarks>
@@ -43,7 +43,16 @@ public static class ValueCodec
     /// </remarks>
     /// <param name="options">Null for public properties and fields under their own names.</param>
     public static IValueCodec<T> PlainJson<T>(JsonSerializerOptions? options = null) =>
-        new PlainJsonCodec<T>(options ?? JsonOptions);
+        new PlainJsonCodec<T>(Usable(options));
+
+    // Where JSON's reflection is off by default, as under "dotnet run app.cs", options need an explicit resolver.
+    private static JsonSerializerOptions Usable(JsonSerializerOptions? options) =>
+        options is null ? JsonOptions
+        : JsonSerializer.IsReflectionEnabledByDefault ? options
+        : new(options)
+        {
+            TypeInfoResolver = JsonTypeInfoResolver.Combine(options.TypeInfoResolver, JsonOptions.TypeInfoResolver),
+        };
 
     private sealed class PlainJsonCodec<T>(JsonSerializerOptions options) : IValueCodec<T>
     {

@@ -134,7 +134,7 @@ public sealed class CollectionInspector
         byte[] key = range.Key is null ? [] : KeyText.Encode(descriptor.Key, range.Key);
         if (await NumberAsync(tx, name, descriptor, cancellationToken).ConfigureAwait(false) is { } number)
         {
-            yield return new InspectedEntry("", null) { Value = JsonSerializer.SerializeToElement(number) };
+            yield return new InspectedEntry("", null) { Value = ToElement(number) };
             yield break;
         }
 
@@ -188,7 +188,7 @@ public sealed class CollectionInspector
                 "" => entry,
                 ValueCodec.JsonName => entry with { Value = ParseJson(value.Span) },
                 ValueCodec.Utf8Name =>
-                    entry with { Value = JsonSerializer.SerializeToElement(ValueCodec.Utf8.Decode(value.Span)) },
+                    entry with { Value = ToElement(ValueCodec.Utf8.Decode(value.Span)) },
                 _ => entry with { Bytes = value.ToArray() },
             };
         }
@@ -203,7 +203,10 @@ public sealed class CollectionInspector
 
     // The parser accepts invalid text inside strings, which would fail only when the value is written.
     private static JsonElement ParseJson(ReadOnlySpan<byte> value) =>
-        JsonSerializer.SerializeToElement(JsonElement.Parse(ValueCodec.Utf8.Decode(value)), ValueCodec.JsonOptions);
+        ToElement(JsonElement.Parse(ValueCodec.Utf8.Decode(value)));
+
+    private static JsonElement ToElement<T>(T value) =>
+        JsonSerializer.SerializeToElement(value, ValueCodec.JsonOptions);
 
     private Transaction BeginRead() => new(_reader, TransactionMode.ReadOnly);
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
@@ -22,6 +23,9 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
     private const int BlockDigits = 16;
     private const int MaxParked = 4096;
     private const int MaxVersions = 64;
+
+    private static readonly JsonSerializerOptions Json =
+        new(JsonSerializerDefaults.Web) { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
 
     private readonly string _prefix = $"{projection.Outbox(journal)}{queue}/";
     private Summary? _summary;
@@ -144,13 +148,13 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
         before = Math.Max(summary.Before, parked.Skip(MaxParked).Append(before).Min());
         long[] open = [.. summary.Parked.Concat(parked.Where(position => position < before)).TakeLast(MaxParked)];
         summary = summary with { Before = before, Parked = open };
-        tx.Put(SummaryKey, JsonSerializer.SerializeToUtf8Bytes(summary, JsonSerializerOptions.Web));
+        tx.Put(SummaryKey, JsonSerializer.SerializeToUtf8Bytes(summary, Json));
         return summary;
     }
 
     private async ValueTask<Summary?> ReadSummaryAsync(CancellationToken token) =>
         await tx.GetAsync(SummaryKey, token).ConfigureAwait(false) is { } stored
-            ? JsonSerializer.Deserialize<Summary>(stored.Value.Span, JsonSerializerOptions.Web)
+            ? JsonSerializer.Deserialize<Summary>(stored.Value.Span, Json)
             : null;
 
     private async ValueTask<long?> FirstPositionAsync(CancellationToken token)

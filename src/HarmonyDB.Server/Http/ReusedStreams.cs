@@ -1,6 +1,4 @@
 using System.Reflection;
-using System.Reflection.Emit;
-using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
@@ -33,26 +31,18 @@ internal static class ReusedStreams
         Type? stream = kestrel.GetType(Namespace + "Http2Stream");
         FieldInfo? output = stream?.GetField("_http2Output", Private);
         FieldInfo? mark = output?.FieldType.GetField("_isScheduled", Private);
-        if (mark?.FieldType != typeof(bool) || !RuntimeFeature.IsDynamicCodeSupported)
+        if (mark?.FieldType != typeof(bool))
         {
             return null;
         }
 
-        // if (it is Http2Stream stream) stream._http2Output._isScheduled = false;
-        var method = new DynamicMethod(
-            nameof(Unmark), null, [typeof(object)], kestrel.ManifestModule, skipVisibility: true);
-        ILGenerator code = method.GetILGenerator();
-        Label isOther = code.DefineLabel();
-        code.Emit(OpCodes.Ldarg_0);
-        code.Emit(OpCodes.Isinst, stream!);
-        code.Emit(OpCodes.Brfalse_S, isOther);
-        code.Emit(OpCodes.Ldarg_0);
-        code.Emit(OpCodes.Castclass, stream!);
-        code.Emit(OpCodes.Ldfld, output!);
-        code.Emit(OpCodes.Ldc_I4_0);
-        code.Emit(OpCodes.Stfld, mark);
-        code.MarkLabel(isOther);
-        code.Emit(OpCodes.Ret);
-        return method.CreateDelegate<Action<object>>();
+        object unmarked = false;
+        return features =>
+        {
+            if (stream!.IsInstanceOfType(features))
+            {
+                mark.SetValue(output!.GetValue(features), unmarked);
+            }
+        };
     }
 }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
@@ -82,7 +81,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
                 : null;
         Config derived = HarmonyConfig.Parse($$"""
             harmony {
-              name = {{JsonSerializer.Serialize(self?.Name ?? "local")}}
+              name = {{HoconText.Quote(self?.Name ?? "local")}}
               {{(whyDataless is null ? "" : "data-dir = unused, cluster.join = off")}}
               cluster {
                 actor-system = "{{system.Name}}"
