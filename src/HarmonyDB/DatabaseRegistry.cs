@@ -55,13 +55,25 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
     private OpenDatabase Start(string? database, ILoggerFactory? loggers)
     {
         loggers = HostSetup.Of(system)?.Prepare(system) ?? loggers;
-        var setup = DatabaseSetup.From(system, database);
+        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
+        var log = new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(database)), database);
+        var seed = FirstSeed.Hold(system);
+        try
+        {
+            return Start(DatabaseSetup.From(system, database), loggers, factory, log);
+        }
+        finally
+        {
+            seed.Release(log);
+        }
+    }
+
+    private OpenDatabase Start(DatabaseSetup setup, ILoggerFactory? loggers, ILoggerFactory factory, NodeLog log)
+    {
         (IHarmonyDb started, Func<long, ResponseHeader> header) =
             setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
         var shortage = new MemberShortage(
             system, setup, () => header(0).ClusterId != 0 || started is HarmonyDb { Readiness.KnowsDatabase: true });
-        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
-        var log = new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(database)), database);
         if (setup.Settings.Compaction is { Cause: { } cause } compaction)
         {
             log.CompactionTurnedOn(cause, compaction.Retention);

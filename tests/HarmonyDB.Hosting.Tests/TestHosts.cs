@@ -38,6 +38,10 @@ internal sealed class TestHosts : IAsyncDisposable
         more?.Invoke(db);
     };
 
+    /// <summary>Whether any host has logged a warning that contains a text.</summary>
+    public bool HasWarned(string text) =>
+        Log.Events.Any(e => e.Level == LogLevel.Warning && e.Text.Contains(text, StringComparison.Ordinal));
+
     public IHost Build(Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> configure) =>
         BuildWith(services => services.AddAkka("shop", akka => configure(akka.AddHocon(Quiet, HoconAddMode.Prepend))));
 

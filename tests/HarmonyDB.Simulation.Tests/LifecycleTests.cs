@@ -250,7 +250,7 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void SeedRestartsInAnAkkaClusterOfItsOwn_AllAreDegraded_AndItIsNeverReplaced()
+    public void SeedRestartsInAnAkkaClusterOfItsOwn_ItIsNotReady_AndItIsNeverReplaced()
     {
         SimulatedNode[] pods = _world.Bootstrap(4);
         SimulatedNode seed = pods.First(pod => pod.View is { IsLeader: false } view && view.Identity.MemberId <= 3);
@@ -259,7 +259,8 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
         SimulatedNode alone = _world.Start(seed.Unmount(), seed, Profile with { Cluster = new(_world.Simulation) });
         _world.Run(2 * AWhile);
 
-        Assert.All(_world.Running, pod => AssertHealth(pod, HealthLevel.Degraded, "different Akka.Clusters"));
+        Assert.All(_world.Running, pod =>
+            AssertHealth(pod, pod == alone ? HealthLevel.Unhealthy : HealthLevel.Degraded, "different Akka.Clusters"));
         Assert.True(alone.CanRead);
         Assert.Contains(seed.Address, Voters());
     }

@@ -207,6 +207,7 @@ internal sealed class LocalNode
             if (settings.Discovery.IsOn)
             {
                 node._leave.Follow(system, node._supervisor);
+                system.GetExtension<FirstSeed>()?.AddMembers(restore.Identity, restore.Configuration?.Members ?? []);
             }
 
             node._backups = Task.WhenAll(

@@ -313,6 +313,10 @@ internal sealed partial class NodeLog
             + "compaction. If none follows, run harmony compact, or raise harmony.store.quota-bytes.")]
     public partial void AllowanceUsedUp(long limitBytes);
 
+    /// <summary>The members have changed, or the node is waiting for them.</summary>
+    [LoggerMessage(EventId = 14, Message = "{Text}")]
+    public partial void Membership(LogLevel level, string text);
+
     /// <summary>A setting was accepted but may be a mistake.</summary>
     [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Text}")]
     public partial void DoubtfulSetting(string text);
@@ -354,9 +358,6 @@ internal sealed partial class NodeLog
             + "If it still runs, check its CPU, the network, and whether the application sends large messages over "
             + "Akka.Remote: heartbeats wait behind them.")]
     private partial void LeaderSilent(Role role, Term term, double silenceMilliseconds);
-
-    [LoggerMessage(EventId = 14, Message = "{Text}")]
-    private partial void Membership(LogLevel level, string text);
 
     [LoggerMessage(EventId = 70, Message = "{Text}")]
     private partial void MemberContact(LogLevel level, string text);

@@ -39,16 +39,24 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
         bool othersHaveQuorum = census.Responding.Any(
             entry => entry is { Report.HasQuorum: true, Node.IsReachable: true }
                 && now - entry.HeardAt < 3 * Census.ReportInterval);
-        _wasReady |= state.HasLeader && !mustWait && !IsAboutToVote(state, own);
+        ClusterMember[] outside = MembersOutside(state);
+        _splitSince = outside.Length == 0 ? null : _splitSince ?? now;
+        string? split = now - _splitSince >= SplitGrace ? DescribeSplit(outside) : null;
+        bool isSplitOff = outside.Length > 0 && HaveMostVotes(outside, state.Configuration!);
+        _wasReady |= state.HasLeader && !mustWait && !isSplitOff && !IsAboutToVote(state, own);
 
-        HealthVerdict waiting = new(HealthLevel.Unhealthy, mustWait
-            ? "This node has not joined Akka.Cluster yet."
+        if (isSplitOff && split is not null)
+        {
+            _wasReady = false;
+        }
+
+        HealthVerdict waiting = new(HealthLevel.Unhealthy, mustWait ? "This node has not joined Akka.Cluster yet."
+            : isSplitOff ? split ?? "This node is not in the Akka.Cluster of the other members."
             : "This node is catching up with the database.");
         bool hasToCatchUp = _wasReady
             ? state.HasLeader && !_lag.KeepsUp
             : mustWait || othersHaveQuorum || own.HasQuorum || (census.Self is not null && !census.IsComplete(now));
-        string? warning =
-            conflict ?? Split(state, now) ?? SingleVoter(state) ?? zones.NeedlessMajority(state.Configuration);
+        string? warning = conflict ?? split ?? SingleVoter(state) ?? zones.NeedlessMajority(state.Configuration);
         return new Readiness(
             !_wasReady ? waiting : new(warning is null ? HealthLevel.Healthy : HealthLevel.Degraded, warning),
             state.Identity.IsBlank ? Blank(own, mustWait ? waiting : null)
@@ -62,6 +70,15 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
             MayStop = own.IsLeaving && !(own.HasQuorum && AwaitsSuccessor(state)),
         };
     }
+
+    private static bool HaveMostVotes(ClusterMember[] members, ClusterConfiguration configuration) =>
+        2 * members.Count(member => !member.IsLearner) > configuration.Members.Count(member => !member.IsLearner);
+
+    private static string DescribeSplit(ClusterMember[] outside) =>
+        "The database's members are in different Akka.Clusters: "
+        + $"{string.Join(", ", outside.Select(member => member.RaftAddress))} respond, but are not in this node's. "
+        + "Singletons and shards may run twice. Restart the nodes of the smaller Akka.Cluster with several seed nodes, "
+        + "or use Cluster Bootstrap.";
 
     private HealthVerdict Stalled(ReplicaState state) =>
         state.HasLeader ? Slow : new(HealthLevel.Degraded, NoQuorum(state));
@@ -111,21 +128,12 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
             && presence.Responds(member)
             && presence.NodeOf(member, configuration.ClusterId) is { IsAvailable: true })));
 
-    private string? Split(ReplicaState state, TimeSpan now)
-    {
-        string[] outside = state is { HasLeader: true, Configuration: { } configuration }
-            ? [.. configuration.Members
-                .Where(m => m != state.Self && presence.Responds(m))
-                .Where(m => presence.NodeOf(m, configuration.ClusterId) is null)
-                .Select(m => m.RaftAddress)]
+    // The members that respond to the leader, but are not in this node's Akka.Cluster.
+    private ClusterMember[] MembersOutside(ReplicaState state) =>
+        state is { HasLeader: true, Configuration: { } configuration }
+            ? [.. configuration.Members.Where(member => member != state.Self && presence.Responds(member)
+                && presence.NodeOf(member, configuration.ClusterId) is null)]
             : [];
-        _splitSince = outside.Length == 0 ? null : _splitSince ?? now;
-        return now - _splitSince >= SplitGrace
-            ? $"The database's members are in different Akka.Clusters: {string.Join(", ", outside)} respond, but are "
-                + "not in this node's. Singletons and shards may run twice. Restart the nodes of the smaller "
-                + "Akka.Cluster with several seed nodes, or use Cluster Bootstrap."
-            : null;
-    }
 
     private string? SingleVoter(ReplicaState state) =>
         census.Nodes.Count(entry => entry.IsAvailable) is >= 3 and var nodes

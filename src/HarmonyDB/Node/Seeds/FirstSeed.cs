@@ -1,0 +1,58 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+using HarmonyDB.Messages;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.Node;
+
+/// <summary>Keeps the first seed node from founding a second Akka.Cluster. On other nodes it does nothing.</summary>
+/// <remarks>
+/// Akka.Cluster founds one if no seed node responds within a few seconds. But without passive connections a response
+/// needs a connection in the other direction, which fails for as long as DNS has this node's old address.
+/// </remarks>
+internal sealed class FirstSeed : IExtension
+{
+    private readonly IActorRef? _actor;
+
+    private FirstSeed(ExtendedActorSystem system)
+    {
+        if (!SeedNodes.NameAnotherNode(system)
+            || Cluster.Get(system).Settings.SeedNodes[0] != Cluster.Get(system).SelfAddress)
+        {
+            return;
+        }
+
+        if (FirstSeedActor.IsSupported)
+        {
+            _actor = system.SystemActorOf(Props.Create<FirstSeedActor>());
+        }
+        else
+        {
+            system.Log.Warning("HarmonyDB cannot query the seed nodes of this Akka.NET version, so a first seed node "
+                + "that restarts may found a second Akka.Cluster. Upgrade HarmonyDB.");
+        }
+    }
+
+    /// <summary>From the first call until <see cref="Release"/>, the node joins a cluster but founds none.</summary>
+    public static FirstSeed Hold(ActorSystem system) => new Provider().Apply(system);
+
+    /// <summary>Adds what a data directory knows of the other members.</summary>
+    public void AddMembers(NodeIdentity self, IReadOnlyList<ClusterMember> members)
+    {
+        ClusterMember[] others = [.. members.Where(member => member.Id.Value != self.MemberId)];
+
+        // A directory at another address may be a copy, which must not join the original's Akka.Cluster.
+        bool isInPlace = members.Except(others).Any(member => member.IsAt(self.RaftAddress));
+        string[] addresses = isInPlace ? [.. others.Select(member => member.RaftAddress)] : [];
+        _actor?.Tell(new FirstSeedActor.Members(addresses, others.Any(member => !member.IsLearner)));
+    }
+
+    /// <summary>Leaves the decision to <see cref="FoundingRule"/>.</summary>
+    public void Release(NodeLog log) => _actor?.Tell(new FirstSeedActor.Release(log));
+
+    private sealed class Provider : ExtensionIdProvider<FirstSeed>
+    {
+        public override FirstSeed CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

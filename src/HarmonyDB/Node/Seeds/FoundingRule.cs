@@ -1,0 +1,43 @@
+namespace HarmonyDB.Node;
+
+/// <summary>What the first seed node knows of another node that may be in an Akka.Cluster.</summary>
+internal enum ContactState
+{
+    /// <summary>It has neither responded nor been probed.</summary>
+    Unknown,
+
+    /// <summary>It has responded that it is in no cluster.</summary>
+    HasNoCluster,
+
+    /// <summary>Its name does not exist, or its port is closed.</summary>
+    NotRunning,
+
+    /// <summary>Its port is open, but no response arrives. Its DNS may still have this node's old address.</summary>
+    Silent,
+
+    /// <summary>Its host cannot be reached.</summary>
+    Unreachable,
+}
+
+/// <summary>Decides whether the first seed node may found an Akka.Cluster. Pure.</summary>
+internal static class FoundingRule
+{
+    /// <summary>How long a silent node delays a start. Twice the time for which Kubernetes caches a name.</summary>
+    public static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
+
+    /// <param name="contacts">The states of the other seed nodes and members.</param>
+    /// <param name="hasOtherVoters">Whether the node's directory names another voter.</param>
+    /// <param name="waited">The time since the start, or since a node was last known to be in a cluster.</param>
+    public static bool MayFound(IReadOnlyCollection<ContactState> contacts, bool hasOtherVoters, TimeSpan waited)
+    {
+        // Until a node responds, this one may be cut off. Waiting costs little, since it has no quorum either.
+        bool mayBeCutOff = hasOtherVoters && !contacts.Contains(ContactState.HasNoCluster);
+        return contacts.All(state => state switch
+        {
+            ContactState.Unknown => false,
+            ContactState.Silent => !mayBeCutOff && waited >= SilenceLimit,
+            ContactState.Unreachable => !mayBeCutOff,
+            _ => true,
+        });
+    }
+}
