@@ -120,6 +120,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
                     + "Give one of them."),
                 loggers);
             host.WarnInProduction(database.Settings);
+            host.WarnOfUnusedKeys((_own ?? system)!.Settings.Config, [], []);
             return database;
         }
         catch

@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
 using Akka.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace HarmonyDB.Hosting;
@@ -32,8 +34,32 @@ public static class HarmonyDbHostingExtensions
         return builder;
     }
 
+    /// <summary>Adds a database whose options come from a configuration, such as <c>appsettings.json</c>.</summary>
+    /// <remarks>
+    /// The keys are the properties of <see cref="HarmonyDbOptions"/>, and are read once. A bad value fails the host's
+    /// start, and a key without effect is logged as a warning. Otherwise it is the same as
+    /// <see cref="WithHarmonyDb(AkkaConfigurationBuilder, Action{HarmonyDbOptions})"/>.
+    /// </remarks>
+    /// <param name="builder">The ActorSystem's builder.</param>
+    /// <param name="configuration">A section, or a whole configuration, whose section <c>Harmony</c> is read.</param>
+    /// <param name="configure">Changes the options after they are read.</param>
+    /// <returns>The same builder.</returns>
+    [OverloadResolutionPriority(-1)]
+    public static AkkaConfigurationBuilder WithHarmonyDb(
+        this AkkaConfigurationBuilder builder, IConfiguration configuration, Action<HarmonyDbOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(configuration);
+        var databases = HostedDatabases.Of(builder);
+        HarmonyDbOptions options =
+            databases.Read(configuration as IConfigurationSection ?? configuration.GetSection(OptionsSection.Name));
+        configure?.Invoke(options);
+        databases.Add(options);
+        return builder;
+    }
+
     /// <summary>
-    /// Adds Akka.NET's lease <c>akka.coordination.lease.harmony</c>, in a database of <see cref="WithHarmonyDb"/>. To
+    /// Adds Akka.NET's lease <c>akka.coordination.lease.harmony</c>, in a database of <c>WithHarmonyDb</c>. To
     /// use it, give a <see cref="HarmonyLeaseOption"/> as the <c>LeaseImplementation</c> of a singleton, a shard region
     /// or the split brain resolver.
     /// </summary>
@@ -62,7 +88,7 @@ public static class HarmonyDbHostingExtensions
 
     /// <summary>
     /// Calls Akka.Hosting's <c>AddAkka</c>, and registers the services of the databases that
-    /// <see cref="WithHarmonyDb"/> adds. The compiler chooses this overload for a callback that returns its builder.
+    /// <c>WithHarmonyDb</c> adds. The compiler chooses this overload for a callback that returns its builder.
     /// </summary>
     /// <remarks>Akka.Hosting runs the callback after the container is built, too late to register a service.</remarks>
     /// <param name="services">The host's services.</param>

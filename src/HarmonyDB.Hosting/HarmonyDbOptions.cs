@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
@@ -84,7 +83,7 @@ public sealed class HarmonyDbOptions
     internal static string SectionOf(string? name) => name is null ? "harmony" : $"{DatabaseSetup.Databases}.{name}";
 
     /// <summary>A text as a HOCON string.</summary>
-    internal static string Quote(string text) => JsonSerializer.Serialize(text);
+    internal static string Quote(string text) => HoconText.Quote(text);
 
     /// <summary>The options as settings in the database's section.</summary>
     /// <exception cref="ConfigurationProblemException"><see cref="Hocon"/> cannot be parsed.</exception>

@@ -9,6 +9,7 @@ using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Node;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -23,8 +24,8 @@ internal sealed class HostedDatabases : Setup, IExtension
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(10);
 
     private readonly AkkaConfigurationBuilder _builder;
-    private readonly SystemSettings _systemSettings;
     private readonly List<HarmonyDbOptions> _databases = [];
+    private readonly List<IConfigurationSection> _sections = [];
     private readonly List<string> _problems = [];
     private readonly List<(string? Name, string User)> _required = [];
     private readonly Lock _preparing = new();
@@ -34,10 +35,14 @@ internal sealed class HostedDatabases : Setup, IExtension
     private HostedDatabases(AkkaConfigurationBuilder builder)
     {
         _builder = builder;
-        _systemSettings = new SystemSettings(builder);
+        Defaults = new SystemSettings(builder);
         var setup = new HostSetup(Prepare, ShutdownOrder.StopDatabases) { CompactionCause = Compaction.CauseOf };
-        builder.AddSetup(this).AddSetup(setup).WithExtension<Starter>();
+        var starter = new LastBuilderStep(typeof(Starter), () => Defaults.Apply(Names));
+        builder.AddSetup(this).AddSetup(setup).WithExtensions(starter);
     }
+
+    /// <summary>The defaults in the <c>akka</c> section.</summary>
+    public SystemSettings Defaults { get; }
 
     /// <summary>The names of the databases; null is the unnamed one.</summary>
     public IReadOnlyList<string?> Names => [.. _databases.Select(database => database.Name)];
@@ -54,6 +59,13 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     /// <summary>A database's name, for messages.</summary>
     public static string Describe(string? name) => name is null ? "the unnamed database" : $"the database \"{name}\"";
+
+    /// <summary>Reads a database's options. Bad values and unused keys are reported at the start.</summary>
+    public HarmonyDbOptions Read(IConfigurationSection section)
+    {
+        _sections.Add(section);
+        return OptionsSection.Read(section, _problems);
+    }
 
     /// <summary>Adds a database. What is wrong with it is reported at the start, with all other problems.</summary>
     public void Add(HarmonyDbOptions options)
@@ -75,7 +87,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         }
 
         _databases.Add(options);
-        _systemSettings.AddFor(name);
+        Defaults.AddDatabase();
         _builder.WithHealthCheck(
             name is null ? "akka.harmonydb" : $"akka.harmonydb.{name}",
             (system, _, cancellationToken) =>
@@ -96,7 +108,7 @@ internal sealed class HostedDatabases : Setup, IExtension
     public void AddLease()
     {
         _hasLease = true;
-        _systemSettings.Append(HarmonyLease.DefaultHocon);
+        Defaults.Add(HarmonyLease.DefaultHocon);
     }
 
     private static string AddedTwice(string? name) =>
@@ -128,6 +140,12 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     private string[] ProblemsOf(ExtendedActorSystem system)
     {
+        if (!Defaults.AreApplied)
+        {
+            return ["This version of Akka.Hosting has not taken HarmonyDB's settings. Upgrade HarmonyDB, or use "
+                + $"Akka.Hosting {AkkaChanges.TestedVersion}."];
+        }
+
         var host = new HostConfiguration(type => ServiceOf(system, type));
 
         // Only now, so that they rank below all of the application's settings, in whatever order those were added.
@@ -151,7 +169,10 @@ internal sealed class HostedDatabases : Setup, IExtension
         }
 
         DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
+        var conflicts = new SettingConflicts(system, setups);
         Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
+        Array.ForEach([.. conflicts.Warnings()], host.Warn);
+        host.WarnOfUnusedKeys(system.Settings.Config, _databases, _sections);
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
         IEnumerable<string> problems =
         [
@@ -168,7 +189,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                    by Path.TrimEndingDirectorySeparator(setup.Settings.DataDirectory) into same
                where same.Count() > 1
                select $"{string.Join(" and ", same)} are the same, {same.Key}. Give each database its own directory.",
-            .. setups is [] ? [] : _systemSettings.ConflictsOf(system, setups),
+            .. conflicts.Problems(),
         ];
         return [.. problems.Distinct()];
     }
@@ -177,9 +198,15 @@ internal sealed class HostedDatabases : Setup, IExtension
     {
         try
         {
+            // First, since Akka.Cluster's own attempt to join has begun.
+            FirstSeed.Hold(system);
             Prepare(system);
             ShutdownOrder.StopActorsFirst(system);
-            HandleSignals(system);
+            if (!Defaults.HasOwnHook)
+            {
+                ShutdownSignals.StopHost(system, type => ServiceOf(system, type));
+            }
+
             foreach (HarmonyDbOptions options in _databases)
             {
                 IHarmonyDb database = HarmonyDb.Connect(system, options.Name);
@@ -197,25 +224,6 @@ internal sealed class HostedDatabases : Setup, IExtension
             // The host never gets this system, and so cannot wait until it has freed its port and directories.
             system.Terminate().Wait(TerminateTimeout);
             throw;
-        }
-    }
-
-    private void HandleSignals(ActorSystem system)
-    {
-        if (system.Settings.Config.GetBoolean(ShutdownSignals.Hook))
-        {
-            return;
-        }
-
-        bool? chosen = _systemSettings.ChosenHook();
-        if (chosen is null)
-        {
-            ShutdownSignals.StopHost(system, type => ServiceOf(system, type));
-        }
-        else if (chosen.Value)
-        {
-            // It was appended after WithHarmonyDb, whose default hides it from Akka.NET.
-            ShutdownSignals.StopSystem(system);
         }
     }
 

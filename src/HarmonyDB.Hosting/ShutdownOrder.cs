@@ -17,7 +17,6 @@ internal static class ShutdownOrder
         akka.coordinated-shutdown.phases {
           {{StopActors}} { depends-on = [before-actor-system-terminate], timeout = 10s }
           {{StopDatabases}} { depends-on = [{{StopActors}}], timeout = 15s }
-          actor-system-terminate.depends-on = [{{StopDatabases}}]
         }
         """;
 

@@ -25,8 +25,7 @@ internal static class ShutdownSignals
     private static readonly TimeSpan EndlessCallGrace = TimeSpan.FromSeconds(3);
 
     /// <summary>The settings of a system whose signals are handled here.</summary>
-    /// <remarks>Not spelled <c>off</c>: Akka.NET would drop the application's equal setting if appended.</remarks>
-    public static Config HookOff() => HarmonyConfig.Parse($"{Hook} = false");
+    public static Config HookOff() => HarmonyConfig.Parse($"{Hook} = off");
 
     /// <summary>Makes signals stop the host, whether or not its lifetime handles them too.</summary>
     /// <param name="system">The system. The handlers end with it.</param>
@@ -35,7 +34,7 @@ internal static class ShutdownSignals
     {
         if (serviceOf(typeof(IHostApplicationLifetime)) is not IHostApplicationLifetime lifetime)
         {
-            StopSystem(system);
+            Handle(system, () => ShutDownAsync(system));
             return;
         }
 
@@ -55,9 +54,6 @@ internal static class ShutdownSignals
             }
         });
     }
-
-    /// <summary>Makes signals stop the system at once, as Akka.NET's hook does.</summary>
-    public static void StopSystem(ActorSystem system) => Handle(system, () => ShutDownAsync(system));
 
     // Each call gets the whole grace, so a request that is draining can still use a short watch. Once the system stops,
     // no call delays the host, and actors keep theirs until they stop.

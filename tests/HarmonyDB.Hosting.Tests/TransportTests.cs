@@ -16,6 +16,7 @@ public sealed class TransportTests
     [InlineData("remoting option", "SocketTransport")]
     [InlineData("option remoting", "SocketTransport")]
     [InlineData("hocon default remoting", "SocketTransport")]
+    [InlineData("remoting default hocon", "SocketTransport")]
     [InlineData("remoting default named", "SocketTransport")]
     public async Task Choice_TakesEffect(string calls, string transport)
     {
@@ -29,7 +30,6 @@ public sealed class TransportTests
     }
 
     [Theory]
-    [InlineData("remoting default hocon", "sockets would be ignored")]
     [InlineData("remoting dotnetty named", "dotnetty would be ignored")]
     [InlineData("remoting named dotnetty", "dotnetty would be ignored")]
     public async Task Choice_WithoutEffect_FailsTheStart(string calls, string problem)

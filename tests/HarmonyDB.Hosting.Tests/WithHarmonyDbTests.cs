@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
-using Akka.Cluster.Hosting.SBR;
 using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
@@ -235,15 +234,14 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
         IHost host = _hosts.Build(akka => akka
             .WithActors((_, _) => hasActors = true)
             .WithRemoting(new RemoteOptions { HostName = "127.0.0.1", Port = port, MaxFrameSize = 128_000 })
-            .WithClustering(new() { Roles = ["harmony"], SplitBrainResolver = new KeepMajorityOption { Role = "web" } })
-            .AddHocon("akka.remote.use-passive-connections = on", HoconAddMode.Prepend)
+            .WithClustering(new() { Roles = ["harmony"] })
             .WithHarmonyDb(_hosts.In("a"))
             .WithHarmonyDb(_hosts.In("b"))
             .WithHarmonyDb(_hosts.In("a", db => (db.Name, db.ExpectedMembers) = ("orders", 2)))
             .WithHarmonyDb(_hosts.In("c", db => (db.Name, db.Hocon) = ("broken", "raft {")))
             .WithHarmonyDb(db => db.Name = "a/b")
             .WithEtcdApi(database: "absent")
-            .AddHocon("akka.remote.dot-netty.tcp.connection-timeout = 9s", HoconAddMode.Append));
+            .AddHocon("akka.remote.untrusted-mode = on", HoconAddMode.Append));
 
         var failure = await Assert.ThrowsAsync<ConfigurationProblemException>(() => host.StartAsync());
 
@@ -256,9 +254,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
             "akka.remote.dot-netty.tcp.maximum-frame-size is 128000",
             "harmony.databases.orders.cluster.expected-members is 2",
             "harmony.data-dir and harmony.databases.orders.data-dir are the same",
-            "akka.remote.dot-netty.tcp.connection-timeout is 9s",
-            "akka.remote.use-passive-connections is on",
-            "akka.cluster.split-brain-resolver.keep-majority.role is \"web\"",
+            "akka.remote.untrusted-mode is on",
         ];
         Assert.All(expected, text => Assert.Contains(text, failure.Message, StringComparison.Ordinal));
         Assert.All(failure.Problems, problem => Assert.Contains(expected, problem.Contains));

@@ -78,10 +78,10 @@ public static class HarmonyProjectionHostingExtensions
         }
 
         HostedDatabases.Of(builder).Compaction.Request(DatabaseOfDefaultJournal, nameof(WithHarmonyProjection));
+        HostedDatabases.Of(builder).Defaults.Add("akka.coordinated-shutdown.phases.service-stop.timeout = 15s");
         var registrations = new ProjectionRegistrations();
         builder
             .AddSetup(registrations)
-            .AddHocon("akka.coordinated-shutdown.phases.service-stop.timeout = 15s", HoconAddMode.Append)
             .WithHealthCheck(
                 "akka.persistence.projections",
                 (system, _, token) => ProjectionHealth.CheckAsync(ProjectionNode.Of(system), token),

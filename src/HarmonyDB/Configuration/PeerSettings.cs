@@ -104,9 +104,8 @@ public sealed record PeerTlsSettings
             : reader.Text($"{HarmonyConfig.Tcp}.ssl.certificate.path").Length > 0
                 ? $"cert-file is set, and so is {HarmonyConfig.Tcp}.ssl.certificate.path; remove one of them"
             : !reader.UsesPeerTls || !UsesOwnTransport(reader)
-                ? "cert-file would be ignored. Create the ActorSystem with HarmonyConfig.ForRemoting, or add this "
-                    + "section before WithHarmonyDb, and leave "
-                    + $"enable-ssl and transport-class in {HarmonyConfig.Tcp} unset"
+                ? "cert-file would be ignored. Create the ActorSystem with HarmonyConfig.ForRemoting or WithHarmonyDb, "
+                    + $"and leave enable-ssl and transport-class in {HarmonyConfig.Tcp} unset"
             : null;
         if (problem is not null)
         {

@@ -10,8 +10,7 @@ internal static class RemotingDefaults
     public const string TlsTransport = "HarmonyDB.Remoting.TlsTransport";
     public const string SocketTransport = "HarmonyDB.Remoting.Sockets.SocketTransport";
 
-    public const string SocketTransportClass =
-        $"{HarmonyConfig.Tcp}.transport-class = \"{SocketTransport}, HarmonyDB\"";
+    public const string HostNameCheck = $"{HarmonyConfig.Tcp}.ssl.validate-certificate-hostname";
 
     /// <summary>While a member is down, Akka.Remote logs three lines for each attempt to reach it.</summary>
     public const string QuietLog =
@@ -25,7 +24,11 @@ internal static class RemotingDefaults
         {{HarmonyConfig.Tcp}} { enable-ssl = on, transport-class = "{{TlsTransport}}, HarmonyDB" }
         """;
 
-    private static string Sockets => $"\nharmony.transport = sockets\n{SocketTransportClass}";
+    private static string Sockets => $"""
+
+        harmony.transport = sockets
+        {HarmonyConfig.Tcp}.transport-class = "{SocketTransport}, HarmonyDB"
+        """;
 
     private static string Common => $$"""
         # Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.
@@ -63,8 +66,6 @@ internal static class RemotingDefaults
 
             # Otherwise another node on this machine could listen at the same address, and peers would reach either.
             tcp-reuse-addr = off
-
-            ssl.validate-certificate-hostname = on
           }
         }
         """;
@@ -73,7 +74,14 @@ internal static class RemotingDefaults
     public static string ForAnySystem(Config config)
     {
         var reader = new SettingsReader(config);
-        return Common + (reader.UsesPeerTls ? Tls : "") + (TransportSettings.AsksForSockets(reader) ? Sockets : "");
+
+        // Nodes that share a certificate would all reject each other.
+        bool sharesCertificate = reader.Switch($"{HarmonyConfig.Tcp}.ssl.suppress-validation")
+            || Pkcs12File.IsForAnotherHost(config.GetConfig(HarmonyConfig.Tcp) ?? Config.Empty);
+        return Common
+            + (sharesCertificate ? "" : $"\n{HostNameCheck} = on")
+            + (reader.UsesPeerTls ? Tls : "")
+            + (TransportSettings.AsksForSockets(reader) ? Sockets : "");
     }
 
     /// <summary>What a system gets that is made for the node: its provider, log, scheduler and address.</summary>
@@ -90,6 +98,7 @@ internal static class RemotingDefaults
               log-dead-letters = off
               scheduler.implementation = "HarmonyDB.Dispatch.TicklessScheduler, HarmonyDB"
             }
+            {{HostNameCheck}} = on
             {{HarmonyConfig.Tcp}} {
               hostname = "{{listen.Host}}"
               port = {{listen.Port}}

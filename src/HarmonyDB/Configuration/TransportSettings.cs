@@ -30,8 +30,7 @@ internal readonly record struct TransportSettings(bool UsesSockets, int MaxConne
             ("sockets", "" or RemotingDefaults.SocketTransport) =>
                 FindUnsupported(reader) is { } setting ? Unsupported(setting) : null,
             ("sockets", var other) => $"{Path} = sockets would be ignored: this ActorSystem's transport is {other}. "
-                + "Create it with HarmonyConfig.ForRemoting, or set HarmonyDbOptions.Transport, or add the setting "
-                + $"before WithHarmonyDb; and leave {Tcp}.transport-class unset.",
+                + $"Create it with HarmonyConfig.ForRemoting or WithHarmonyDb, and leave {Tcp}.transport-class unset.",
             ("dotnetty", RemotingDefaults.SocketTransport) => $"{Path} = dotnetty would be ignored: another setting "
                 + "has chosen sockets. An ActorSystem has one transport; set it in one place, for all databases.",
             ("dotnetty", _) => null,

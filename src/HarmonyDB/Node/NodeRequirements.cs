@@ -82,7 +82,16 @@ internal static class NodeRequirements
             log.TrustsMany(authorities);
         }
 
-        if (new SettingsReader(config) is { UsesPeerTls: true } reader && !PeerTlsSettings.UsesOwnTransport(reader))
+        var reader = new SettingsReader(config);
+        if (reader is { UsesPeerTls: true, HasPeerPemFiles: false }
+            && !reader.Switch(RemotingDefaults.HostNameCheck, otherwise: true))
+        {
+            log.DoubtfulSetting(
+                $"{RemotingDefaults.HostNameCheck} is off, so any accepted certificate passes for any HarmonyDB node. "
+                + $"Give each node a certificate for its own host, in {PeerTlsSettings.Section}.");
+        }
+
+        if (reader.UsesPeerTls && !PeerTlsSettings.UsesOwnTransport(reader))
         {
             log.DoubtfulSetting(
                 "With Akka.Remote's own TLS transport, one failed handshake with a peer terminates this ActorSystem. "

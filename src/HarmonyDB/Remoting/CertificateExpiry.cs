@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Event;
+using HarmonyDB.Configuration;
 using HarmonyDB.Telemetry;
 using HarmonyDB.Tls;
 

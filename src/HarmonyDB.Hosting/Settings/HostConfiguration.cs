@@ -1,0 +1,74 @@
+using Akka.Configuration;
+using HarmonyDB.Configuration;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>
+/// The section <c>Harmony</c> of the host's configuration. Only <c>Temporary</c> is read without being asked for, so
+/// that a test can set it for an application.
+/// </summary>
+/// <param name="serviceOf">Resolves a service of the host; null if there is none.</param>
+internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
+{
+    private const string TemporaryKey = $"{OptionsSection.Name}:Temporary";
+
+    private readonly IConfiguration? _root = serviceOf(typeof(IConfiguration)) as IConfiguration;
+
+    /// <summary><c>Harmony:Temporary</c> as a default for a database. The value is checked with all others.</summary>
+    public Config DefaultsOf(string? database) => _root?[TemporaryKey] is [_, ..] value
+        ? HarmonyConfig.Parse($"{HarmonyDbOptions.SectionOf(database)}.temporary = {HoconText.Quote(value)}")
+        : Config.Empty;
+
+    /// <summary>Logs a warning to the host's loggers.</summary>
+    public void Warn(string text) => (serviceOf(typeof(ILoggerFactory)) as ILoggerFactory)?
+        .CreateLogger("HarmonyDB").LogWarning("{Text}", ConfigurationProblemException.Printable(text));
+
+    /// <summary>Warns if the setting has made a database temporary where the host does not seem to be a test.</summary>
+    public void WarnInProduction(HarmonySettings settings)
+    {
+        if (settings.IsTemporary && _root?[TemporaryKey] is [_, ..]
+            && serviceOf(typeof(IHostEnvironment)) is IHostEnvironment environment && environment.IsProduction())
+        {
+            Warn("Harmony:Temporary is set, and the host's environment is Production. The database starts empty, and "
+                + "all its data is deleted when it stops. Remove the setting, or give a test another environment.");
+        }
+    }
+
+    /// <summary>Warns of keys whose values are in neither options nor HOCON. Values stay out of the log.</summary>
+    /// <param name="hocon">The settings of the ActorSystem.</param>
+    /// <param name="databases">The options in force.</param>
+    /// <param name="sections">The sections that were passed to <c>WithHarmonyDb</c>.</param>
+    public void WarnOfUnusedKeys(
+        Config hocon, IReadOnlyList<HarmonyDbOptions> databases, IReadOnlyList<IConfigurationSection> sections)
+    {
+        foreach (IConfigurationSection missing in sections.Where(s => !s.Exists() && s.Path != OptionsSection.Name))
+        {
+            Warn($"The configuration has no section {missing.Path}, so WithHarmonyDb uses defaults. Check the name.");
+        }
+
+        IConfigurationSection[] own = _root is null ? [] : [_root.GetSection(OptionsSection.Name)];
+        string[] unused = [.. own.Concat(sections)
+            .SelectMany(section => section.GetChildren())
+            .SelectMany(Unused)
+            .Except([TemporaryKey], StringComparer.OrdinalIgnoreCase)];
+        if (unused.Length > 0)
+        {
+            Warn($"These keys of the host's configuration had no effect on HarmonyDB: {string.Join(", ", unused)}. "
+                + $"WithHarmonyDb(configuration) reads {string.Join(", ", OptionsSection.Keys)}; options that are set "
+                + "in code take precedence. Move existing data before another DataDirectory takes effect.");
+        }
+
+        IEnumerable<string> Unused(IConfigurationSection key) =>
+            databases.Any(options => OptionsSection.IsInForce(key, options)) || IsIn(hocon, key) ? []
+            : key.Value is [_, ..] ? [key.Path]
+            : key.GetChildren().SelectMany(Unused);
+    }
+
+    // Akka.Hosting's AddHocon converts a section in this way.
+    private static bool IsIn(Config hocon, IConfigurationSection key) =>
+        hocon.GetValue(key.Path.ToLowerInvariant().Replace(':', '.').Replace('_', '-')) is { } value
+        && (key.Value is null ? value.IsArray() : key.Value == value.GetString());
+}

@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.Reflection;
+using HarmonyDB.Configuration;
+using Microsoft.Extensions.Configuration;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>A configuration section whose keys are the properties of <see cref="HarmonyDbOptions"/>.</summary>
+internal static class OptionsSection
+{
+    /// <summary>The section's default name.</summary>
+    public const string Name = "Harmony";
+
+    private static readonly Dictionary<string, PropertyInfo> Options = typeof(HarmonyDbOptions).GetProperties()
+        .ToDictionary(option => option.Name, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The keys that the section can have.</summary>
+    public static IEnumerable<string> Keys => Options.Keys;
+
+    /// <summary>Reads the options, and adds a problem for each bad value. An empty value counts as unset.</summary>
+    public static HarmonyDbOptions Read(IConfigurationSection section, List<string> problems)
+    {
+        var options = new HarmonyDbOptions();
+        foreach (PropertyInfo option in Options.Values)
+        {
+            IConfigurationSection key = section.GetSection(option.Name);
+            if (Parse(key, option) is { } value)
+            {
+                option.SetValue(options, value);
+            }
+            else if (key.Value is [_, ..])
+            {
+                problems.Add($"{key.Path} is \"{key.Value}\"; it must be {Describe(TypeOf(option))}.");
+            }
+        }
+
+        return options;
+    }
+
+    /// <summary>Whether a key names an option, which has its value. The application may have copied it.</summary>
+    public static bool IsInForce(IConfigurationSection key, HarmonyDbOptions options) =>
+        Options.TryGetValue(key.Key, out PropertyInfo? option) && Parse(key, option) is { } value
+        && (value is string[] list ? list.SequenceEqual(options.Members) : value.Equals(option.GetValue(options)));
+
+    // Null for a value that is missing or bad.
+    private static object? Parse(IConfigurationSection key, PropertyInfo option)
+    {
+        Type type = TypeOf(option);
+        if (type == typeof(IReadOnlyList<string>))
+        {
+            return key.Value is [_, ..]
+                ? key.Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                : [.. key.GetChildren().Select(item => item.Value ?? "")];
+        }
+
+        return key.Value is not [_, ..] text ? null
+            : type == typeof(string) ? text
+            : type == typeof(bool) ? SettingValues.ParseSwitch(text)
+            : type == typeof(int) ? (int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null)
+            : Enum.TryParse(type, text, ignoreCase: true, out object? named) ? named
+            : null;
+    }
+
+    private static Type TypeOf(PropertyInfo option) =>
+        Nullable.GetUnderlyingType(option.PropertyType) ?? option.PropertyType;
+
+    private static string Describe(Type type) => type.IsEnum ? string.Join(" or ", Enum.GetNames(type))
+        : type == typeof(bool) ? "true or false"
+        : "a whole number";
+}
