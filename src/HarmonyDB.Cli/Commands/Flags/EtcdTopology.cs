@@ -1,4 +1,3 @@
-using HarmonyDB.Cli.Output;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Cli.Commands.Flags;

@@ -1,6 +1,5 @@
 using System.Text;
 using Akka.Configuration;
-using HarmonyDB.Cli.Output;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Cli.Commands.Flags;
