@@ -642,6 +642,20 @@ describe('web console', () => {
     await page.unrouteAll({ behavior: 'wait' });
   });
 
+  test('a leader that is named by its address takes one line', async () => {
+    const name = '192.168.100.200:40530';
+    const json = await node.call('cluster/member/list');
+    json.members.forEach(member => Object.assign(member, { name }));
+    await page.route('**/member/list', route => route.fulfill({ json }));
+    await open('');
+    await page.locator('.tile', { hasText: name }).waitFor();
+    await picture('long-name');
+    const [leader, members] = await page.evaluate(() =>
+      [...document.querySelectorAll('.tile strong')].map(value => value.offsetHeight));
+    assert.equal(leader, members);
+    await page.unrouteAll({ behavior: 'wait' });
+  });
+
   test('an alarm is shown by member name', async () => {
     const alarm = { memberID: (await node.call('maintenance/status')).header.member_id, alarm: 'NOSPACE' };
     await node.call('maintenance/alarm', { action: 'ACTIVATE', ...alarm });
