@@ -26,7 +26,7 @@ jobs:
         stages:
           - format simulation raft
           - tests
-          - samples packages console
+          - samples packages console site
           - deploy etcd archive
           - platforms
           - faults

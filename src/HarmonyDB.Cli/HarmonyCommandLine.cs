@@ -161,6 +161,9 @@ internal sealed class HarmonyCommandLine
     public IEnumerable<Option> OptionsOf(Command command) =>
         command.Options.Union(_root.Options.Where(option => option.Recursive)).Except(_globals.RefusedBy(command));
 
+    /// <summary>What a command's help says below its options.</summary>
+    public (string Notes, string[] Examples) HelpOf(Command command) => _help[command];
+
     /// <summary>Parses and runs one command line.</summary>
     /// <returns>One of <see cref="ExitCode"/>.</returns>
     public async Task<int> InvokeAsync(IReadOnlyList<string> arguments, CancellationToken cancellationToken = default)

@@ -71,6 +71,7 @@ public sealed partial class DocsTests
     [Theory]
     [InlineData("README.md")]
     [InlineData("docs/api.md")]
+    [InlineData("docs/event-types.md", "tests/HarmonyDB.Persistence.Tests")]
     [InlineData("docs/queues.md", "tests/HarmonyDB.Collections.Tests")]
     public void Examples_OfAPage_AreLinesOfTheSamples(string page, string more = "samples")
     {

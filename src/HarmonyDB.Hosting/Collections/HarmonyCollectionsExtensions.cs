@@ -22,7 +22,8 @@ public static class HarmonyCollectionsExtensions
         return builder.WithHarmonyCollections(options => options.Indexes = indexes);
     }
 
-    /// <inheritdoc cref="WithHarmonyCollections(AkkaConfigurationBuilder, IndexDefinition[])"/>
+    /// <inheritdoc cref="WithHarmonyCollections(AkkaConfigurationBuilder, IndexDefinition[])"
+    ///     path="/*[not(self::param)]"/>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="configure">Sets the options.</param>
     public static AkkaConfigurationBuilder WithHarmonyCollections(

@@ -54,7 +54,7 @@ public static class SnapshotFile
         string path, string scratchDirectory, CancellationToken cancellationToken = default) =>
         Inspect(path, scratchDirectory, skipHashCheck: false, progress: null, cancellationToken);
 
-    /// <inheritdoc cref="Inspect(string, string, CancellationToken)"/>
+    /// <inheritdoc cref="Inspect(string, string, CancellationToken)" path="/*[not(self::param)]"/>
     /// <param name="path">The file.</param>
     /// <param name="scratchDirectory">An existing directory, used only for a snapshot of etcd.</param>
     /// <param name="skipHashCheck">As <see cref="NewClusterOptions.SkipHashCheck"/>.</param>
@@ -129,7 +129,8 @@ public static class SnapshotFile
     /// from Akka.Cluster. The directory then starts at any address, and the other nodes join it. Fencing tokens keep
     /// rising, as with <see cref="NewClusterOptions.AdvanceRevision"/>.
     /// </summary>
-    /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
+    /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"
+    ///     path="/*[not(self::summary or self::param)]"/>
     /// <param name="path">The snapshot.</param>
     /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>
     /// <param name="cancellationToken">Ends it, like a failure.</param>
@@ -145,7 +146,8 @@ public static class SnapshotFile
     /// Creates the data directory of a member of a new cluster from a snapshot: of its only voter, or of one of those
     /// in <see cref="NewClusterOptions.InitialCluster"/>.
     /// </summary>
-    /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
+    /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"
+    ///     path="/*[not(self::summary or self::param)]"/>
     /// <param name="path">The snapshot.</param>
     /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>
     /// <param name="options">The member, with its name and address, and the revision to start at.</param>

@@ -1,0 +1,5 @@
+- name: Manual
+  href: manual/
+- name: API
+  href: api/
+  topicUid: HarmonyDB.Hosting
