@@ -16,7 +16,7 @@ foreach (string directory in new[] { site, input }.Where(Directory.Exists))
     Directory.Delete(directory, recursive: true);
 }
 
-foreach (string file in new[] { "docfx.json", "filter.yml", "index.md", "toc.yml", "template/public/main.css" })
+foreach (string file in new[] { "docfx.json", "filter.yml", "toc.yml", "template/public/main.css" })
 {
     Copy(file, file);
 }
@@ -31,6 +31,7 @@ foreach (string file in new[] { aspNetCore, AppContext.BaseDirectory }.SelectMan
 Copy(Path.Combine(root, "src/HarmonyDB.Server/WebConsole/Assets/logo.svg"), "harmony.svg");
 new Pages(root, Path.Combine(input, "manual")).Add(Path.Combine(root, "README.md"));
 File.WriteAllLines(Path.Combine(input, "manual", "toc.md"), Sidebar.Of(root));
+File.WriteAllLines(Path.Combine(input, "index.md"), ["---", "redirect_url: manual/README.html", "---"]);
 
 if (!Dotnet("tool", "restore")
     || !Dotnet("docfx", Path.Combine(input, "docfx.json"), "--warningsAsErrors", "--logLevel", "warning")
