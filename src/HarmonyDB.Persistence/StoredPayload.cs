@@ -3,13 +3,16 @@ using System.Text;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>An event or a snapshot as the data of an event stream. docs/format.md describes the encoding.</summary>
+/// <summary>
+/// An event or a snapshot as the plugins store it: the <c>Data</c> of a <c>StoredEvent</c> or a <c>StreamSnapshot</c>,
+/// and the <c>data</c> of a journal's export. Decoding it needs neither an ActorSystem nor the application's types.
+/// </summary>
 /// <param name="SerializerId">The id of the Akka.NET serializer.</param>
 /// <param name="SerializerManifest">The serializer's manifest.</param>
 /// <param name="Bytes">What the serializer made.</param>
 /// <param name="Manifest">The event adapter's manifest; empty for a snapshot.</param>
 /// <param name="WriterGuid">The incarnation of the actor that wrote the event; empty for a snapshot.</param>
-internal readonly record struct StoredPayload(
+public readonly record struct StoredPayload(
     int SerializerId, string SerializerManifest, ReadOnlyMemory<byte> Bytes, string Manifest = "",
     string WriterGuid = "")
 {
@@ -19,7 +22,7 @@ internal readonly record struct StoredPayload(
     private const int GuidBytes = 16;
 
     /// <summary>Whether data begins as this plugin's does.</summary>
-    public static bool HasKnownFormat(ReadOnlySpan<byte> data) => data is [WriterIsText or WriterIsGuid, ..];
+    internal static bool HasKnownFormat(ReadOnlySpan<byte> data) => data is [WriterIsText or WriterIsGuid, ..];
 
     /// <summary>Decodes stored data. <see cref="Bytes"/> is a slice of it.</summary>
     /// <exception cref="InvalidDataException">It was not written by this plugin.</exception>
@@ -36,7 +39,7 @@ internal readonly record struct StoredPayload(
         return new StoredPayload(serializer, serializerManifest, data[^rest.Length..], manifest, writer);
     }
 
-    /// <summary>Encodes it.</summary>
+    /// <summary>Encodes it into a new array, as docs/format.md describes.</summary>
     /// <exception cref="OverflowException">A manifest or the writer has more than 65,535 bytes.</exception>
     public byte[] Encode()
     {

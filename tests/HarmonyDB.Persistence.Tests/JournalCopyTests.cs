@@ -197,19 +197,77 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         (Plugins source, _, JournalCopyOptions options) = await StartOwnAsync(nodes);
         await source.WriteAsync("a", 1, Enumerable.Range(1, 9).Select(n => $"{n}"));
         var copy = new JournalCopy(source.System, options);
-        await using var database = new SqliteConnection($"Data Source={nodes.Root}/source.db;Pooling=False");
-        await database.OpenAsync();
-        await using var update = new SqliteCommand(
-            "UPDATE journal SET identifier = -identifier WHERE ordering = 7", database);
-        await update.ExecuteNonQueryAsync();
+        const string NegateSerializer = "UPDATE journal SET identifier = -identifier WHERE ordering = 7";
+        await ExecuteAsync(nodes, NegateSerializer);
 
         UnreadableEventException unreadable = await Assert.ThrowsAsync<UnreadableEventException>(() => copy.RunAsync());
         Assert.Equal(("a", 7), (unreadable.PersistenceId, unreadable.SequenceNr));
 
-        await update.ExecuteNonQueryAsync();
+        await ExecuteAsync(nodes, NegateSerializer);
         await source.WriteAsync("a", 10, Plugins.Tag("10", new string('t', 1025)));
         Exception tooLong = await Assert.ThrowsAsync<InvalidRequestException>(() => copy.RunAsync());
         Assert.StartsWith("Event 10 of \"a\" at offset 10", tooLong.Message, StringComparison.Ordinal);
+    }
+
+    // 13 is Cluster Sharding's serializer.
+    [Fact]
+    public async Task Payloads_OfAnAkkaModuleThatIsNotStarted_KeepTheirBytes()
+    {
+        await using var nodes = new TestNodes();
+        (Plugins source, Plugins target, JournalCopyOptions options) = await StartOwnAsync(nodes);
+        await source.WriteAsync("shard", 1, "started");
+        await source.SaveAsync("shard", 1, "entities");
+        await ExecuteAsync(nodes, """
+            UPDATE journal SET identifier = 13, manifest = 'CD', message = x'0a0161';
+            UPDATE snapshot SET serializer_id = 13, manifest = 'CA'
+            """);
+
+        Assert.Equal(new(1, 1, 1, 0, true), await new JournalCopy(source.System, options).RunAsync());
+
+        var copied = StoredPayload.Decode(Assert.Single(await target.Streams.ReadAsync(new()).SingleAsync()).Data);
+        Assert.Equal(
+            (13, "CD", "0A0161"),
+            (copied.SerializerId, copied.SerializerManifest, Convert.ToHexString(copied.Bytes.Span)));
+    }
+
+    [Fact]
+    public async Task Verify_NamesWhatEitherSideLacks_AndChangesNothing()
+    {
+        await using var nodes = new TestNodes();
+        (Plugins source, Plugins target, JournalCopyOptions options) = await StartOwnAsync(nodes);
+        foreach (string id in "a b c d e f g h".Split(' '))
+        {
+            await source.WriteAsync(id, 1, "1", "2");
+            await source.SaveAsync(id, 1, "state");
+        }
+
+        var copy = new JournalCopy(source.System, options);
+        await copy.RunAsync();
+        Assert.Equal(8, await copy.VerifyAsync());
+
+        await source.WriteAsync("a", 3, "3");
+        await source.DeleteAsync("b", 1);
+        await source.DeleteAsync("c", 2);
+        await target.DeleteAsync("d", 1);
+        await source.SaveAsync("e", 2, "newer");
+        await target.SaveAsync("f", 2, "newer");
+        await ExecuteAsync(nodes, "UPDATE journal SET message = x'00' WHERE persistence_id = 'g'");
+
+        string[] expected =
+        [
+            "\"a\": HarmonyDB goes up to event 2, and the source to 3",
+            "\"b\": event 1 at offset 3 is not in the source",
+            "\"c\": event 1 at offset 5 is not in the source",
+            "\"d\": event 1 is missing",
+            "\"e\": snapshot 2 is missing or different",
+            "\"f\": snapshot 2 is not in the source",
+            "\"g\": event 1 at offset 13 has another payload",
+        ];
+        for (int run = 0; run < 2; run++)
+        {
+            JournalCopyException failure = await Assert.ThrowsAsync<JournalCopyException>(() => copy.VerifyAsync());
+            Assert.Equal(expected, failure.Differences.Order(StringComparer.Ordinal));
+        }
     }
 
     [Fact]
@@ -226,6 +284,14 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         var source = new Plugins(await SqlSource.StartAsync(nodes), "sql");
         var sql = PersistenceQuery.Get(source.System).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
         return (source, new(source.System), new(sql, source.JournalId) { SnapshotPluginId = source.SnapshotStoreId });
+    }
+
+    private static async Task ExecuteAsync(TestNodes nodes, string sql)
+    {
+        await using var database = new SqliteConnection($"Data Source={nodes.Root}/source.db;Pooling=False");
+        await database.OpenAsync();
+        await using var command = new SqliteCommand(sql, database);
+        await command.ExecuteNonQueryAsync();
     }
 
     private static async Task<string[]> RunQueryOfTheManualAsync(TestNodes nodes)

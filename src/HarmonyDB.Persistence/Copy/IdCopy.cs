@@ -36,12 +36,40 @@ internal sealed class IdCopy(
 
         for (long after = 0; !IsBehind && verifiesEvents && after < highest && Difference is null;)
         {
-            after = await VerifyEventsAsync(after, highest).ConfigureAwait(false);
+            after = await VerifyEventsAsync(after, highest, sourceIsIdle: false).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Only compares the id with an idle source, and changes nothing.</summary>
+    public async Task VerifyAsync()
+    {
+        StreamInfo stored = await CallAsync(journal, s => s.GetAsync(id, cancellationToken)).ConfigureAwait(false);
+        (_, long highest) = await source.ReplayAsync(id, 1, 0, 0, cancellationToken).ConfigureAwait(false);
+        if (highest != stored.HighestSequenceNumber)
+        {
+            Differs($"HarmonyDB goes up to event {stored.HighestSequenceNumber}, and the source to {highest}");
+        }
+
+        for (long after = 0; after < highest && Difference is null;)
+        {
+            after = await VerifyEventsAsync(after, highest, sourceIsIdle: true).ConfigureAwait(false);
+        }
+
+        if (snapshots is not null)
+        {
+            await foreach (var (number, original) in DifferentSnapshotsAsync(snapshots).ConfigureAwait(false))
+            {
+                Differs($"snapshot {number} is {(original is null ? "not in the source" : "missing or different")}");
+            }
         }
     }
 
     private static SnapshotCriteria Exactly(long number) =>
         new() { MinSequenceNumber = number, MaxSequenceNumber = number };
+
+    // Akka.Persistence.Sql does not store an event adapter's manifest, and returns the serializer's in its place.
+    private static bool HasManifest(StoredPayload stored, string manifest) =>
+        manifest == stored.Manifest || manifest == stored.SerializerManifest;
 
     // Returns the source's highest number.
     private async Task<long> CopyNumbersAsync()
@@ -82,6 +110,18 @@ internal sealed class IdCopy(
 
     private async Task CopySnapshotsAsync(PluginStore store)
     {
+        await foreach (var (number, original) in DifferentSnapshotsAsync(store).ConfigureAwait(false))
+        {
+            // Without an original, the source has deleted it since an earlier run.
+            Task change = original is not null ? SaveAsync(store, original) : store.CallAsync(
+                "copy", id, s => s.DeleteSnapshotsAsync(id, Exactly(number), cancellationToken), cancellationToken);
+            await change.ConfigureAwait(false);
+        }
+    }
+
+    // The source's snapshots that are not stored as they are, and then the numbers that the source does not have.
+    private async IAsyncEnumerable<(long Number, SelectedSnapshot? Original)> DifferentSnapshotsAsync(PluginStore store)
+    {
         HashSet<long> surplus = await store
             .ReadAsync((s, token) => s.ListSnapshotsAsync(id, new(), token), isLive: false, cancellationToken)
             .Select(snapshot => snapshot.SequenceNumber)
@@ -96,19 +136,15 @@ internal sealed class IdCopy(
             long number = found.Metadata.SequenceNr;
             if (!surplus.Remove(number) || !await IsStoredAsync(store, found).ConfigureAwait(false))
             {
-                await SaveAsync(store, found).ConfigureAwait(false);
+                yield return (number, found);
             }
 
             through = Math.Min(through, number) - 1;
         }
 
-        // The source has deleted these since an earlier run.
         foreach (long number in surplus)
         {
-            await store
-                .CallAsync(
-                    "copy", id, s => s.DeleteSnapshotsAsync(id, Exactly(number), cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
+            yield return (number, null);
         }
     }
 
@@ -144,35 +180,37 @@ internal sealed class IdCopy(
     }
 
     // Compares the next events, and returns the last number that it has compared.
-    private async Task<long> VerifyEventsAsync(long after, long highest)
+    private async Task<long> VerifyEventsAsync(long after, long highest, bool sourceIsIdle)
     {
         (List<IPersistentRepresentation> originals, _) = await source
             .ReplayAsync(id, after + 1, highest, CopySource.EventsAtOnce, cancellationToken).ConfigureAwait(false);
-        if (originals is [])
+        if (originals is [] && !sourceIsIdle)
         {
             return highest;
         }
 
-        // From the source's first event: a source that is still running may just have deleted earlier ones.
-        var query = new EventQuery { Stream = id, After = originals[0].SequenceNr - 1, Limit = originals.Count };
+        // A source that is still running may just have deleted the events before its first.
+        after = sourceIsIdle ? after : originals[0].SequenceNr - 1;
+        var query = new EventQuery { Stream = id, After = after, Limit = Math.Max(1, originals.Count) };
         List<StoredEvent> copies = await journal
             .ReadAsync((s, token) => s.ReadAsync(query, token), isLive: false, cancellationToken)
             .SelectMany(page => page).ToListAsync(cancellationToken).ConfigureAwait(false);
-        foreach ((int index, IPersistentRepresentation original) in originals.Index())
+        for (int index = 0; index < Math.Max(originals.Count, copies.Count); index++)
         {
-            Compare(original, copies.ElementAtOrDefault(index));
+            Compare(originals.ElementAtOrDefault(index), copies.ElementAtOrDefault(index));
         }
 
-        return originals[^1].SequenceNr;
+        return originals is [.., var last] ? last.SequenceNr : highest;
     }
 
-    private void Compare(IPersistentRepresentation original, StoredEvent? copy)
+    // At most one of the two is null.
+    private void Compare(IPersistentRepresentation? original, StoredEvent? copy)
     {
-        if (copy is null || copy.SequenceNumber > original.SequenceNr)
+        if (copy is null || copy.SequenceNumber > original?.SequenceNr)
         {
-            Differs($"event {original.SequenceNr} is missing");
+            Differs($"event {original?.SequenceNr} is missing");
         }
-        else if (copy.SequenceNumber < original.SequenceNr)
+        else if (original is null || copy.SequenceNumber < original.SequenceNr)
         {
             Differs($"event {copy.SequenceNumber} at offset {copy.Position} is not in the source");
         }
@@ -181,7 +219,7 @@ internal sealed class IdCopy(
             Differs($"event {copy.SequenceNumber} at offset {copy.Position} has another payload");
         }
         else if (StoredPayload.Decode(copy.Data) is var stored
-            && (stored.Manifest != (original.Manifest ?? "") || stored.WriterGuid != (original.WriterGuid ?? "")))
+            && (!HasManifest(stored, original.Manifest ?? "") || stored.WriterGuid != (original.WriterGuid ?? "")))
         {
             Differs($"event {copy.SequenceNumber} at offset {copy.Position} has another manifest or writer");
         }

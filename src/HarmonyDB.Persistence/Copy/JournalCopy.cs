@@ -94,7 +94,30 @@ public sealed class JournalCopy
             throw;
         }
 
-        return await FinishIdsAsync(source, totals, hasReserved, progress, cancellationToken).ConfigureAwait(false);
+        return await VisitIdsAsync(
+                source, id => id.RunAsync(_options.VerifyEvents), totals, hasReserved, progress, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Compares the source with HarmonyDB, and changes neither: each id's highest number, its events' numbers, payloads
+    /// and writers, and its snapshots. Both must be idle. It also checks a copy that was made out of HarmonyDB.
+    /// </summary>
+    /// <returns>The number of persistence ids, which are all equal.</returns>
+    /// <exception cref="JournalCopyException">They differ.</exception>
+    /// <exception cref="UnreadableEventException">An event of the source cannot be read.</exception>
+    /// <exception cref="TimeoutException">The source has not responded.</exception>
+    /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>call-timeout</c>.</exception>
+    public async Task<long> VerifyAsync(CancellationToken cancellationToken = default)
+    {
+        await LeaveContext();
+        CopySource source = await CopySource.OpenAsync(_system, _options, cancellationToken).ConfigureAwait(false);
+        await using var disposal = source.ConfigureAwait(false);
+        var none = new JournalCopyProgress(0, 0, 0, 0, OffsetsKept: false);
+        JournalCopyProgress totals = await VisitIdsAsync(
+                source, id => id.VerifyAsync(), none, hasReserved: false, progress: null, cancellationToken)
+            .ConfigureAwait(false);
+        return totals.PersistenceIds;
     }
 
     /// <summary>
@@ -201,8 +224,9 @@ public sealed class JournalCopy
         }
     }
 
-    private async Task<JournalCopyProgress> FinishIdsAsync(
+    private async Task<JournalCopyProgress> VisitIdsAsync(
         CopySource source,
+        Func<IdCopy, Task> visit,
         JournalCopyProgress totals,
         bool hasReserved,
         Action<JournalCopyProgress>? progress,
@@ -218,7 +242,7 @@ public sealed class JournalCopy
         await Parallel.ForEachAsync(ids, InParallel(cancellationToken), async (id, token) =>
         {
             var copy = new IdCopy(id, source, _journal, _snapshots, token);
-            await copy.RunAsync(_options.VerifyEvents).ConfigureAwait(false);
+            await visit(copy).ConfigureAwait(false);
             lock (differences)
             {
                 if (copy.Difference is not null && ++differentIds <= JournalCopyException.MaxDifferences)

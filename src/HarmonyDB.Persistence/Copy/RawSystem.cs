@@ -14,6 +14,9 @@ internal static class RawSystem
 {
     private const string ReadJournals = "akka.persistence.query.journal";
 
+    // Akka.NET's modules, such as Cluster Sharding, add serializers only when they start. Their ids are below this.
+    private const int AkkaSerializerIds = 100;
+
     /// <summary>Starts it with the settings of another system, but without its extensions, remoting or logs.</summary>
     public static ActorSystem Start(ActorSystem original, string journalPluginId)
     {
@@ -22,6 +25,7 @@ internal static class RawSystem
               loglevel = OFF
               stdout-loglevel = OFF
               log-config-on-start = off
+              log-serializer-override-on-start = off
               loggers = ["Akka.Event.DefaultLogger, Akka"]
               extensions = ["{{typeof(PersistenceQueryProvider).AssemblyQualifiedName}}"]
               actor.provider = local
@@ -32,7 +36,8 @@ internal static class RawSystem
             """).WithFallback(original.Settings.Config);
         BootstrapSetup bootstrap =
             BootstrapSetup.Create().WithConfig(config).WithActorRefProvider(ProviderSelection.Local.Instance);
-        int[] ids = [.. SerializersOf((ExtendedActorSystem)original).Select(each => each.Identifier).Distinct()];
+        IEnumerable<int> configured = SerializersOf((ExtendedActorSystem)original).Select(each => each.Identifier);
+        int[] ids = [.. configured.Union(Enumerable.Range(0, AkkaSerializerIds))];
         var serializers = SerializationSetup.Create(system =>
             [.. ids.Select(id => SerializerDetails.Create($"raw-{id}", new RawSerializer(system, id), []))]);
         return ActorSystem.Create(original.Name, original.Settings.Setup.And(bootstrap).And(serializers));
