@@ -17,8 +17,8 @@ tests:
       - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 500000000x30 }
       - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
-      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 10x30 }
-      - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
+      - { series: 'harmonydb_store_size_in_use_bytes{job="harmony"}', values: 10x30 }
+      - { series: 'harmonydb_store_quota_bytes{job="harmony"}', values: 100x30 }
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_peer_certificate_remaining_seconds{job="harmony"}', values: 2592000x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 0+60x30 }
@@ -52,8 +52,8 @@ tests:
       - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 100000000x30 }
       - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
-      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 90x30 }
-      - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
+      - { series: 'harmonydb_store_size_in_use_bytes{job="harmony"}', values: 90x30 }
+      - { series: 'harmonydb_store_quota_bytes{job="harmony"}', values: 100x30 }
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_peer_certificate_remaining_seconds{job="harmony"}', values: 86400x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 7200+60x30 }
@@ -91,3 +91,15 @@ tests:
           - { labels: '{alertname="HarmonyDBJobOverdue"}', value: 1 }
           - { labels: '{alertname="HarmonyDBQueueBacklog"}', value: 1 }
           - { labels: '{alertname="HarmonyDBDeadLetters"}', value: 1 }
+
+  # Applications without the series "up": one has replaced a pod, and the other has stopped.
+  - interval: 1m
+    input_series:
+      - { series: 'harmonydb_raft_has_leader{job="replaced",instance="old"}', values: 1x10 }
+      - { series: 'harmonydb_raft_has_leader{job="replaced",instance="new"}', values: _x10 1x20 }
+      - { series: 'harmonydb_raft_has_leader{job="stopped"}', values: 1x10 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 28m
+        exp_samples:
+          - { labels: '{alertname="HarmonyDBClusterUnreachable",job="stopped"}', value: 1 }

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They take each job for one cluster, and expect "harmony" in the job's name.
+# Alert rules for Prometheus. They take each job for one cluster: servers, or an application with OpenTelemetry.
 # HarmonyDBBackupTooOld assumes the default harmony.backup.interval of 1h.
 groups:
   - name: harmonydb
@@ -19,12 +19,15 @@ groups:
           summary: "{{ $labels.instance }} knows no leader."
           description: It serves no writes. Check the other members and the network.
 
+      # The second part is for a job with another name, or whose metrics are pushed. It fires for up to six hours.
       - alert: HarmonyDBClusterUnreachable
-        expr: max by (job) (up{job=~".*harmony.*"}) == 0
+        expr: |
+          max by (job) (up{job=~".*harmony.*"}) == 0
+          or (count by (job) (last_over_time(harmonydb_raft_has_leader[6h])) unless on (job) harmonydb_raft_has_leader)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No member of {{ $labels.job }} can be scraped."
+          summary: "No member of {{ $labels.job }} reports metrics."
           description: Check that the nodes are running.
 
       - alert: HarmonyDBFrequentLeaderChanges
@@ -85,7 +88,7 @@ groups:
           description: Compact and defragment, or add space.
 
       - alert: HarmonyDBQuotaNearlyReached
-        expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.85
+        expr: harmonydb_store_size_in_use_bytes / harmonydb_store_quota_bytes > 0.85
         for: 10m
         labels: { severity: warning }
         annotations:
