@@ -77,6 +77,7 @@ check_helm() {
   [ "$(pod_template)" != "$(pod_template --set extraConfig=a=b)" ] || fail "new settings would not restart the pods"
   ! helm template db helm/harmonydb --set replicas=8 >/dev/null 2>&1 || fail "the chart allows 8 replicas"
   chart_pod_values
+  chart_restore_values
 
   # A node must accept the largest cluster that the chart allows.
   local harmony=../src/HarmonyDB.Cli/bin/${CONFIGURATION:-Release}/net10.0/harmony
@@ -99,7 +100,7 @@ has_lines() {
 
 # chart_rejects VALUES REASON
 chart_rejects() {
-  ! helm template db helm/harmonydb --set "$1" >"$work/error" 2>&1 && grep -qF "$2" "$work/error" ||
+  ! render --set "$1" >"$work/error" 2>&1 && grep -qF "$2" "$work/error" ||
     fail "the chart does not reject $1 because of $2"
 }
 
@@ -112,21 +113,38 @@ chart_pod_values() {
     'secretName: "archive-keys"' '- { key: "current", path: key }' \
     '- { name: archive-key, mountPath: /etc/harmony-archive, readOnly: true }' \
     '- { name: HARMONY_ARCHIVE_KEY_FILE, value: "/etc/harmony-archive/key" }'
+  has_lines "$work/pod" '- 2000' 'readOnlyRootFilesystem: false'
+  ! grep -qE '1654|readOnlyRootFilesystem: true' "$work/pod" || fail "a security context does not replace the default"
+  sed -n '/topologySpreadConstraints:/,/affinity:/p' "$work/pod" >"$work/spread"
+  has_lines "$work/spread" 'topologyKey: topology.kubernetes.io/zone' 'app.kubernetes.io/instance: db'
   ! grep -q not-selected "$work/pod" || fail "podLabels can take the pods out of the selector"
-  helm template db helm/harmonydb "${values[@]}" --show-only templates/serviceaccount.yaml >"$work/account"
+  render "${values[@]}" --show-only templates/serviceaccount.yaml >"$work/account"
   has_lines "$work/account" 'name: "db-harmonydb"' 'eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/harmony'
 
-  helm template db helm/harmonydb --set serviceAccount.name=own >"$work/chart"
+  render --set serviceAccount.name=own >"$work/chart"
   has_lines "$work/chart" 'serviceAccountName: "own"'
   ! grep -qx 'kind: ServiceAccount' "$work/chart" || fail "the chart creates an account that exists"
 
-  [ "$(pod_template)" = "$(pod_template --set archive=null,serviceAccount=null,podLabels=null)" ] ||
+  local older=(--set={archive,serviceAccount,podLabels,restore,storage.directory,{podS,s}ecurityContext}=null)
+  [ "$(pod_template)" = "$(pod_template "${older[@]}")" ] ||
     fail "an upgrade that reuses the values of an earlier chart would fail"
   chart_rejects archive.url=/mnt/shared archive.keySecret
   chart_rejects archive.url=/mnt/shared,archive.keySecret=a,archive.keyFile=b "only one"
   chart_rejects archive.restoreIfEmpty=true archive.url
   chart_rejects archive.retension=1d retension
   chart_rejects serviceAccount.annotations.a=b serviceAccount.create
+}
+
+# tests/scripts/pods/chart.py runs a restore.
+chart_restore_values() {
+  local archive=archive.url=/mnt/shared,archive.unencrypted=true
+  chart_rejects restore.mark=a archive.url
+  chart_rejects "$archive,restore.mark=a" join=true
+  chart_rejects "$archive,restore.mark=a,join=true" storage.directory
+  chart_rejects "$archive,restore.mark=a,restore.index=1" "only one"
+  render --set "$archive,join=true,storage.directory=b" \
+    --values <(echo 'restore: { index: 47110000, timeline: 2 }') >"$work/chart"
+  has_lines "$work/chart" 'replicas: 0' 'args: ["--index","47110000","--timeline","2"]'
 }
 
 # chart_archive HARMONY: a node accepts the archive's values. With these variables the SDK looks up no credentials.
@@ -141,8 +159,11 @@ chart_archive() {
   chart_settings "$1" "tls.enabled=false,archive.url=$work/archive,archive.unencrypted=true"
 }
 
+# With named Secrets, since generating keys takes most of a rendering's time.
+render() { helm template db helm/harmonydb --set tls.serverSecret=a,tls.peerSecret=b "$@"; }
+
 pod_template() {
-  helm template db helm/harmonydb --show-only templates/statefulset.yaml "$@" | sed -n '/^  template:/,$p'
+  render --show-only templates/statefulset.yaml "$@" | sed -n '/^  template:/,$p'
 }
 
 # chart_settings HARMONY VALUES [OPTION...]: checks the files that a pod would mount, and writes $work/settings.

@@ -24,3 +24,7 @@ extraVolumes:
   - { name: shared, persistentVolumeClaim: { claimName: shared } }
 extraVolumeMounts:
   - { name: shared, mountPath: /mnt/shared }
+podSecurityContext: { runAsNonRoot: true, supplementalGroups: [2000] }
+securityContext: { readOnlyRootFilesystem: false }
+topologySpreadConstraints:
+  - { maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: DoNotSchedule }

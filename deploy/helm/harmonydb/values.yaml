@@ -24,7 +24,10 @@ tls:
   validDays: 3650
 
 storage:
+  # Changing it later does not change the volumes; see docs/deployment.md.
   size: 8Gi
+  # The data directory's name on each volume. Change it only for a restore, and keep the new name afterwards.
+  directory: data
   # Default: the cluster's default class. Write latency is this volume's fsync latency.
   className: ""
 
@@ -48,6 +51,15 @@ archive:
   # restoreAfter: 5m
   # uploadInterval: 1s
   # maxBacklogBytes: 2GiB
+
+# While time, mark or index is set, the members are stopped, and a Job restores the archive into a new
+# storage.directory. See docs/deployment.md.
+restore:
+  time: ""
+  mark: ""
+  index: ""
+  # Default: the current history.
+  timeline: ""
 
 # Scheduled backups to a second volume of each pod. Kubernetes cannot add a volume to an existing StatefulSet.
 backup:
@@ -89,3 +101,10 @@ nodeSelector: {}
 tolerations: []
 # Default: members prefer different nodes.
 affinity: {}
+# A constraint without a labelSelector applies to the members.
+topologySpreadConstraints: []
+
+# Each replaces its default as a whole. The pod's: user, group and fsGroup 1654, and the runtime's seccomp profile.
+# The container's: a read-only root, no capabilities, and no privilege escalation.
+podSecurityContext: {}
+securityContext: {}

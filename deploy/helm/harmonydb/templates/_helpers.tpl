@@ -43,24 +43,67 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 {{- end -}}
 
-{{/* A TLS Secret. One that exists keeps its content, so that an upgrade does not replace the CA. */}}
-{{- define "harmonydb.secret" -}}
-{{- $name := printf "%s-%s-tls" (include "harmonydb.name" .root) .role -}}
+{{- define "harmonydb.directory" -}}
+/var/lib/harmony/{{ .Values.storage.directory | default "data" }}
+{{- end -}}
+
+{{/* The options of harmony archive restore, as a list. Empty unless a restore is asked for. */}}
+{{- define "harmonydb.restoreTarget" -}}
+{{- $restore := .Values.restore | default dict -}}
+{{- $targets := compact (list $restore.time $restore.mark $restore.index) -}}
+{{- if gt (len $targets) 1 -}}
+{{- fail "Set only one of restore.time, restore.mark and restore.index." -}}
+{{- else if $targets -}}
+{{- $options := list -}}
+{{- range $name, $value := $restore -}}
+{{- if $value -}}
+{{- $text := ternary $value (int64 $value | toString) (kindIs "string" $value) -}}
+{{- $options = concat $options (list (printf "--%s" $name) $text) -}}
+{{- end -}}
+{{- end -}}
+{{ toJson $options }}
+{{- end -}}
+{{- end -}}
+
+{{/* The data of an object in the cluster, for a list of the root, its kind and its name. Empty with helm template. */}}
+{{- define "harmonydb.existing" -}}
+{{ (lookup "v1" (index . 1) (first .).Release.Namespace (last .)).data | default dict | toYaml }}
+{{- end -}}
+
+{{/*
+TLS Secrets that trust each other. One that exists keeps its certificate. No CA's key is stored, so a missing one gets
+its certificate from a new CA, which is added to the ca.crt of all.
+*/}}
+{{- define "harmonydb.secrets" -}}
+{{- $root := .root }}
+{{- $days := int $root.Values.tls.validDays }}
+{{- $secrets := dict }}
+{{- $trusted := list }}
+{{- $ca := "" }}
+{{- range .holders }}
+  {{- $name := printf "%s-%s-tls" (include "harmonydb.name" $root) .role }}
+  {{- $data := include "harmonydb.existing" (list $root "Secret" $name) | fromYaml }}
+  {{- if not $data }}
+    {{- $ca = or $ca (genCA (printf "HarmonyDB %s %s" $.group (randAlphaNum 8)) $days) }}
+    {{- $cert := genSignedCert .role (.ips | default list) (.hosts | default list) $days $ca }}
+    {{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $cert.Cert) "tls.key" (b64enc $cert.Key) }}
+  {{- end }}
+  {{- $pem := get $data "ca.crt" | b64dec }}
+  {{- $trusted = concat $trusted (regexFindAll "(?s)-----BEGIN.*?END CERTIFICATE-----" $pem -1) }}
+  {{- $_ := set $secrets $name $data }}
+{{- end }}
+{{- range $name, $data := $secrets }}
+{{- if $ca }}
+  {{- $_ := set $data "ca.crt" (uniq $trusted | join "\n" | printf "%s\n" | b64enc) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Secret
 type: kubernetes.io/tls
 metadata:
   name: {{ $name }}
-  labels: {{- include "harmonydb.labels" .root | nindent 4 }}
-data:
-{{- with (lookup "v1" "Secret" .root.Release.Namespace $name).data }}
-  {{- toYaml . | nindent 2 }}
-{{- else }}
-  {{- $cert := genSignedCert .role .ips .hosts (int .root.Values.tls.validDays) .ca }}
-  ca.crt: {{ .ca.Cert | b64enc }}
-  tls.crt: {{ $cert.Cert | b64enc }}
-  tls.key: {{ $cert.Key | b64enc }}
+  labels: {{- include "harmonydb.labels" $root | nindent 4 }}
+data: {{- toYaml $data | nindent 2 }}
 {{- end }}
 {{- end -}}
 

@@ -5,7 +5,7 @@ membership from the cluster, so scaling and repairs leave it alone.
 {{- define "harmonydb.settings" -}}
 harmony {
   name = ${POD_NAME}
-  data-dir = "/var/lib/harmony/data"
+  data-dir = {{ include "harmonydb.directory" . | quote }}
   peer.listen = "0.0.0.0:4053"
   server.listen = "0.0.0.0:2379"
   server.console.hosts = {{ include "harmonydb.serviceHosts" . | splitList " " | toJson }}
