@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Packs the libraries as they are built, checks each package's contents, and builds and runs samples/Counter outside
-# the checkout against the packages. Then packs and installs the tool harmony. It uses no package source but the
+# Packs src as it is built, checks each package's contents, and builds and runs samples/Counter outside
+# the checkout against the packages. Then installs the tool harmony. It uses no package source but the
 # packages that the build has restored.
 #
 #   dotnet build -c Release && tests/scripts/delivery/packages.sh
@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../../.."
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-feed=$work/feed
+feed=$work/harmonydb-feed
 version=$(sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
 cp global.json "$work"
 
@@ -25,12 +25,7 @@ for project in src/*/*.csproj; do
   grep -q '<OutputType>Exe' "$project" || libraries+=("$(basename "$project" .csproj)")
 done
 
-{
-  echo '<Solution>'
-  for name in "${libraries[@]}"; do echo "  <Project Path=\"$PWD/src/$name/$name.csproj\" />"; done
-  echo '</Solution>'
-} >"$work/libraries.slnx"
-dotnet pack "$work/libraries.slnx" -c Release --no-build -o "$feed" -m:1 --nologo -v q
+dotnet pack src/Packages.slnf -c Release --no-build -o "$feed" -m:1 --nologo -v q
 
 mkdir "$work/sample"
 cp samples/Counter/*.cs samples/SampleNodes.cs "$work/sample"
@@ -65,10 +60,14 @@ internal static class RuntimeSettings
 }
 SOURCE
 
-# The packages go into a cache of their own, so that no later restore finds this build under a release's version.
+# The manual's nuget.config, with the restored packages as its other source.
 restored=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
+sed -n '/^<configuration>/,/^<\/configuration>/p' docs/installation.md | sed "s|https://[^\"]*|$restored|" \
+  >"$work/nuget.config"
+
+# The packages go into a cache of their own, so that no later restore finds this build under a release's version.
 build_sample() {
-  dotnet build "$work/sample" -c Release -o "$work/out" --source "$feed" --source "$restored" --nologo -v q \
+  dotnet build "$work/sample" -c Release -o "$work/out" --nologo -v q \
     -p:RestorePackagesPath="$work/cache" -p:RestoreFallbackFolders="$restored" -p:RunAnalyzers=false
 }
 build_sample
@@ -111,8 +110,7 @@ sed -i "/HarmonyDB.Abstractions/s/$version/99.0.0/" "$work/sample/Counter.csproj
 ! build_sample >"$work/mixed" && grep -q 'error.*same version.*Abstractions 99.0.0' "$work/mixed" ||
   fail "packages of different versions are not rejected: $(tail -n 5 "$work/mixed")"
 
-dotnet pack src/HarmonyDB.Cli -c Release --no-build -o "$feed" -m:1 --nologo -v q
-(cd "$work" && dotnet tool install HarmonyDB.Cli --version "$version" --source "$feed" --tool-path tool)
+(cd "$work" && dotnet tool install HarmonyDB.Cli --version "$version" --tool-path tool)
 [ "$("$work/tool/harmony" --version)" = "harmony $version" ] || fail "the installed tool does not report $version"
 [ -n "$(find "$work/tool" -path '*/any/samples/unicode/UnicodeData.txt')" ] ||
   fail "the tool is not for every platform, or lacks the demo's data"
