@@ -27,6 +27,7 @@ count_skip() {
 #   timed, beside  mostly wait for elections and timeouts. Steps that fail if a node is slow belong in timed, where they
 #                  never overlap, and the other lane yields to them.
 #   idle           only computes, without a port, a disk or a timeout. It gets the CPU time that the others leave.
+#   late           is like idle, but starts after the tests. With both, the end of a run uses two CPUs.
 step_lanes=() step_names=() step_limits=() step_commands=()
 declare -A waiting=() # the steps that are not counted yet
 
@@ -42,7 +43,7 @@ start_lane() {
   local priority=() i
   case $1 in
     beside) priority=(nice -n 5) ;;
-    idle) chrt --idle 0 true 2>/dev/null && priority=(chrt --idle 0) || priority=(nice -n 19) ;;
+    idle | late) chrt --idle 0 true 2>/dev/null && priority=(chrt --idle 0) || priority=(nice -n 19) ;;
   esac
   (
     trap 'kill $!; exit' TERM
