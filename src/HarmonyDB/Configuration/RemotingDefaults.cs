@@ -10,6 +10,9 @@ internal static class RemotingDefaults
     public const string TlsTransport = "HarmonyDB.Remoting.TlsTransport";
     public const string SocketTransport = "HarmonyDB.Remoting.Sockets.SocketTransport";
 
+    public const string SocketTransportClass =
+        $"{HarmonyConfig.Tcp}.transport-class = \"{SocketTransport}, HarmonyDB\"";
+
     public const string HostNameCheck = $"{HarmonyConfig.Tcp}.ssl.validate-certificate-hostname";
 
     /// <summary>While a member is down, Akka.Remote logs three lines for each attempt to reach it.</summary>
@@ -24,11 +27,7 @@ internal static class RemotingDefaults
         {{HarmonyConfig.Tcp}} { enable-ssl = on, transport-class = "{{TlsTransport}}, HarmonyDB" }
         """;
 
-    private static string Sockets => $"""
-
-        harmony.transport = sockets
-        {HarmonyConfig.Tcp}.transport-class = "{SocketTransport}, HarmonyDB"
-        """;
+    private static string Sockets => $"\nharmony.transport = sockets\n{SocketTransportClass}";
 
     private static string Common => $$"""
         # Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.
