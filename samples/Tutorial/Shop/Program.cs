@@ -4,6 +4,7 @@ using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
+using OpenTelemetry.Metrics;
 using Shop;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
@@ -16,9 +17,11 @@ if (builder.Configuration["restore"] is { } mark)
     return;
 }
 
+builder.Services.AddOpenTelemetry()
+    .WithMetrics(metrics => metrics.AddMeter("HarmonyDB", "System.Runtime").AddPrometheusExporter());
 builder.Services.AddAkka("shop", akka => akka
-    .WithShopCluster(node, cluster)
-    .WithHarmonyDb(db =>
+    .WithShopCluster(node, cluster, builder.Configuration.GetSection("Peer"))
+    .WithHarmonyDb(builder.Configuration.GetSection("Harmony"), db =>
     {
         db.DataDirectory = $"data/{node}";
         db.Transport = cluster ? HarmonyTransport.Sockets : null;
@@ -34,4 +37,7 @@ app.MapPost("/sales/{item}", (string item, IRequiredActor<Till> till) =>
     till.ActorRef.Ask<Receipt>(new Sell(item), TimeSpan.FromSeconds(60)));
 app.MapGet("/sales/{item}", Sales.CountAsync);
 app.MapPost("/marks/{name}", (string name, IHarmonyDb db, CancellationToken token) => db.MarkArchiveAsync(name, token));
-app.Run($"http://127.0.0.1:{5100 + node}");
+app.MapHealthChecks("/ready", new() { Predicate = check => check.Tags.Contains("ready") });
+app.MapHealthChecks("/live", new() { Predicate = _ => false });
+app.MapPrometheusScrapingEndpoint();
+app.Run(builder.Configuration["listen"] ?? $"http://127.0.0.1:{5100 + node}");

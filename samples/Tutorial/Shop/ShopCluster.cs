@@ -6,7 +6,8 @@ namespace Shop;
 
 public static class ShopCluster
 {
-    public static AkkaConfigurationBuilder WithShopCluster(this AkkaConfigurationBuilder akka, int node, bool cluster)
+    public static AkkaConfigurationBuilder WithShopCluster(
+        this AkkaConfigurationBuilder akka, int node, bool cluster, IConfiguration peer)
     {
         if (!cluster)
         {
@@ -15,7 +16,7 @@ public static class ShopCluster
 
         string[] seeds = [.. Enumerable.Range(5201, 3).Select(port => $"akka.tcp://shop@127.0.0.1:{port}")];
         return akka
-            .WithRemoting("127.0.0.1", 5200 + node)
-            .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] });
+            .WithRemoting(peer["Host"] ?? "127.0.0.1", peer.GetValue("Port", 5200 + node))
+            .WithClustering(new() { SeedNodes = peer["Seeds"]?.Split(' ') ?? seeds, Roles = ["harmony"] });
     }
 }
