@@ -1,7 +1,6 @@
 using System.Runtime.Serialization;
 using System.Text;
 using Akka.Actor;
-using Akka.Hosting;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Serialization;

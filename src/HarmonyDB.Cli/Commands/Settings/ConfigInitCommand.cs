@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
-using HarmonyDB.Cli.Output;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Cli.Commands.Settings;

@@ -3,7 +3,6 @@ using System.CommandLine.Parsing;
 using Akka.Configuration;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
-using HarmonyDB.Cli.Output;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Cli.Commands.Settings;
