@@ -207,7 +207,9 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
         SimulatedNode first = _world.Followers[0];
         NodeProfile next = Profile with { Cluster = new(_world.Simulation) };
         _world.Kill(first);
-        _world.AwaitReads(_world.Start(first.Unmount(), first, next));
+        SimulatedNode alone = _world.Start(first.Unmount(), first, next);
+        _world.Await("reads", () => alone.CanRead);
+        Assert.False(alone.IsReady);
 
         SimulatedNode stray = _world.Start(other, profile: next);
         _world.Run(seconds: 6);
