@@ -16,10 +16,11 @@ class Image:
         self.root = WORK / "image"
         self.directory = "/"
 
-        # Those of the base image, and two that save CPU time in a short run.
+        # Those of the base image, and three that save CPU time: a short run gains nothing from optimized code.
         self.variables = {"PATH": f"{DOTNET}:/usr/bin", "DOTNET_ROOT": DOTNET, "HOME": "/home/app",
                           "DOTNET_RUNNING_IN_CONTAINER": "true", "ASPNETCORE_HTTP_PORTS": "8080",
-                          "DOTNET_TieredPGO": "0", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit": "0"}
+                          "DOTNET_TieredPGO": "0", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit": "0",
+                          "DOTNET_TC_CallCountThreshold": "FFFF"}
 
         build, last_stage = Path(dockerfile).read_text().replace("\\\n", "").rsplit("\nFROM ", 1)
         project, output = re.search(r"dotnet publish (\S+) .*?-o (\S+)", build).groups()
