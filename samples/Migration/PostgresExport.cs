@@ -38,7 +38,7 @@ internal sealed class PostgresExport(IEventStreams streams, NpgsqlConnection con
         await CopyAsync("harmony_offsets", Events().Select(object[] (each) => [each.Event.Position, each.Ordering]));
     }
 
-    // Numbered anew: HarmonyDB's offsets can jump by 2^40, and the SQL read journal checks each number of a gap.
+    // Renumbered: HarmonyDB's offsets can jump by 2^40, and the SQL read journal checks each number of a gap.
     private IAsyncEnumerable<(long Ordering, StoredEvent Event)> Events()
     {
         long ordering = 0;
