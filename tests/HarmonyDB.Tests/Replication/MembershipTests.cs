@@ -197,6 +197,26 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    public void Remove_JustAfterAnUpdate_DoesNotWaitIfTheOthersHaveAQuorum()
+    {
+        ReplicaCluster cluster = Born();
+        ReplicaCluster.Node leader = cluster.Leader;
+        MemberId moved = leader.Replica.View.Configuration!.Members.First(m => m.Id != leader.Replica.View.Leader).Id;
+        MemberChange[] changes = [new UpdateMember(moved, "nowhere:4053"), new RemoveMember(moved)];
+
+        foreach (MemberChange change in changes)
+        {
+            leader.Replica.ProposeChange(99, change);
+            cluster.Execute(leader);
+            cluster.Run(TimeSpan.FromMilliseconds(50));
+        }
+
+        Assert.Equal(
+            [ChangeOutcome.Done, ChangeOutcome.Done],
+            leader.Told.OfType<CompleteChangeEffect>().Where(a => a.ChangeId == 99).Select(a => a.Outcome));
+    }
+
+    [Fact]
     public void Update_TheLeaderBeforeItIsThere_AnotherLeadsWhomAllFind()
     {
         ReplicaCluster cluster = Born();

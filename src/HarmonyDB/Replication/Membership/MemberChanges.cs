@@ -20,8 +20,8 @@ internal sealed class MemberChanges
     private readonly SortedDictionary<LogIndex, (ulong ChangeId, MemberId Member)> _pending = [];
     private readonly List<(ulong ChangeId, MemberId Target)> _transfers = [];
 
-    // When a member's address last changed. For a while after that, its last contact may date from the old address.
-    private TimeSpan? _movedAt;
+    // The members whose address changed lately. Their last contact may date from the old address.
+    private readonly List<(MemberId Member, TimeSpan At)> _moves = [];
 
     /// <summary>Starts with no change in progress.</summary>
     /// <param name="emit">Receives the effects.</param>
@@ -71,7 +71,11 @@ internal sealed class MemberChanges
         if (result.Status == ProposeStatus.Accepted)
         {
             _pending.Add(result.Index, (changeId, member));
-            _movedAt = change is UpdateMember ? now : _movedAt;
+            if (change is UpdateMember)
+            {
+                ForgetOldMoves(now);
+                _moves.Add((member, now));
+            }
         }
         else
         {
@@ -355,23 +359,24 @@ internal sealed class MemberChanges
         MemberId successor = default,
         bool staysVoter = false)
     {
-        if (now - _movedAt < 2 * _activityTimeout)
-        {
-            return ChangeOutcome.Busy;
-        }
-
+        ForgetOldMoves(now);
         MemberId[] rest =
             [.. current.Members.Where(m => (!m.IsLearner || m.Id == successor) && m.Id != id).Select(m => m.Id)];
         PeerStatus[] active = [.. node.Peers.Where(p => rest.Contains(p.Member) && now - p.HeardAt < _activityTimeout)];
         int others = rest.Contains(node.Id) ? 1 : 0;
         int half = (rest.Length + (staysVoter ? 1 : 0)) / 2;
 
-        // A new leader treats all peers as active, but only those with a match index have responded to it. Give the
-        // others time to respond.
-        return active.Count(p => p.Match > LogIndex.Zero) + others > half ? null
-            : active.Length + others > half ? ChangeOutcome.Busy
+        // A new leader treats all peers as active, but only those with a match index have responded to it. A contact
+        // also proves nothing if either end has just moved. Give those peers time to respond.
+        int proven = active.Count(p => p.Match > LogIndex.Zero && !HasMoved(p.Member) && !HasMoved(node.Id));
+        return proven + others > half ? null
+            : active.Length + others > half || _moves.Count > 0 ? ChangeOutcome.Busy
             : ChangeOutcome.TooFewVoters;
     }
+
+    private bool HasMoved(MemberId member) => _moves.Exists(move => move.Member == member);
+
+    private void ForgetOldMoves(TimeSpan now) => _moves.RemoveAll(move => now - move.At >= 2 * _activityTimeout);
 
     private void Respond(ulong changeId, ChangeOutcome outcome, MemberId member, ClusterConfiguration? configuration) =>
         _emit(new CompleteChangeEffect(changeId, outcome, member, configuration));
