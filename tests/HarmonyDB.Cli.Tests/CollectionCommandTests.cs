@@ -179,15 +179,18 @@ public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<
     public async Task Discard_DeletesOneOrAllDeadLetters()
     {
         HarmonyQueue<string> queue = _collections.Open(new QueueDefinition<string>("faxes") { MaxAttempts = 1 });
-        foreach (string id in (string[])["a", "b", "c"])
+        foreach (string id in (string[])["a", "b", "c", "--d"])
         {
             await queue.EnqueueAsync(id, id: id);
             await queue.RetryAsync(await queue.ReceiveAsync(TimeSpan.FromHours(1)).FirstAsync());
         }
 
         Assert.Equal(ExitCode.Usage, (await RunAsync("discard", "faxes")).ExitCode);
-        Assert.Equal("1 dead letter discarded\n", await OutputAsync("discard", "faxes", "a"));
-        Assert.Equal(ExitCode.Failed, (await RunAsync("discard", "faxes", "a")).ExitCode);
+        Assert.Equal(ExitCode.Usage, (await RunAsync("discard", "faxes", "a", "--dry-run")).ExitCode);
+        Assert.Equal("2 dead letters discarded\n", await OutputAsync("discard", "faxes", "a", "--d"));
+        var again = await RunAsync("discard", "faxes", "a");
+        Assert.Equal(ExitCode.Failed, again.ExitCode);
+        Assert.Matches("1 id skipped \\(.?a.?\\)", again.Error);
         Assert.Equal("2 dead letters discarded\n", await OutputAsync("discard", "faxes", "--all"));
         Assert.Equal((0, 0), (await queue.CountAsync(), await queue.DeadLettersAsync().CountAsync()));
     }

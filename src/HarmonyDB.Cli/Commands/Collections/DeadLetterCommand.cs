@@ -11,6 +11,7 @@ namespace HarmonyDB.Cli.Commands.Collections;
 internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals, bool requeues) : ICommand
 {
     private const int ConcurrentRequests = 32;
+    private const int MaxNamedIds = 5;
 
     private readonly Argument<string> _name = new("NAME") { Description = "The queue." };
     private readonly Argument<string[]> _ids = new("ID") { Description = "The ids of the dead letters." };
@@ -39,9 +40,12 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
     {
         string name = arguments.GetRequiredValue(_name);
         string[] ids = arguments.GetValue(_ids) ?? [];
+        string[] optionLike = [.. ids.Where(id => id.StartsWith('-'))];
         if (arguments.GetValue(_all) == (ids.Length > 0))
         {
-            throw new CommandException(ExitCode.Usage, "give either the ids of dead letters or --all");
+            throw optionLike is [var unknown, ..]
+                ? UnknownOption(unknown)
+                : new CommandException(ExitCode.Usage, "give either the ids of dead letters or --all");
         }
 
         using HarmonyDbClient client = globals.Connect(arguments);
@@ -53,12 +57,14 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
         }
 
         var queue = new HarmonyCollections(client).Open(new QueueDefinition<byte[]>(name, new RawCodec(summary.Value)));
+        await RejectUnknownOptionsAsync(queue, optionLike, cancellationToken);
         IAsyncEnumerable<string> chosen = ids.Length > 0
             ? ids.Distinct().ToAsyncEnumerable()
             : queue.DeadLettersAsync(cancellationToken).Select(dead => dead.Id);
         Func<string, CancellationToken, ValueTask<bool>> remove = requeues ? queue.RequeueAsync : queue.DiscardAsync;
         long removed = 0;
         long skipped = 0;
+        List<string> named = [];
         try
         {
             await foreach (string[] some in chosen.Chunk(ConcurrentRequests))
@@ -66,6 +72,7 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
                 bool[] done = await Task.WhenAll(some.Select(id => remove(id, cancellationToken).AsTask()));
                 removed += done.Count(isDone => isDone);
                 skipped += done.Count(isDone => !isDone);
+                named.AddRange(some.Where((_, i) => !done[i]).Take(MaxNamedIds - named.Count).Select(ByteText.Excerpt));
             }
         }
         catch (Exception e) when (e is ArgumentException or CollectionException)
@@ -79,10 +86,27 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
             : $"{ByteText.Count(removed, "dead letter")} {Done}");
         return skipped == 0 ? ExitCode.Success : throw new CommandException(
             ExitCode.Failed,
-            $"{ByteText.Count(skipped, "id")} skipped: no such dead letter"
+            $"{ByteText.Count(skipped, "id")} skipped ({string.Join(", ", named)}"
+                + $"{(skipped > named.Count ? ", ..." : "")}): no such dead letter"
                 + (requeues ? ", or the queue has an item with that id" : ""),
             $"harmony collections get {name} --dead");
     }
+
+    // The parser takes an unknown option, such as --dry-run, for an id. It is one only if such a dead letter exists.
+    private async Task RejectUnknownOptionsAsync(HarmonyQueue<byte[]> queue, string[] words, CancellationToken token)
+    {
+        if (words.Length > 0
+            && words.Except(await queue.DeadLettersAsync(token).Select(dead => dead.Id).Where(words.Contains)
+                .ToListAsync(token)).FirstOrDefault() is { } unknown)
+        {
+            throw UnknownOption(unknown);
+        }
+    }
+
+    private CommandException UnknownOption(string word) => new(
+        ExitCode.Usage,
+        $"{ByteText.Excerpt(word)} is neither an option nor a dead letter; nothing was {Done}",
+        $"harmony collections {Verb} --help");
 
     // The queue checks the name of its codec.
     private sealed class RawCodec(string name) : IValueCodec<byte[]>
