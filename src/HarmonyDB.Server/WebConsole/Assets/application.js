@@ -11,11 +11,13 @@ const MAX_CHECKED = 200;
 const MAX_FINDINGS = 12;
 const DETAIL_CHARACTERS = 160;
 const TIMEOUT = 30000;
+const PATIENCE = 500;
 
 /** The card, which is hidden while there are no jobs, queues or projections. */
 export function applicationCard(signal) {
   const content = el('div.findings');
   const element = Object.assign(card('Application', content), { hidden: true });
+  let isChecked = false;
 
   // Counting items reads them all, so it takes at most a twentieth of the time.
   const follow = async () => {
@@ -23,11 +25,20 @@ export function applicationCard(signal) {
       const started = performance.now();
       const findings = await inspect(AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT)]))
         .catch(error => [{ state: ['Unknown', 'plain'], detail: error.message }]);
+      isChecked = true;
       fill(content, findings.map(findingView));
       element.hidden = findings.length === 0;
       pause = Math.min(60000, Math.max(3000, Math.round(20 * (performance.now() - started))));
     }
   };
+
+  // Without the card, the page would look healthy during a slow first check.
+  delay(PATIENCE, signal).then(() => {
+    if (!isChecked) {
+      fill(content, findingView({ state: ['Checking', 'plain'], detail: 'Jobs, queues and projections' }));
+      element.hidden = false;
+    }
+  });
   follow();
   return element;
 }

@@ -2,11 +2,14 @@
 import { call } from './api.js';
 import { prefixOf } from './collection-catalog.js';
 import { dueKey, newItem, queueItem } from './collection-format.js';
-import { button, dialog, el, toast } from './dom.js';
+import { button, dialog, el, fill, toast } from './dom.js';
 import { count } from './format.js';
 import { withPrefix } from './key-ranges.js';
 
-const BATCH_LETTERS = 32;
+const PAGE_LETTERS = 64;
+
+// So many of the largest items fit into a request.
+const BATCH_LETTERS = 16;
 const SUFFIX = /(?<!^s)#dead-[0-9a-f]{32}(?=\0\x01$)/;
 
 const ACTIONS = [
@@ -19,17 +22,21 @@ export const deadLetterButtons = (read, queue, letter) => ACTIONS.map(({ verb, d
   button(letter ? verb : `${verb} all`, async () => {
     const prefix = prefixOf(queue);
     const closed = new AbortController();
+    const progress = el('p.muted', { role: 'status' });
     let [found, changed] = [0, 0];
     const change = async () => {
       for await (const letters of letter ? [[letter]] : allLetters(read, prefix)) {
-        const requests = letters.map(each => request(prefix, each)).filter(Boolean);
-        const results = await Promise.all(requests.map(txn => call('kv/txn', txn, closed.signal)));
+        const results = await Promise.all(batchesOf(letters).map(async batch => {
+          const success = batch.map(each => request(prefix, each)).filter(Boolean).map(txn => ({ request_txn: txn }));
+          return (await call('kv/txn', { success }, closed.signal)).responses ?? [];
+        }));
         found += letters.length;
-        changed += results.filter(result => result.succeeded).length;
+        changed += results.flat().filter(result => result.response_txn.succeeded).length;
+        fill(progress, `${count(changed)} so far. Keep this page open until all are done.`);
       }
     };
     const title = `${verb} ${letter ? 'this dead letter' : `all dead letters of ${queue.name}`}?`;
-    const isDone = await dialog(title, el('p', {}, effect), verb, change);
+    const isDone = await dialog(title, [el('p', {}, effect), progress], verb, change);
     closed.abort();
     if (isDone || found > 0) {
       const rest = changed < found ? ' The rest have changed, or the queue has an item with their id.' : '';
@@ -38,11 +45,21 @@ export const deadLetterButtons = (read, queue, letter) => ACTIONS.map(({ verb, d
     }
   }, { style }));
 
+// A letter with a suffix goes alone: it may share its item's id with another, and a request writes a key only once.
+function batchesOf(letters) {
+  const plain = letters.filter(({ key }) => !SUFFIX.test(key));
+  const batches = letters.filter(({ key }) => SUFFIX.test(key)).map(letter => [letter]);
+  while (plain.length > 0) {
+    batches.push(plain.splice(0, BATCH_LETTERS));
+  }
+  return batches;
+}
+
 // At one revision, so an item that fails again meanwhile is not taken twice.
 async function* allLetters(read, prefix) {
   const range = withPrefix(`${prefix}x/`);
   for (let revision, more = true; more;) {
-    const page = await read(range, { limit: BATCH_LETTERS, revision });
+    const page = await read(range, { limit: PAGE_LETTERS, revision });
     yield page.entries;
     revision ??= page.header.revision;
     [more, range.start] = [page.more, `${page.entries.at(-1)?.key}\0`];

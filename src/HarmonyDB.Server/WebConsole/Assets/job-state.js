@@ -29,8 +29,11 @@ export async function readJob(read, { key, value }) {
     const { Declarations, Next, Last, GaveUp, Following } = JSON.parse(utf8(value));
     const { Schedule } = Declarations.at(-1);
     const seen = Math.max(...Declarations.map(({ Seen }) => Date.parse(Seen)));
-    const due = (item && queueItem(item.value).due) ?? Next.Due;
     const hasBegun = Last?.Due === Next.Due;
+    const queued = item && queueItem(item.value);
+
+    // Between a claim and the start of its attempt, the item's due time is the end of that claim.
+    const due = (queued?.attempts > 0 && !hasBegun ? undefined : queued?.due) ?? Next.Due;
     const isRunning = hasBegun && Last.Outcome === 'Running';
     const overruns = isRunning && Date.parse(Following) > Date.parse(Last.Started) && isLate(Following);
     return {
