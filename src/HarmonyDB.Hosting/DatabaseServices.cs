@@ -34,10 +34,19 @@ internal static class DatabaseServices
     /// <summary>Registers <see cref="HarmonyJobs"/> for each service <see cref="HarmonyCollections"/>.</summary>
     public static void RegisterJobs(IServiceCollection services)
     {
-        services.TryAddSingleton(provider => new HarmonyJobs(provider.GetRequiredService<HarmonyCollections>()));
-        services.TryAddKeyedSingleton(
-            KeyedService.AnyKey,
-            (provider, key) => new HarmonyJobs(provider.GetRequiredKeyedService<HarmonyCollections>(key)));
+        services.TryAddSingleton(provider => Create(provider, null));
+        services.TryAddKeyedSingleton(KeyedService.AnyKey, Create);
+
+        static HarmonyJobs Create(IServiceProvider provider, object? database) =>
+            new(provider.GetRequiredKeyedService<HarmonyCollections>(database))
+            {
+                Declared =
+                [
+                    .. provider.GetServices<DeclaredJob>()
+                        .Where(job => Equals(job.Database, database))
+                        .Select(job => job.Name),
+                ],
+            };
     }
 
     /// <summary>A database of the host, started if need be; null is the unnamed one.</summary>

@@ -328,6 +328,37 @@ public sealed class JobTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task RunNow_JustAfterTheStart_WaitsOnlyForAJobOfThisHost()
+    {
+        int requests = 0;
+        IHarmonyDb counted = ObservedDatabase.Of(_database, _ => Interlocked.Increment(ref requests));
+        var jobs = new HarmonyJobs(With(counted)) { Declared = [_name] };
+        await Assert.ThrowsAsync<KeyNotFoundException>(() => jobs.RunNowAsync("other"));
+        int oneTry = requests;
+
+        Task requested = jobs.RunNowAsync(_name);
+        await Poll.UntilAsync("it tries again", () => requests > 3 * oneTry || requested.IsCompleted);
+        using IHost host = await StartAsync(cron: null);
+        await requested;
+
+        await NextAsync();
+        Assert.Equal([_name], host.Services.GetRequiredKeyedService<HarmonyJobs>("work").Declared);
+    }
+
+    [Fact]
+    public async Task NextRun_BetweenTheClaimAndItsAttempt_IsNotTheEndOfTheClaim()
+    {
+        JobStore store = Store;
+        _time.SetUtcNow((await store.DeclareAsync(new JobDeclarer(store.Own, _time.GetUtcNow()), default)).Next.Due);
+        var worker = new Demand(Limit, () => 1) { IsIdle = () => true };
+        Claimer claimer = store.Queue.Join();
+        await claimer.TakeAsync(worker, default).WaitAsync(Limit);
+        store.Queue.Leave(claimer);
+
+        Assert.Null((await Jobs.GetAsync(_name))!.NextRun);
+    }
+
+    [Fact]
     public async Task Pause_AfterTheClaim_BeginsNoAttempt()
     {
         JobStore store = Store;

@@ -206,6 +206,44 @@ public sealed class WorkerTests(SharedCluster shared)
         Assert.Equal([1], await ClaimAsync(With(shared.Database).Open(_jobs)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task LastAttempt_WaitsForABusyNode_UntilThatIsDoneOrThisOneSucceeds(bool succeedsHere)
+    {
+        _jobs = new(NewName()) { MaxAttempts = 2, RetryDelay = TimeSpan.Zero };
+        var options = new CollectionOptions { TimeProvider = _time, NodeName = "other" };
+        HarmonyQueue<int> other = new HarmonyCollections(shared.Database, options).Open(_jobs);
+        await Jobs.EnqueueAsync(1);
+        Delivery<int> running = Assert.Single(await DeliveriesAsync(other, isIdle: true));
+        await Jobs.EnqueueAsync(2);
+        Delivery<int> failed = Assert.Single(await DeliveriesAsync(Jobs, isIdle: true));
+        Jobs.Store.Failures.Add(failed.Record);
+        await Jobs.RetryAsync(failed);
+        _time.Advance(TimeSpan.FromSeconds(3));
+        Assert.Empty(await ClaimAsync(Jobs));
+
+        if (succeedsHere)
+        {
+            Jobs.Store.Failures.Succeeded();
+        }
+        else
+        {
+            await other.AckAsync(running);
+        }
+
+        Assert.Equal([2], await ClaimAsync(Jobs));
+    }
+
+    [Fact]
+    public void StackTrace_OfAnExceptionWithLongMessages_KeepsTheFrames()
+    {
+        var inner = new FormatException(new string('i', 20_000));
+        Exception failure = Assert.Throws<IOException>(void () => throw new IOException(new string('o', 20_000), inner));
+
+        Assert.Contains(nameof(WorkerTests), new FailedAttempt("node", failure: failure).StackTrace);
+    }
+
     [Fact]
     public async Task NodeThatFailsEverything_TakesLittle_OnlyWhileOthersSucceed()
     {

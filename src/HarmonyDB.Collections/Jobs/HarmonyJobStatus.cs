@@ -14,7 +14,10 @@ public sealed class HarmonyJobStatus
         DateTimeOffset due = stored.Item?.Due ?? _job.Next.Due;
         bool overruns = stored.IsRunning && _job.Following > _job.Last!.Started && now - _job.Following > Tolerance;
         Name = name;
-        NextRun = stored.IsRunning || stored.IsSuspended || due == DateTimeOffset.MaxValue ? null : due;
+
+        // While a node holds the item, its due time is the end of that claim.
+        bool isClaimed = stored.IsRunning || stored.IsHeld;
+        NextRun = isClaimed || stored.IsSuspended || due == DateTimeOffset.MaxValue ? null : due;
         IsDeclared = _job.Declarations.Any(declaration => now - declaration.Seen < DeclaredFor);
         IsPaused = stored.PausedAt > 0;
         IsOverdue = !IsPaused && (overruns || now - due > Tolerance);

@@ -1,9 +1,12 @@
+using System.Diagnostics;
+
 namespace HarmonyDB.Collections;
 
 /// <summary>Shows and steers the jobs of a database, from any process. In a host it is a service.</summary>
 /// <remarks>
 /// Thread-safe. A call in the body of a transaction takes part in it. See <see cref="HarmonyCollections"/> for
-/// durability and errors.
+/// durability and errors. A job registers in the background. So outside a transaction, the host's service waits up to
+/// 10 seconds for one that this host declares, before it throws <see cref="KeyNotFoundException"/>.
 /// </remarks>
 /// <param name="collections">The collections of the database that stores the jobs.</param>
 public sealed class HarmonyJobs(HarmonyCollections collections)
@@ -11,10 +14,17 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
     private const int MaxNameChars = 100;
     private const int MaxPollMilliseconds = 250;
 
+    private static readonly TimeSpan MaxRegistrationWait = TimeSpan.FromSeconds(10);
+
     private readonly HarmonyCollections _collections =
         collections ?? throw new ArgumentNullException(nameof(collections));
 
+    /// <summary>The jobs that this host declares.</summary>
+    internal IReadOnlyCollection<string> Declared { get; init; } = [];
+
     private DateTimeOffset Now => _collections.Runner.Time.GetUtcNow();
+
+    private bool IsInTransaction => UserTransaction.ScopeOf(_collections.Runner) is not null;
 
     /// <summary>Reads all jobs, by name.</summary>
     public Task<IReadOnlyList<HarmonyJobStatus>> ListAsync(CancellationToken cancellationToken = default) =>
@@ -42,13 +52,7 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
     /// <summary>Reads the last 20 attempts that have ended, newest first.</summary>
     /// <exception cref="KeyNotFoundException">No node has registered the job.</exception>
     public Task<IReadOnlyList<RecordedRun>> HistoryAsync(string name, CancellationToken cancellationToken = default) =>
-        _collections.TransactAsync(
-            async scope =>
-            {
-                await FindAsync(scope, name, cancellationToken).ConfigureAwait(false);
-                return await KeysOf(name).HistoryAsync(scope, cancellationToken).ConfigureAwait(false);
-            },
-            cancellationToken);
+        WithJobAsync(name, (scope, _) => KeysOf(name).HistoryAsync(scope, cancellationToken), cancellationToken);
 
     /// <summary>Requests a run, even of a paused job, and returns without waiting for it.</summary>
     /// <remarks>
@@ -66,17 +70,16 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
 
     /// <summary>Ends a pause, if there is one. The occurrences that it has held back run once in all.</summary>
     /// <exception cref="KeyNotFoundException">No node has registered the job.</exception>
-    public Task ResumeAsync(string name, CancellationToken cancellationToken = default) => _collections.TransactAsync(
-        async scope =>
+    public Task ResumeAsync(string name, CancellationToken cancellationToken = default) => WithJobAsync(
+        name,
+        async (scope, stored) =>
         {
             JobKeys keys = KeysOf(name);
-            JobSnapshot stored = await FindAsync(scope, name, cancellationToken).ConfigureAwait(false);
             await JobKeys.SwitchAsync(scope, keys.Paused, isOn: false).ConfigureAwait(false);
-            if (stored is { PausedAt: > 0, IsParked: true })
-            {
-                // A node of any release replaces a missing item.
-                await scope.Open(keys.Queue).CancelAsync(name, cancellationToken).ConfigureAwait(false);
-            }
+
+            // A node of any release replaces a missing item.
+            return stored is { PausedAt: > 0, IsParked: true }
+                && await scope.Open(keys.Queue).CancelAsync(name, cancellationToken).ConfigureAwait(false);
         },
         cancellationToken);
 
@@ -89,21 +92,30 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
     public async Task<HarmonyJobStatus> WaitAsync(string name, CancellationToken cancellationToken = default)
     {
         JobKeys keys = KeysOf(name);
-        if (UserTransaction.ScopeOf(_collections.Runner) is not null)
+        if (IsInTransaction)
         {
             throw new InvalidOperationException("A transaction sees no later run. Wait for the job after it.");
         }
 
-        for (int pause = 2; ; pause = Math.Min(MaxPollMilliseconds, pause + (pause / 2)))
+        JobSnapshot? stored = null;
+        try
         {
-            DateTimeOffset now = Now;
-            JobSnapshot stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
-            if (stored is { Job: not null, IsHeld: false, IsRunning: false, RequestedAt: 0 } && stored.Item?.Due > now)
+            for (int pause = 2; ; pause = NextPause(pause))
             {
-                return new HarmonyJobStatus(name, stored, now);
-            }
+                DateTimeOffset now = Now;
+                stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+                if (stored is { Job: not null, IsHeld: false, IsRunning: false, RequestedAt: 0 }
+                    && stored.Item?.Due > now)
+                {
+                    return new HarmonyJobStatus(name, stored, now);
+                }
 
-            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException e) when (stored is { Job: null })
+        {
+            throw new TaskCanceledException($"The wait was cancelled. {NoSuchJob(name)}", e, cancellationToken);
         }
     }
 
@@ -124,20 +136,39 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
         return new JobKeys(name);
     }
 
-    private static async Task<JobSnapshot> FindAsync(ICollectionScope scope, string name, CancellationToken token) =>
-        await KeysOf(name).ReadAsync(scope, token).ConfigureAwait(false) is { Job: not null } stored
-            ? stored
-            : throw new KeyNotFoundException(
-                $"There is no job \"{name}\". Check its name, or wait until a node that declares it has started.");
+    private static string NoSuchJob(string name) =>
+        $"There is no job \"{name}\". Check its name, or wait until a node that declares it has started.";
+
+    private static int NextPause(int milliseconds) => Math.Min(MaxPollMilliseconds, milliseconds + (milliseconds / 2));
 
     private Task<JobSnapshot> ReadAsync(JobKeys keys, CancellationToken token) =>
         _collections.TransactAsync(scope => keys.ReadAsync(scope, token), token);
 
-    private Task SwitchOnAsync(string name, byte[] key, CancellationToken token) => _collections.TransactAsync(
-        async scope =>
+    private Task<bool> SwitchOnAsync(string name, byte[] key, CancellationToken token) =>
+        WithJobAsync(name, (scope, _) => JobKeys.SwitchAsync(scope, key, isOn: true), token);
+
+    // Runs a transaction on a job that is registered.
+    private async Task<T> WithJobAsync<T>(
+        string name, Func<ICollectionScope, JobSnapshot, Task<T>> body, CancellationToken token)
+    {
+        JobKeys keys = KeysOf(name);
+        bool mayWait = Declared.Contains(name) && !IsInTransaction;
+        long started = Stopwatch.GetTimestamp();
+        for (int pause = 2; ; pause = NextPause(pause))
         {
-            await FindAsync(scope, name, token).ConfigureAwait(false);
-            await JobKeys.SwitchAsync(scope, key, isOn: true).ConfigureAwait(false);
-        },
-        token);
+            try
+            {
+                return await _collections.TransactAsync(RunAsync, token).ConfigureAwait(false);
+            }
+            catch (KeyNotFoundException) when (mayWait && Stopwatch.GetElapsedTime(started) < MaxRegistrationWait)
+            {
+                await Task.Delay(pause, token).ConfigureAwait(false);
+            }
+        }
+
+        async Task<T> RunAsync(ICollectionScope scope) =>
+            await keys.ReadAsync(scope, token).ConfigureAwait(false) is { Job: not null } stored
+                ? await body(scope, stored).ConfigureAwait(false)
+                : throw new KeyNotFoundException(NoSuchJob(name));
+    }
 }

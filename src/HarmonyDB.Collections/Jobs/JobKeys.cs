@@ -30,7 +30,7 @@ internal sealed class JobKeys(string name)
     public static bool IsQueueOfAJob(string queue) => queue.StartsWith($"{Jobs.Name}.", StringComparison.Ordinal);
 
     /// <summary>Writes or deletes one of the <see cref="Switches"/>.</summary>
-    public static Task SwitchAsync(ICollectionScope scope, byte[] key, bool isOn) => InAsync(scope, tx =>
+    public static Task<bool> SwitchAsync(ICollectionScope scope, byte[] key, bool isOn) => InAsync(scope, tx =>
     {
         tx.Write(key, new BufferedWrite(isOn ? [] : null));
         return ValueTask.FromResult(true);

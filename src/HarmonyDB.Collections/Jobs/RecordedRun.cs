@@ -32,7 +32,7 @@ public sealed class RecordedRun
     /// <summary>The number of the attempt at that occurrence, from 1.</summary>
     public int Attempt => _attempt.Number;
 
-    /// <summary>The name of the machine that ran it.</summary>
+    /// <summary>The node that ran it: Akka.Remote's host and port, or else the machine's name.</summary>
     public string Node => _attempt.Node;
 
     /// <summary>When it began.</summary>

@@ -4,7 +4,11 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>A due item, as it is stored and decoded.</summary>
-internal readonly record struct DueItem(KeyValue Stored, QueueRecord Record);
+internal readonly record struct DueItem(KeyValue Stored, QueueRecord Record)
+{
+    /// <summary>Whether it is left to other nodes, which are running items now.</summary>
+    public bool WaitsForBusyNodes { get; init; }
+}
 
 /// <summary>The nested transaction that claims an item, or without a claim makes it a dead letter.</summary>
 internal sealed record ClaimPart(TxnRequest Request, QueueRecord Record, Demand? Demand, Claim? Claim);
@@ -60,7 +64,8 @@ internal sealed class ClaimPlanner(QueueStore store)
 
         (Demand demand, int taken) = turns.Peek();
         bool runsAlone = demand.IsWorker && IsSuspect(item);
-        if (runsAlone ? store.Held.Isolation.IsTaken : store.Failures.IsLeftToOthers(record, now, Contention))
+        bool isLeftToOthers = store.Failures.IsInHeadStart(record, now, Contention) || item.WaitsForBusyNodes;
+        if (runsAlone ? store.Held.Isolation.IsTaken : isLeftToOthers)
         {
             Postponed++;
             return null;
@@ -98,7 +103,7 @@ internal sealed class ClaimPlanner(QueueStore store)
         int attempt = record.Attempts + 1;
         long until = now + demand.ClaimFor.Ticks + (isPrefetched ? demand.BufferFor.Ticks : 0);
         long backoff = attempt < store.Retries.MaxAttempts ? store.Retries.TicksAfter(attempt) : 0;
-        ItemNotes notes = demand.IsWorker ? record.Notes with { Holder = ItemNotes.ThisNode } : record.Notes;
+        ItemNotes notes = demand.IsWorker ? record.Notes with { Holder = store.Runner.NodeName } : record.Notes;
         QueueRecord claimed =
             record with { Due = until + backoff, Attempts = attempt, Notes = notes, LastAttempt = null };
         byte[] receipt = claimed.NewReceipt();

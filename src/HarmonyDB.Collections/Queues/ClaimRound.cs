@@ -13,6 +13,7 @@ internal sealed class ClaimRound(QueueStore store)
     private const int MaxHeadBytes = 2 << 20;
 
     private readonly ClaimPlanner _planner = new(store);
+    private readonly OtherWorkers _others = new(store);
     private KeyValue? _descriptor;
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
     private int _maxItems = QueueLimits.MaxBatchItems;
@@ -56,6 +57,13 @@ internal sealed class ClaimRound(QueueStore store)
         }
 
         DueItem[] items = await DecodeAsync(due, demands.Any(demand => demand.IsWorker), token).ConfigureAwait(false);
+        if (items.Any(item => store.Failures.WaitsForBusyNodes(item.Record))
+            && await _others.AreBusyAsync(demands.Min(demand => demand.ClaimFor), token).ConfigureAwait(false))
+        {
+            items = Array.ConvertAll(
+                items, item => item with { WaitsForBusyNodes = store.Failures.WaitsForBusyNodes(item.Record) });
+        }
+
         if (Contention.IsContended)
         {
             Random.Shared.Shuffle(items);

@@ -18,19 +18,33 @@ public sealed class FailedAttempt
 
     private FailedAttempt(Stored stored) => _stored = stored;
 
-    /// <summary>The name of the machine that ran it.</summary>
+    /// <summary>The node that ran it: Akka.Remote's host and port, or else the machine's name.</summary>
     public string Node => _stored.Node;
 
     /// <summary>How long it took; null if its claim ran out.</summary>
     public TimeSpan? Duration => _stored.Ticks is { } ticks ? new TimeSpan(ticks) : null;
 
-    /// <summary>Its exception in full, up to 8,192 characters; null if its claim ran out.</summary>
+    /// <summary>Its exception as text, up to 8,192 characters; null if its claim ran out.</summary>
+    /// <remarks>In a longer text, each message is first cut to 1,024 characters.</remarks>
     public string? StackTrace => _stored.StackTrace;
 
     internal static string ErrorOf(Exception failure) =>
         Cut($"{failure.GetType().Name}: {failure.Message}", QueueLimits.MaxErrorChars);
 
-    internal static string StackTraceOf(Exception failure) => Cut(failure.ToString(), MaxStackTraceChars);
+    internal static string StackTraceOf(Exception failure)
+    {
+        // A long message must not displace the frames, which come after it.
+        string text = failure.ToString();
+        for (Exception? e = failure; e is not null && text.Length > MaxStackTraceChars; e = e.InnerException)
+        {
+            if (e.Message is { Length: > QueueLimits.MaxErrorChars } message)
+            {
+                text = text.Replace(message, $"{message[..QueueLimits.MaxErrorChars]}...", StringComparison.Ordinal);
+            }
+        }
+
+        return Cut(text, MaxStackTraceChars);
+    }
 
     /// <summary>Separates a stored error from the attempt that may follow it.</summary>
     internal static (string Error, FailedAttempt? Attempt) Split(string text)

@@ -16,9 +16,6 @@ internal sealed record ItemNotes(
 {
     public static readonly ItemNotes None = new();
 
-    /// <summary>The name of this node in notes and records of attempts.</summary>
-    public static readonly string ThisNode = Environment.MachineName;
-
     private const int EndBytes = QueueRecord.DueKeyBytes;
 
     public static ItemNotes Parse(ReadOnlySpan<byte> receipt) => receipt.Length > 2 * EndBytes

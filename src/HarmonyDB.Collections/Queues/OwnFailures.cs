@@ -10,8 +10,11 @@ internal sealed class OwnFailures(RetryPolicy retries)
     private static readonly TimeSpan MinHeadStart = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxHeadStart = TimeSpan.FromSeconds(2);
 
-    // By id: the attempt that failed, and the timestamp at which its retry was first found due.
-    private readonly Dictionary<byte[], (int Attempt, long? Found)> _items = new(ByteOrder.Instance);
+    // The handlers of the other nodes may hang.
+    private static readonly TimeSpan MaxWaitForBusyNodes = TimeSpan.FromMinutes(10);
+
+    private readonly Dictionary<byte[], Failure> _items = new(ByteOrder.Instance);
+    private long _successes;
 
     public void Add(QueueRecord item)
     {
@@ -22,26 +25,49 @@ internal sealed class OwnFailures(RetryPolicy retries)
                 _items.Clear();
             }
 
-            _items[item.Id] = (item.Attempts, null);
+            _items[item.Id] = new Failure(item.Attempts, Volatile.Read(ref _successes));
         }
     }
 
-    /// <summary>Whether a due item is still left to other nodes, at a time in UTC ticks.</summary>
-    public bool IsLeftToOthers(QueueRecord item, long now, ClaimContention contention)
+    /// <summary>Counts a success of any item, which shows that this node is not broken.</summary>
+    public void Succeeded() => Interlocked.Increment(ref _successes);
+
+    /// <summary>
+    /// Whether a due item waits even for nodes that have no free slot. It has used half of its attempts, and this node
+    /// has completed nothing since it failed the last.
+    /// </summary>
+    public bool WaitsForBusyNodes(QueueRecord item)
     {
         lock (_items)
         {
-            if (!_items.Remove(item.Id, out var failed) || failed.Attempt != item.Attempts)
-            {
-                return false;
-            }
-
-            // It counts from when the retry is found, since a slow commit can end after the due time.
-            long ticks = Math.Max(retries.TicksAfter(item.Attempts) / 2, (MinHeadStart + contention.RivalsDelay).Ticks);
-            long found = failed.Found ?? Stopwatch.GetTimestamp();
-            return now - item.Due < MaxHeadStart.Ticks
-                && Stopwatch.GetElapsedTime(found).Ticks < Math.Min(ticks, MaxHeadStart.Ticks)
-                && _items.TryAdd(item.Id, (failed.Attempt, found));
+            return item.Attempts >= retries.MaxAttempts / 2
+                && Find(item) is { } failure
+                && failure.Successes == Volatile.Read(ref _successes)
+                && failure.Waited < MaxWaitForBusyNodes;
         }
+    }
+
+    /// <summary>Whether a due item is within the head start of the other nodes, at a time in UTC ticks.</summary>
+    public bool IsInHeadStart(QueueRecord item, long now, ClaimContention contention)
+    {
+        lock (_items)
+        {
+            long ticks = Math.Max(retries.TicksAfter(item.Attempts) / 2, (MinHeadStart + contention.RivalsDelay).Ticks);
+            return Find(item) is { } failure
+                && now - item.Due < MaxHeadStart.Ticks
+                && failure.Waited.Ticks < Math.Min(ticks, MaxHeadStart.Ticks);
+        }
+    }
+
+    // Null unless this node has failed the item's latest attempt.
+    private Failure? Find(QueueRecord item) =>
+        _items.GetValueOrDefault(item.Id) is { } failure && failure.Attempt == item.Attempts ? failure : null;
+
+    private sealed record Failure(int Attempt, long Successes)
+    {
+        private long? _found;
+
+        /// <summary>The time since its retry was first found due. A slow commit can end after the due time.</summary>
+        public TimeSpan Waited => Stopwatch.GetElapsedTime(_found ??= Stopwatch.GetTimestamp());
     }
 }

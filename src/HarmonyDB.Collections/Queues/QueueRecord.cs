@@ -55,7 +55,11 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     /// <summary>Decodes a key under <see cref="CollectionKeys.Due"/>.</summary>
     public static QueueRecord ParseItem(string queue, CollectionKeys keys, KeyValue item) =>
-        Parse(queue, item.Key[Math.Min(item.Key.Length, keys.Due.Length + DueKeyBytes)..].ToArray(), item.Value);
+        Parse(queue, IdOf(keys, item), item.Value);
+
+    /// <summary>The encoded id in the key of an item.</summary>
+    public static byte[] IdOf(CollectionKeys keys, KeyValue item) =>
+        item.Key[Math.Min(item.Key.Length, keys.Due.Length + DueKeyBytes)..].ToArray();
 
     /// <summary>The due time in the key of an item; 0 if the key has none.</summary>
     public static long DueOf(CollectionKeys keys, ReadOnlySpan<byte> key) =>

@@ -42,6 +42,9 @@ public sealed record CollectionOptions
     /// <summary>How long a line of <see cref="Turn"/>s may stall before its tickets count as abandoned.</summary>
     internal TimeSpan TurnPatience { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>The name of this node in claims, records of attempts and owners of projections.</summary>
+    internal string NodeName { get; init; } = Environment.MachineName;
+
     internal Strictness Strictness => new(Strict, OnWarning);
 
     internal static ReadConsistency Valid(ReadConsistency consistency) =>

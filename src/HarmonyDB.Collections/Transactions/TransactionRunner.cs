@@ -45,6 +45,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TimeProvider Time => options.TimeProvider;
 
+    public string NodeName => options.NodeName;
+
     public TimeSpan TurnPatience => options.TurnPatience;
 
     /// <summary>How long a transaction is retried, within what a timer can wait.</summary>

@@ -94,6 +94,9 @@ internal sealed class HostedCollections : Setup
                 calls.FindLast(call => call.ReadConsistency is not null)?.ReadConsistency ?? options.ReadConsistency,
             Strict = calls.FindLast(call => call.Strict is not null)?.Strict ?? options.Strict,
             OnWarning = options.OnWarning ?? Logs.GetValue(system, LogOf),
+            NodeName = ((ExtendedActorSystem)system).Provider.DefaultAddress is { Host: { } host, Port: { } port }
+                ? $"{host}:{port}"
+                : options.NodeName,
         };
     }
 

@@ -127,8 +127,8 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
     [LoggerMessage(
         111,
         LogLevel.Warning,
-        "The job \"{Job}\" is still in its run of {Due:u}, and skips its occurrences from {Skipped:u} until that ends. "
-        + "If it hangs, give it a Timeout.",
+        "The job \"{Job}\" is still running or retrying its run of {Due:u}, and skips its occurrences from {Skipped:u} "
+        + "until that ends. If an attempt hangs, give the job a Timeout.",
         EventName = "JobSkips")]
     private static partial void LogSkips(ILogger logger, string job, DateTimeOffset due, DateTimeOffset skipped);
 

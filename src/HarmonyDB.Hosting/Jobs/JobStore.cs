@@ -89,7 +89,7 @@ internal sealed class JobStore(HarmonyCollections collections, string name, JobS
 
         job = used >= options.MaxAttempts ? job : job with
         {
-            Last = new JobAttempt(job.Next.Due, used + 1, delivery.Claim.Token, ItemNotes.ThisNode, now),
+            Last = new JobAttempt(job.Next.Due, used + 1, delivery.Claim.Token, collections.Runner.NodeName, now),
             Succeeded = job.LastSuccess(),
             GaveUp = job.IsGivenUp(),
             Following = NextOf(job, now).Due,

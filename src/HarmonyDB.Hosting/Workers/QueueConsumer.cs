@@ -196,6 +196,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             {
                 await TraceAsync(delivery, abort).ConfigureAwait(false);
                 _prefetch.Succeeded(End("succeeded"));
+                queue.Store.Failures.Succeeded();
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {
@@ -219,7 +220,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 _prefetch.Close();
                 _throttle.Failed(Limit);
                 queue.Store.Failures.Add(claim.Record);
-                var attempt = new FailedAttempt(ItemNotes.ThisNode, End("failed"), e);
+                var attempt = new FailedAttempt(queue.Store.Runner.NodeName, End("failed"), e);
                 string error = FailedAttempt.ErrorOf(e);
                 LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
                 await RecordAsync(() => queue.FailAsync(delivery, error, attempt, CancellationToken.None).AsTask())

@@ -14,7 +14,7 @@ internal sealed class WorkGauges : IDisposable
 {
     private const int MaxCollections = 1000;
 
-    // Counting takes longer as queues grow, so the pause is so many times the last sample's duration.
+    // Counting takes longer as queues grow, so the pause is so many times a sample's duration.
     private const int PausePerSample = 50;
     private const double MinPauseSeconds = 10;
     private const double MaxPauseSeconds = 120;
@@ -62,13 +62,16 @@ internal sealed class WorkGauges : IDisposable
         }
 
         using var gauges = new WorkGauges(collections, database);
-        for (double pause = 1; !stop.IsCancellationRequested;)
+        for (double pause = 1, tookBefore = 0; !stop.IsCancellationRequested;)
         {
             await Task.Delay(TimeSpan.FromSeconds(pause), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             long started = Stopwatch.GetTimestamp();
             bool isComplete = await gauges.SampleAsync(stop).ConfigureAwait(false);
             double took = isComplete ? Stopwatch.GetElapsedTime(started).TotalSeconds : 0;
-            pause = Math.Clamp(PausePerSample * took, MinPauseSeconds, MaxPauseSeconds);
+
+            // One slow sample may have met an election or a cold start.
+            pause = Math.Clamp(PausePerSample * Math.Min(took, tookBefore), MinPauseSeconds, MaxPauseSeconds);
+            tookBefore = took;
         }
 
         Published.Remove(collections);

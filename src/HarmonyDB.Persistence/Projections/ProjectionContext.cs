@@ -37,9 +37,7 @@ internal sealed class ProjectionContext
         ReadModel = projection is ReadModelProjection model
             ? StandaloneScope.ReadOnly(model.Catalog.With(Strictness), database, options.ReadConsistency)
             : null;
-        NodeName = system.Provider.DefaultAddress is { Host: { } host, Port: { } port }
-            ? $"{host}:{port}"
-            : Environment.MachineName;
+        NodeName = options.NodeName;
         Log = new ProjectionLog(Logging.GetLogger(system, projection.GetType()), projection.Keys);
         Metrics = new ProjectionMetrics(projection.Keys);
     }
