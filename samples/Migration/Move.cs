@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Query;
+using Akka.Persistence.Sql.Config;
 using Akka.Persistence.Sql.Query;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
@@ -14,7 +15,8 @@ internal static class Move
     /// <summary>Copies what the directory lacks, and verifies it. False if PostgreSQL got events meanwhile.</summary>
     public static async Task<bool> InAsync(string postgres, string directory)
     {
-        await using AkkaHost tool = await StartAsync(postgres, directory);
+        TagMode tags = await Preconditions.FindTagModeAsync(postgres);
+        await using AkkaHost tool = await StartAsync(postgres, directory, tags);
         JournalCopy copy = await PrepareAsync(tool.System, postgres);
         JournalCopyProgress totals = await copy.RunAsync();
         Console.WriteLine($"Copied to HarmonyDB, and verified: {totals}");
@@ -24,7 +26,9 @@ internal static class Move
     /// <summary>Copies the directory's journal into an empty database or schema, and verifies it.</summary>
     public static async Task OutAsync(string postgres, string directory)
     {
-        await using AkkaHost tool = await StartAsync(postgres, directory);
+        Preconditions.RequireDatabase(directory);
+        await Preconditions.RequireSchemaAsync(postgres);
+        await using AkkaHost tool = await StartAsync(postgres, directory, TagMode.TagTable);
 
         // The plugins create their tables before they serve a recovery.
         await tool.System.ActorOf(Props.Create<EmptyActor>()).Ask<string>("recovered?", TimeSpan.FromMinutes(1));
@@ -38,16 +42,19 @@ internal static class Move
     /// <summary>Compares the two, and changes neither.</summary>
     public static async Task VerifyAsync(string postgres, string directory)
     {
-        await using AkkaHost tool = await StartAsync(postgres, directory);
+        Preconditions.RequireDatabase(directory);
+        TagMode tags = await Preconditions.FindTagModeAsync(postgres);
+        await using AkkaHost tool = await StartAsync(postgres, directory, tags);
         JournalCopy copy = await PrepareAsync(tool.System, postgres);
         Console.WriteLine($"All {await copy.VerifyAsync()} persistence ids are equal.");
     }
 
     // Add your own serializers here, but no event adapters. Those of Akka.NET's modules are not needed.
-    private static Task<AkkaHost> StartAsync(string postgres, string directory) => AkkaHost.StartAsync(akka => akka
-        .WithPostgres(postgres)
-        .WithHarmonyDb(db => db.DataDirectory = directory)
-        .WithHarmonyPersistence(isDefaultPlugin: false));
+    private static Task<AkkaHost> StartAsync(string postgres, string directory, TagMode tags) =>
+        AkkaHost.StartAsync(akka => akka
+            .WithPostgres(postgres, tags)
+            .WithHarmonyDb(db => db.DataDirectory = directory)
+            .WithHarmonyPersistence(isDefaultPlugin: false));
 
     private static async Task<JournalCopy> PrepareAsync(ActorSystem system, string postgres)
     {

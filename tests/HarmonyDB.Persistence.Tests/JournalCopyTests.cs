@@ -209,6 +209,20 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         Assert.StartsWith("Event 10 of \"a\" at offset 10", tooLong.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task MissingSerializer_IsNamed_AlsoIfTheCopyThenFailsAtShardingsEvent()
+    {
+        await using var nodes = new TestNodes();
+        (Plugins source, _, JournalCopyOptions options) = await StartOwnAsync(nodes);
+        await source.WriteAsync("shard", 1, "started", "stopped");
+        await ExecuteAsync(nodes, "UPDATE journal SET identifier = CASE sequence_number WHEN 1 THEN 13 ELSE 9999 END");
+
+        var copy = new JournalCopy(source.System, options);
+        Exception failure = await Assert.ThrowsAsync<UnreadableEventException>(() => copy.RunAsync());
+
+        Assert.Contains("9999", failure.Message, StringComparison.Ordinal);
+    }
+
     // 13 is Cluster Sharding's serializer.
     [Fact]
     public async Task Payloads_OfAnAkkaModuleThatIsNotStarted_KeepTheirBytes()

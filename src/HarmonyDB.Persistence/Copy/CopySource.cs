@@ -30,6 +30,7 @@ internal sealed class CopySource : IAsyncDisposable
     private SourcePlugins? _raw;
     private bool _hasRawJournal;
     private IReadJournal? _rawQueries;
+    private Exception? _rawFailure;
 
     private CopySource(ActorSystem system, JournalCopyOptions options)
     {
@@ -59,6 +60,7 @@ internal sealed class CopySource : IAsyncDisposable
         {
             await source.DisposeAsync().ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
+            source._rawFailure = e;
             Logging.GetLogger(system, typeof(JournalCopy)).Warning(
                 e, "The source's stored bytes cannot be read, so its payloads are deserialized and serialized again.");
         }
@@ -112,7 +114,11 @@ internal sealed class CopySource : IAsyncDisposable
                 (good, bad) = attempt.IsCompletedSuccessfully ? (middle, bad) : (good, middle);
             }
 
-            throw new UnreadableEventException("The source's event", id, bad, null, e);
+            // The first failure may be the cause, such as a missing serializer of the application.
+            string what = _rawFailure is null
+                ? "The source's event"
+                : $"The source's stored bytes cannot be copied ({_rawFailure.GetBaseException().Message}). Its event";
+            throw new UnreadableEventException(what, id, bad, null, e);
         }
     }
 

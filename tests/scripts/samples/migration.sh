@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the demo of samples/Migration against a new PostgreSQL, which listens only on a Unix socket.
+# Runs the demo of samples/Migration and the usual slips against a new PostgreSQL, which listens only on a Unix socket.
 #
 #   dotnet build -c Release && tests/scripts/samples/migration.sh
 set -euo pipefail
@@ -27,3 +27,35 @@ pg_ctl init -o '--auth trust --username demo --encoding UTF8 --no-sync'
 pg_ctl start --log log -o "-c listen_addresses='' -c unix_socket_directories=$work -c fsync=off"
 
 dotnet "$sample" demo "Host=$work;Username=demo;Database=postgres"
+
+# refuses TEXT ARGUMENTS...: the tool fails with that error, before it copies anything.
+refuses() {
+  local status=0
+  timeout 120 dotnet "$sample" "${@:2}" 2>error || status=$?
+  cat error
+  [ "$status" -eq 3 ] && grep -q "$1" error
+}
+
+sql() { "${initdb%/*}/psql" --quiet --no-psqlrc --tuples-only --no-align -h "$work" -U demo postgres -c "$1"; }
+
+postgres="Host=$work;Username=demo;Database=postgres"
+mkdir empty
+refuses 'not a data directory' out "$postgres" empty
+refuses 'no table "journal"' in "$postgres" new
+[ ! -e new ]
+
+# The plugin's Csv mode has the tags in a column. They must arrive, and return in the tag table.
+sql "
+  CREATE TABLE journal (
+    ordering bigserial PRIMARY KEY, deleted boolean NOT NULL, persistence_id varchar(255) NOT NULL,
+    sequence_number bigint NOT NULL, created bigint NOT NULL, tags varchar(100), message bytea NOT NULL,
+    identifier integer, manifest varchar(500), writer_uuid varchar(128));
+  CREATE TABLE snapshot (
+    persistence_id varchar(255) NOT NULL, sequence_number bigint NOT NULL, created bigint NOT NULL, snapshot bytea,
+    manifest varchar(500), serializer_id integer, PRIMARY KEY (persistence_id, sequence_number));
+  INSERT INTO journal VALUES (1, false, 'a', 1, 1, ';paid;', 'x', 4, '', 'writer')"
+dotnet "$sample" in "$postgres" new
+refuses 'CREATE SCHEMA' out "$postgres;Search Path=moved" new
+sql 'CREATE SCHEMA moved'
+dotnet "$sample" out "$postgres;Search Path=moved" new
+[ "$(sql 'SELECT tag FROM moved.tags')" = paid ]
