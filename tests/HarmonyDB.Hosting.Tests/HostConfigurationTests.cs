@@ -62,6 +62,25 @@ public sealed class HostConfigurationTests : IAsyncLifetime
         Assert.True(_hosts.HasWarned("no section Bd"));
     }
 
+    [Fact]
+    public async Task SectionWithTheProductsName_IsNamed()
+    {
+        await StartAsync(["HarmonyDb:Role=web"], (akka, given) => akka.WithHarmonyDb(given, _hosts.In("a")));
+
+        Assert.True(_hosts.HasWarned("and not HarmonyDb"));
+    }
+
+    [Theory]
+    [InlineData("Harmony:DataDirectory")]
+    [InlineData("Harmony:AllowBootstrap")]
+    public async Task EmptyValue_ThatCouldStartAnotherDatabase_FailsTheStart(string key)
+    {
+        var failure = await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => StartAsync([$"{key}="], (akka, given) => akka.WithHarmonyDb(given, _hosts.In("a"))));
+
+        Assert.StartsWith($"{key} is empty.", Assert.Single(failure.Problems), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("Harmony:Members=a:1, b:2")]
     [InlineData("Harmony:Members:0=a:1", "Harmony:Members:1=b:2")]

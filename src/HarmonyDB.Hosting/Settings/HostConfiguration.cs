@@ -49,6 +49,12 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
             Warn($"The configuration has no section {missing.Path}, so WithHarmonyDb uses defaults. Check the name.");
         }
 
+        if (_root?.GetSection($"{OptionsSection.Name}Db") is { } lookalike && lookalike.Exists()
+            && sections.Any(section => !section.Exists() && section.Path == OptionsSection.Name))
+        {
+            Warn($"WithHarmonyDb reads the section {OptionsSection.Name}, and not {lookalike.Path}. Rename it.");
+        }
+
         IConfigurationSection[] own = _root is null ? [] : [_root.GetSection(OptionsSection.Name)];
         string[] unused = [.. own.Concat(sections)
             .SelectMany(section => section.GetChildren())

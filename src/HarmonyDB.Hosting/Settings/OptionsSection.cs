@@ -14,10 +14,17 @@ internal static class OptionsSection
     private static readonly Dictionary<string, PropertyInfo> Options = typeof(HarmonyDbOptions).GetProperties()
         .ToDictionary(option => option.Name, StringComparer.OrdinalIgnoreCase);
 
+    // An unset variable of a template gives an empty value. For other options that could start another database.
+    private static readonly string[] MayBeEmpty =
+    [
+        nameof(HarmonyDbOptions.Temporary), nameof(HarmonyDbOptions.Zone), nameof(HarmonyDbOptions.ClusterId),
+        nameof(HarmonyDbOptions.Hocon),
+    ];
+
     /// <summary>The keys that the section can have.</summary>
     public static IEnumerable<string> Keys => Options.Keys;
 
-    /// <summary>Reads the options, and adds a problem for each bad value. An empty value counts as unset.</summary>
+    /// <summary>Reads the options, and adds a problem for each bad value.</summary>
     public static HarmonyDbOptions Read(IConfigurationSection section, List<string> problems)
     {
         var options = new HarmonyDbOptions();
@@ -31,6 +38,10 @@ internal static class OptionsSection
             else if (key.Value is [_, ..])
             {
                 problems.Add($"{key.Path} is \"{key.Value}\"; it must be {Describe(TypeOf(option))}.");
+            }
+            else if (key.Value is "" && !MayBeEmpty.Contains(option.Name))
+            {
+                problems.Add($"{key.Path} is empty. Give it a value, or remove the key or its environment variable.");
             }
         }
 
