@@ -239,7 +239,8 @@ public sealed class WorkerTests(SharedCluster shared)
     public void StackTrace_OfAnExceptionWithLongMessages_KeepsTheFrames()
     {
         var inner = new FormatException(new string('i', 20_000));
-        Exception failure = Assert.Throws<IOException>(void () => throw new IOException(new string('o', 20_000), inner));
+        var outer = new IOException(new string('o', 20_000), inner);
+        Exception failure = Assert.Throws<IOException>(void () => throw outer);
 
         Assert.Contains(nameof(WorkerTests), new FailedAttempt("node", failure: failure).StackTrace);
     }

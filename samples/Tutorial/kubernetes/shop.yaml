@@ -41,6 +41,7 @@ spec:
             - name: Harmony__Hocon
               value: |
                 store.quota-bytes = 2GiB
+                cluster.ready-needs-join = on
                 peer.tls {
                   cert-file = "/etc/peer-tls/tls.crt"
                   key-file = "/etc/peer-tls/tls.key"

@@ -35,6 +35,9 @@ public sealed partial record DiscoverySettings
     /// </summary>
     public string Zone { get; private init; } = "";
 
+    /// <summary>Whether a node stays Unhealthy until it is Up in Akka.Cluster, however long that takes.</summary>
+    internal bool ReadyNeedsJoin { get; private init; }
+
     internal static DiscoverySettings From(SettingsReader reader)
     {
         bool isOn = reader.Switch("harmony.cluster.members-from-akka-cluster");
@@ -42,6 +45,7 @@ public sealed partial record DiscoverySettings
         {
             IsOn = isOn,
             Zone = ReadZone(reader, isOn),
+            ReadyNeedsJoin = reader.Switch("harmony.cluster.ready-needs-join"),
             Role = reader.Text("harmony.cluster.role"),
             ExpectedMembers = reader.Number("harmony.cluster.expected-members", 1, 7),
             ReplaceAfter = reader.Duration(

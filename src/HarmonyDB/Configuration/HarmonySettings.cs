@@ -287,7 +287,11 @@ public sealed partial record HarmonySettings
         PinnedClusterId = ClusterId,
         MayEvict = CanRejoin,
         Discovery = Discovery.IsOn
-            ? new DiscoveryOptions(Discovery.ExpectedMembers, Discovery.ReplaceAfter) { Zone = Discovery.Zone }
+            ? new DiscoveryOptions(Discovery.ExpectedMembers, Discovery.ReplaceAfter)
+            {
+                Zone = Discovery.Zone,
+                ReadyNeedsJoin = Discovery.ReadyNeedsJoin,
+            }
             : null,
         SnapshotPinTimeout = SnapshotPinTimeout,
         RejoinTimeout = RecoveryQuorumTimeout,
@@ -391,7 +395,8 @@ public sealed partial record HarmonySettings
         {
             problems.Add(
                 "harmony.cluster.join is on, but harmony.cluster.members lists no other member. "
-                + "List at least one of the cluster that this node is to join.");
+                + "List at least one of the cluster that this node is to join. For a single local node, remove the "
+                + "setting, or AllowBootstrap = false, which turns it on.");
         }
 
         if (Raft.ElectionTimeoutMaximum <= Raft.ElectionTimeoutMinimum)

@@ -36,19 +36,38 @@ public sealed class DiscoveryStartTests
         Assert.False(replica.View.IsHeld);
     }
 
+    [Theory]
+    [InlineData(false, (int)HealthLevel.Degraded)]
+    [InlineData(true, (int)HealthLevel.Unhealthy)]
+    public void NodeThatCannotJoin_StopsARollout_IfReadyNeedsJoin(bool needsJoin, int level)
+    {
+        Replica replica = Create("n1:1", voters: 3, needsJoin);
+
+        replica.Tick(TimeSpan.FromMinutes(5));
+
+        HealthVerdict health = replica.View.Readiness.IfNotReadable;
+        Assert.Equal((HealthLevel)level, health.Level);
+        Assert.Contains("TLS handshakes", health.Text, StringComparison.Ordinal);
+    }
+
     private static NodeIdentity Member(int id) =>
         new($"n{id}:1", $"n{id}:1", [], new Guid(id, 0, 0, new byte[8]), ClusterId, (ulong)id);
 
-    private static Replica Start(string address, int voters, params string[] others)
+    private static Replica Create(string address, int voters, bool needsJoin = false)
     {
         NodeIdentity self = Member(1) with { RaftAddress = address };
         var members = ClusterConfiguration.Initial(ClusterId, [.. Enumerable.Range(1, voters).Select(Member)]);
         var options = new ReplicaOptions([self], TimeSpan.FromMilliseconds(100), TestSettings.Raft)
         {
-            Discovery = new DiscoveryOptions(3, TimeSpan.FromMinutes(10)),
+            Discovery = new DiscoveryOptions(3, TimeSpan.FromMinutes(10)) { ReadyNeedsJoin = needsJoin },
         };
         ReplicaRestore restore = InitialMembership.Restore(self, new HelloResponse(self, members, ""));
-        var replica = new Replica(options, restore, new SeededRandomSource(1), TimeSpan.Zero);
+        return new Replica(options, restore, new SeededRandomSource(1), TimeSpan.Zero);
+    }
+
+    private static Replica Start(string address, int voters, params string[] others)
+    {
+        Replica replica = Create(address, voters);
         replica.SeeCluster(new ClusterView(
             [.. others.Append(address).Select(at => new ClusterNode(at, at, 1, ClusterNodeStatus.Up, true))],
             StoreBytes: 0,

@@ -49,7 +49,7 @@ internal sealed class ClusterDiscovery : IMembershipMode
         _presence = new PresenceTracker(_census, _routes, options.Discovery.ReplaceAfter);
         _zones = new MemberZones(_census, _presence);
         _gate = new ServingGate(options, _census, _routes, parts);
-        _judge = new ReadinessJudge(_census, _presence, _zones, now);
+        _judge = new ReadinessJudge(_census, _presence, _zones, now, options.Discovery.ReadyNeedsJoin);
     }
 
     public bool IsHeld => _gate.IsHeld;
@@ -337,4 +337,7 @@ internal sealed record DiscoveryOptions(int ExpectedVoters, TimeSpan ReplaceAfte
 {
     /// <summary>This node's failure domain; empty if it has none.</summary>
     public string Zone { get; init; } = "";
+
+    /// <summary>Whether the node is never ready before it has joined Akka.Cluster.</summary>
+    public bool ReadyNeedsJoin { get; init; }
 }

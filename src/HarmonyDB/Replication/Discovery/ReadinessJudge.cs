@@ -7,9 +7,14 @@ namespace HarmonyDB.Replication;
 /// A node is Unhealthy while a rollout must not continue without it, and never while it waits for a node that an
 /// ordered rollout starts only after this one is ready.
 /// </remarks>
-internal sealed class ReadinessJudge(Census census, PresenceTracker presence, MemberZones zones, TimeSpan startedAt)
+internal sealed class ReadinessJudge(
+    Census census, PresenceTracker presence, MemberZones zones, TimeSpan startedAt, bool needsJoin)
 {
-    // Until it has joined, a node cannot know of a database. But Cluster Bootstrap may need the next node to join.
+    private const string JoinRemedy =
+        "Check akka.cluster.seed-nodes, that the first seed node runs, and the log for failed TLS handshakes.";
+
+    // Until it has joined, a node cannot know of a database. But Cluster Bootstrap may need the next node to join, and
+    // a Service may publish only the names of pods that are ready.
     private static readonly TimeSpan JoinGrace = TimeSpan.FromSeconds(30);
 
     // A restarted member responds to its leader some seconds before it has joined Akka.Cluster again.
@@ -35,7 +40,7 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
         _lag.Update(state, now);
         _hasSeenServing |= census.Responding.Any(entry => entry.Report!.Phase == NodePhase.Serving);
         bool isJoining = census.Self is not { Node.Status: not ClusterNodeStatus.Joining };
-        bool mustWait = isJoining && now - startedAt < JoinGrace;
+        bool mustWait = isJoining && (needsJoin || now - startedAt < JoinGrace);
         bool othersHaveQuorum = census.Responding.Any(
             entry => entry is { Report.HasQuorum: true, Node.IsReachable: true }
                 && now - entry.HeardAt < 3 * Census.ReportInterval);
@@ -50,7 +55,7 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
             _wasReady = false;
         }
 
-        HealthVerdict waiting = new(HealthLevel.Unhealthy, mustWait ? "This node has not joined Akka.Cluster yet."
+        HealthVerdict waiting = new(HealthLevel.Unhealthy, mustWait ? NotJoined(now)
             : isSplitOff ? split ?? "This node is not in the Akka.Cluster of the other members."
             : "This node is catching up with the database.");
         bool hasToCatchUp = _wasReady
@@ -79,6 +84,9 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
         + $"{string.Join(", ", outside.Select(member => member.RaftAddress))} respond, but are not in this node's. "
         + "Singletons and shards may run twice. Restart the nodes of the smaller Akka.Cluster with several seed nodes, "
         + "or use Cluster Bootstrap.";
+
+    private string NotJoined(TimeSpan now) =>
+        $"This node has not joined Akka.Cluster yet.{(now - startedAt < JoinGrace ? "" : $" {JoinRemedy}")}";
 
     private HealthVerdict Stalled(ReplicaState state) =>
         state.HasLeader ? Slow : new(HealthLevel.Degraded, NoQuorum(state));
@@ -146,8 +154,8 @@ internal sealed class ReadinessJudge(Census census, PresenceTracker presence, Me
     {
         if (census.Self is null)
         {
-            return "This node has not joined an Akka.Cluster, and serves nothing until it has. Check "
-                + "akka.cluster.seed-nodes.";
+            return "This node has not joined an Akka.Cluster, and serves nothing until it has. "
+                + $"{JoinRemedy} With harmony.cluster.ready-needs-join = on, such a node stops a rollout.";
         }
 
         if (state.Configuration is not { } configuration)
