@@ -214,8 +214,9 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     {
         await using var nodes = new TestNodes();
         (Plugins source, _, JournalCopyOptions options) = await StartOwnAsync(nodes);
-        await source.WriteAsync("shard", 1, "started", "stopped");
-        await ExecuteAsync(nodes, "UPDATE journal SET identifier = CASE sequence_number WHEN 1 THEN 13 ELSE 9999 END");
+        await source.WriteAsync("zone", 1, "opened");
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(i => source.WriteAsync($"shard-{i}", 1, "started")));
+        await ExecuteAsync(nodes, "UPDATE journal SET identifier = CASE ordering WHEN 1 THEN 9999 ELSE 13 END");
 
         var copy = new JournalCopy(source.System, options);
         Exception failure = await Assert.ThrowsAsync<UnreadableEventException>(() => copy.RunAsync());
