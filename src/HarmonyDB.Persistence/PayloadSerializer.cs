@@ -108,6 +108,11 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
             s.Serializer.Identifier, Serialization.ManifestFor(s.Serializer, s.Value) ?? "",
             s.Serializer.ToBinary(s.Value)));
 
-    private object Deserialize(StoredPayload payload) =>
-        system.Serialization.Deserialize(payload.Bytes.ToArray(), payload.SerializerId, payload.SerializerManifest);
+    private object Deserialize(StoredPayload payload)
+    {
+        // ToArray would clear the array first.
+        byte[] bytes = GC.AllocateUninitializedArray<byte>(payload.Bytes.Length);
+        payload.Bytes.CopyTo(bytes);
+        return system.Serialization.Deserialize(bytes, payload.SerializerId, payload.SerializerManifest);
+    }
 }

@@ -23,7 +23,7 @@ internal sealed class StreamPageReader
     private readonly TreeView _streams;
     private readonly TreeView _events;
     private readonly StreamPage _page;
-    private readonly ArrayBufferWriter<byte> _data = new();
+    private readonly EventBuffer _data = new();
     private DeferredView _deferred;
     private StreamRecord _stream;
     private long _namedStream;
