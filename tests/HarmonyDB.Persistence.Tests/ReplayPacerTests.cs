@@ -19,7 +19,7 @@ public sealed class ReplayPacerTests(SharedNodes nodes)
         var plugins = Plugins.Add(isDataless ? nodes.Dataless : nodes.Local);
         for (int number = 1; number <= Events; number++)
         {
-            await plugins.WriteAsync("a", number, new string('x', 70_000));
+            await plugins.WriteAsync("a", number, new string('x', 250_000));
         }
 
         var backlog = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);

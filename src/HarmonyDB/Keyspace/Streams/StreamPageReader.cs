@@ -11,7 +11,12 @@ namespace HarmonyDB.Keyspace;
 internal sealed class StreamPageReader
 {
     // Below the size of the large object heap, unless one event is larger.
-    private const int MaxPageBytes = 60 << 10;
+    private const int PageBytes = 60 << 10;
+
+    // A page costs as much as several large events, so that of one stream grows to hold some more of them.
+    private const int MaxPageBytes = 4 * PageBytes;
+    private const int WantedEvents = 16;
+
     private const int GrownPageBytes = 8 << 10;
     private const int MaxHeaderBytes = (2 * Varint.BytesMax) + StreamLayout.MaxNameBytes;
     private const int MaxExaminedKeys = 4096;
@@ -27,6 +32,7 @@ internal sealed class StreamPageReader
     private DeferredView _deferred;
     private StreamRecord _stream;
     private long _namedStream;
+    private int _maxBytes = PageBytes;
     private int _bytes;
     private int _examined;
 
@@ -214,7 +220,7 @@ internal sealed class StreamPageReader
         _query.Of == Kind.EventsOfStream ? (long)Varint.Read(ref value) : number;
 
     private bool IsFull(int nextBytes) =>
-        _data.WrittenCount + _bytes is > 0 and var bytes && bytes + nextBytes > MaxPageBytes;
+        _data.WrittenCount + _bytes is > 0 and var bytes && bytes + nextBytes > _maxBytes;
 
     private bool TryAdd(long number, ReadOnlySpan<byte> value)
     {
@@ -234,10 +240,15 @@ internal sealed class StreamPageReader
                 _namedStream = StreamRecord.Find(_streams, _journal, _stream.Number, out name).Number;
             }
 
+            if (_query.Of == Kind.EventsOfStream && _data.WrittenCount == 0)
+            {
+                _maxBytes = (int)Math.Clamp((long)WantedEvents * encoded.Length, PageBytes, MaxPageBytes);
+            }
+
             // Doubling would copy a page of large events several times.
             if (_data.WrittenCount > GrownPageBytes && _data.FreeCapacity < encoded.Length)
             {
-                _ = _data.GetSpan(Math.Max(0, MaxPageBytes - _data.WrittenCount) + encoded.Length + MaxHeaderBytes);
+                _ = _data.GetSpan(Math.Max(0, _maxBytes - _data.WrittenCount) + encoded.Length + MaxHeaderBytes);
             }
 
             EventCodec.Write(_data, position);
