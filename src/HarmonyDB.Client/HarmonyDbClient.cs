@@ -32,27 +32,17 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    public async Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        return (await CallAsync(_etcd.PutAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false)).ToResult();
-    }
+    public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(request, put => _etcd.PutAsync(put.ToWire(), cancellationToken), static done => done.ToResult());
 
     /// <inheritdoc/>
-    public async Task<DeleteRangeResult> DeleteRangeAsync(
-        DeleteRangeRequest request, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        return (await CallAsync(_etcd.DeleteRangeAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false))
-            .ToResult();
-    }
+    public Task<DeleteRangeResult> DeleteRangeAsync(
+        DeleteRangeRequest request, CancellationToken cancellationToken = default) => WriteAsync(
+        request, delete => _etcd.DeleteRangeAsync(delete.ToWire(), cancellationToken), static done => done.ToResult());
 
     /// <inheritdoc/>
-    public async Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        return (await CallAsync(_etcd.TxnAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false)).ToResult();
-    }
+    public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(request, txn => _etcd.TxnAsync(txn.ToWire(), cancellationToken), static done => done.ToResult());
 
     /// <inheritdoc/>
     public async Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default)
@@ -349,11 +339,31 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
 
     private static async Task<T> CallAsync<T>(Task<T> call, Func<EtcdException, HarmonyException> toException)
     {
-        // Under overload most calls fail, and a catch would throw once more for each.
-        await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return call.Exception?.InnerException is EtcdException failure
-            ? throw toException(failure)
-            : await call.ConfigureAwait(false);
+        try
+        {
+            return await call.ConfigureAwait(false);
+        }
+        catch (EtcdException e)
+        {
+            throw toException(e);
+        }
+    }
+
+    // Under overload most writes fail, and throwing their exceptions would take the threads that the others need.
+    private static Task<TResult> WriteAsync<TRequest, TResponse, TResult>(
+        TRequest request, Func<TRequest, Task<TResponse>> send, Func<TResponse, TResult> toResult)
+    {
+        return SendAsync().Unwrap();
+
+        async Task<Task<TResult>> SendAsync()
+        {
+            ArgumentNullException.ThrowIfNull(request);
+            Task<TResponse> call = send(request);
+            await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return call.Exception?.InnerException is EtcdException failure
+                ? Task.FromException<TResult>(RemoteFailures.Of(failure))
+                : Task.FromResult(toResult(await call.ConfigureAwait(false)));
+        }
     }
 
     private async IAsyncEnumerable<WatchResponse> WatchAsync(

@@ -480,7 +480,7 @@ public sealed partial class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         return isWrite
-            ? WriteOnAnyNodeAsync(request.CalculateSize(), CallNodeAsync, cancellationToken)
+            ? WriteOnAnyNodeAsync(request.CalculateSize(), CallNodeAsync, cancellationToken).Unwrap()
             : OnAnyNodeAsync(CallNodeAsync, cancellationToken);
 
         Task<TResponse> CallNodeAsync(Uri endpoint, CallDeadline deadline) =>
@@ -491,7 +491,8 @@ public sealed partial class EtcdClient : IDisposable
         Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken) =>
         OnAnyNodeAsync(call, _timeout, cancellationToken);
 
-    private async Task<TResponse> WriteOnAnyNodeAsync<TResponse>(
+    // It returns the failure of a write that was not sent: under overload there are too many to throw.
+    private async Task<Task<TResponse>> WriteOnAnyNodeAsync<TResponse>(
         int bytes, Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, this);
@@ -504,12 +505,12 @@ public sealed partial class EtcdClient : IDisposable
 
         TimeSpan left = _timeout - Stopwatch.GetElapsedTime(started);
         return permit is not null && left > TimeSpan.Zero
-            ? await OnAnyNodeAsync(call, left, cancellationToken).ConfigureAwait(false)
-            : throw new EtcdException(
+            ? Task.FromResult(await OnAnyNodeAsync(call, left, cancellationToken).ConfigureAwait(false))
+            : Task.FromException<TResponse>(new EtcdException(
                 GrpcStatusCode.DeadlineExceeded,
                 "the write was not sent, because earlier ones are not complete: write less at once, or wait longer",
                 Current,
-                mayHaveHappened: false);
+                mayHaveHappened: false));
     }
 
     private async Task<TResponse> OnAnyNodeAsync<TResponse>(
