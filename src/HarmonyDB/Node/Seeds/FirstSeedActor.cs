@@ -19,6 +19,7 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly TimeSpan _connectionTimeout;
     private readonly Address[] _seeds;
     private readonly Dictionary<Address, ContactState> _contacts;
     private NodeLog? _log;
@@ -30,6 +31,7 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
 
     public FirstSeedActor()
     {
+        _connectionTimeout = Context.System.Settings.Config.GetTimeSpan("akka.remote.dot-netty.tcp.connection-timeout");
         _seeds = [.. _cluster.Settings.SeedNodes.Except([_cluster.SelfAddress])];
         _contacts = _seeds.ToDictionary(seed => seed, _ => ContactState.Unknown);
 
@@ -144,7 +146,7 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
         {
             foreach (Address contact in _contacts.Keys.Where(key => _contacts[key] != ContactState.HasNoCluster))
             {
-                _ = PortProbe.RunAsync(contact.Host ?? "", contact.Port ?? 0).PipeTo(
+                _ = PortProbe.RunAsync(contact.Host ?? "", contact.Port ?? 0, _connectionTimeout).PipeTo(
                     Self,
                     success: state => new Probed(contact, state),
                     failure: _ => new Probed(contact, ContactState.NotRunning));

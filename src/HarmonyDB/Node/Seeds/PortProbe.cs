@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Sockets;
 
 namespace HarmonyDB.Node;
@@ -7,8 +8,12 @@ internal static class PortProbe
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    public static async Task<ContactState> RunAsync(string host, int port)
+    /// <param name="host">The node's host.</param>
+    /// <param name="port">Its port.</param>
+    /// <param name="connectionTimeout">The time after which a running node closes a connection that is silent.</param>
+    public static async Task<ContactState> RunAsync(string host, int port, TimeSpan connectionTimeout)
     {
+        long start = Stopwatch.GetTimestamp();
         using var timeout = new CancellationTokenSource(Timeout);
         bool isOpen = false;
         try
@@ -16,10 +21,8 @@ internal static class PortProbe
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(host.Trim('[', ']'), port, timeout.Token).ConfigureAwait(false);
             isOpen = true;
-
-            // Akka.Remote waits for the first frame. A proxy without a node behind it closes the connection.
             _ = await socket.ReceiveAsync(new byte[1], timeout.Token).ConfigureAwait(false);
-            return ContactState.NotRunning;
+            return Closed();
         }
         catch (OperationCanceledException)
         {
@@ -27,10 +30,17 @@ internal static class PortProbe
         }
         catch (SocketException e)
         {
-            return isOpen
-                || e.SocketErrorCode is SocketError.ConnectionRefused or SocketError.HostNotFound or SocketError.NoData
-                ? ContactState.NotRunning
-                : ContactState.Unreachable;
+            return e.SocketErrorCode switch
+            {
+                SocketError.ConnectionRefused or SocketError.HostNotFound or SocketError.NoData =>
+                    ContactState.NotRunning,
+                SocketError.ConnectionReset => Closed(),
+                _ => isOpen ? Closed() : ContactState.Unreachable,
+            };
         }
+
+        // A node first waits for a frame. A proxy without a node behind it closes the connection at once.
+        ContactState Closed() =>
+            Stopwatch.GetElapsedTime(start) < connectionTimeout / 2 ? ContactState.NotRunning : ContactState.Silent;
     }
 }
