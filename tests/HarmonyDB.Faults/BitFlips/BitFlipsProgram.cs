@@ -13,7 +13,9 @@ internal static class BitFlipsProgram
 {
     private const int BatchFlips = 500;
     private const int FailuresMaximum = 10;
-    private static readonly TimeSpan HangLimit = TimeSpan.FromSeconds(60);
+
+    // Damage must not make a reader loop for long. The limit is CPU time, since a busy machine can stop us for minutes.
+    private static readonly TimeSpan BatchCpuLimit = TimeSpan.FromSeconds(60);
 
     /// <summary>Runs it.</summary>
     /// <param name="options">How many; <see cref="CrashOptions.Image"/> is the only one to try.</param>
@@ -72,7 +74,7 @@ internal static class BitFlipsProgram
                 stopping.ThrowIfCancellationRequested();
                 counts.Clear();
                 var end = Math.Min(options.Count, first + BatchFlips);
-                var batch = Stopwatch.GetTimestamp();
+                var cpuBefore = Environment.CpuUsage.TotalTime;
                 for (var number = first; number < end; number++)
                 {
                     if (Try(targets, number) is { } outcome)
@@ -81,7 +83,8 @@ internal static class BitFlipsProgram
                     }
                 }
 
-                Note(counts, end - first, Stopwatch.GetElapsedTime(batch));
+                // The process's CPU time includes that of the other jobs.
+                Note(counts, end - first, (Environment.CpuUsage.TotalTime - cpuBefore) / options.Jobs);
             }
         }
 
@@ -139,7 +142,7 @@ internal static class BitFlipsProgram
             return _failures == 0 && isTelling ? 0 : 1;
         }
 
-        private void Note(Dictionary<string, long> counts, long flips, TimeSpan elapsed)
+        private void Note(Dictionary<string, long> counts, long flips, TimeSpan cpuTime)
         {
             lock (_gate)
             {
@@ -148,10 +151,10 @@ internal static class BitFlipsProgram
                     _outcomes[name] = _outcomes.GetValueOrDefault(name) + count;
                 }
 
-                if (elapsed > HangLimit)
+                if (cpuTime > BatchCpuLimit)
                 {
                     _failures++;
-                    Console.WriteLine($"FAILED: {flips} flips took {elapsed.TotalSeconds:F0} s");
+                    Console.WriteLine($"FAILED: {flips} flips took {cpuTime.TotalSeconds:F0} s of CPU time");
                 }
 
                 var before = _done;
