@@ -28,14 +28,18 @@ count_skip() {
 #                  never overlap, and the other lane yields to them.
 #   idle           only computes, without a port, a disk or a timeout. It gets the CPU time that the others leave.
 #   late           is like idle, but starts after the tests. With both, the end of a run uses two CPUs.
-step_lanes=() step_names=() step_limits=() step_commands=()
+#   long           runs alone, after the others.
+step_lanes=() step_names=() step_commands=()
 declare -A waiting=() # the steps that are not counted yet
 
-# step LANE NAME SECONDS COMMAND...: adds a step that passes or fails as a whole. Exit code 77 is a skip.
+# The seconds after which a step counts as hung. How long a step takes depends on the lanes that its own yields to.
+declare -A lane_limits=([timed]=1500 [beside]=1800 [idle]=5000 [late]=5000 [long]=18000)
+
+# step LANE NAME COMMAND...: adds a step that passes or fails as a whole. Exit code 77 is a skip.
 step() {
   waiting[${#step_names[@]}]=1
-  step_lanes+=("$1") step_names+=("$2") step_limits+=("$3")
-  step_commands+=("$(printf '%q ' "${@:4}")")
+  step_lanes+=("$1") step_names+=("$2")
+  step_commands+=("$(printf '%q ' "${@:3}")")
 }
 
 # start_lane LANE: runs the steps that it has, in the background.
@@ -46,14 +50,14 @@ start_lane() {
     idle | late) chrt --idle 0 true 2>/dev/null && priority=(chrt --idle 0) || priority=(nice -n 19) ;;
   esac
   (
-    trap 'kill $!; exit' TERM
+    trap 'kill $! 2>/dev/null; exit' TERM
     TIMEFORMAT='%0R s, with %0U s of user and %0S s of system CPU time'
     for i in "${!step_names[@]}"; do
       [ "${step_lanes[i]}" = "$1" ] && [ -n "${waiting[$i]:-}" ] || continue
 
       # Into a file: a pipe would stay open for as long as a build server that the step has started.
       { time {
-        timeout --kill-after=20 "${step_limits[i]}" "${priority[@]}" bash -c "exec ${step_commands[i]}" \
+        timeout --kill-after=20 "${lane_limits[$1]}" "${priority[@]}" bash -c "exec ${step_commands[i]}" \
           </dev/null >"$logs/$i" 2>&1 &
         wait $!
       }; } 2>"$logs/$i.time"
@@ -91,7 +95,7 @@ wait_for_steps() {
   done
 }
 
-# require NAME SECONDS COMMAND...: runs a step at once, and ends the run if it fails.
+# require NAME COMMAND...: runs a step at once, and ends the run if it fails.
 require() {
   echo "Starting: $1"
   step timed "$@"
