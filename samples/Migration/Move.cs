@@ -29,10 +29,6 @@ internal static class Move
         Preconditions.RequireDatabase(directory);
         await Preconditions.RequireSchemaAsync(postgres);
         await using AkkaHost tool = await StartAsync(postgres, directory, TagMode.TagTable);
-
-        // The plugins create their tables before they serve a recovery.
-        await tool.System.ActorOf(Props.Create<EmptyActor>()).Ask<string>("recovered?", TimeSpan.FromMinutes(1));
-
         await PostgresExport.RunAsync(
             HarmonyPersistence.Get(tool.System).Streams(HarmonyPersistence.JournalId), postgres);
         JournalCopy copy = await PrepareAsync(tool.System, postgres);
@@ -50,11 +46,17 @@ internal static class Move
     }
 
     // Add your own serializers here, but no event adapters. Those of Akka.NET's modules are not needed.
-    private static Task<AkkaHost> StartAsync(string postgres, string directory, TagMode tags) =>
-        AkkaHost.StartAsync(akka => akka
+    private static async Task<AkkaHost> StartAsync(string postgres, string directory, TagMode tags)
+    {
+        AkkaHost tool = await AkkaHost.StartAsync(akka => akka
             .WithPostgres(postgres, tags)
             .WithHarmonyDb(db => db.DataDirectory = directory)
             .WithHarmonyPersistence(isDefaultPlugin: false));
+
+        // The SQL plugins create their tables before they serve a recovery. The read journal waits only 5 s for that.
+        await tool.System.ActorOf(Props.Create<EmptyActor>()).Ask<string>("recovered?", TimeSpan.FromMinutes(1));
+        return tool;
+    }
 
     private static async Task<JournalCopy> PrepareAsync(ActorSystem system, string postgres)
     {

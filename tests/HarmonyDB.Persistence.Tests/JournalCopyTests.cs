@@ -297,6 +297,9 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         TestNodes nodes)
     {
         var source = new Plugins(await SqlSource.StartAsync(nodes), "sql");
+
+        // The read journal waits only 5 s for the journal's start.
+        await source.ReplayAsync("none");
         var sql = PersistenceQuery.Get(source.System).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
         return (source, new(source.System), new(sql, source.JournalId) { SnapshotPluginId = source.SnapshotStoreId });
     }

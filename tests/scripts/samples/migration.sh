@@ -54,6 +54,13 @@ sql "
     persistence_id varchar(255) NOT NULL, sequence_number bigint NOT NULL, created bigint NOT NULL, snapshot bytea,
     manifest varchar(500), serializer_id integer, PRIMARY KEY (persistence_id, sequence_number));
   INSERT INTO journal VALUES (1, false, 'a', 1, 1, ';paid;', 'x', 4, '', 'writer')"
+
+# The SQL journal starts by creating what is missing. That takes longer here than the 5 s that its read journal waits.
+sql "
+  CREATE SEQUENCE commands;
+  CREATE FUNCTION delay() RETURNS event_trigger LANGUAGE plpgsql AS
+    'BEGIN IF nextval(''public.commands'') = 1 THEN PERFORM pg_sleep(6); END IF; END';
+  CREATE EVENT TRIGGER slow_start ON ddl_command_start EXECUTE FUNCTION delay()"
 dotnet "$sample" in "$postgres" new
 refuses 'CREATE SCHEMA' out "$postgres;Search Path=moved" new
 sql 'CREATE SCHEMA moved'
