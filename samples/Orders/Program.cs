@@ -48,7 +48,10 @@ static async Task<IHost> StartAsync(string directory)
     builder.Services.AddSingleton<Shop>();
     builder.Services.AddHarmonyWorker<long, Cashier>(PaymentOutbox.Paid);
     builder.Services.AddHarmonyWorker<long, Shipper>(Shop.Shipping);
+
+    // The first request waits for the node's start, which can take more than the default 5 s on a busy machine.
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
+        .AddHocon("harmony.limits.request-timeout = 30s", HoconAddMode.Prepend)
         .WithHarmonyDb(db => db.DataDirectory = directory)
         .WithHarmonyPersistence()
         .WithHarmonyProjection<PaymentOutbox>()
