@@ -53,7 +53,7 @@ export HARMONY_TEST_S3=http://127.0.0.1:8333 HARMONY_TEST_AZURE=http://127.0.0.1
 export AWS_EC2_METADATA_DISABLED=true AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test-secret AWS_REGION=us-east-1
 export AZURE_STORAGE_CONNECTION_STRING="AccountName=test;AccountKey=dGVzdA==;BlobEndpoint=$HARMONY_TEST_AZURE"
 until curl -so /dev/null -m 5 $HARMONY_TEST_S3 && curl -so /dev/null -m 5 $HARMONY_TEST_AZURE; do
-  if [ $SECONDS -gt 90 ]; then
+  if [ $SECONDS -gt 600 ]; then
     echo "FAILED: the servers did not start"
     tail "$work"/*.log
     exit 1

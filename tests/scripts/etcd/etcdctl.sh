@@ -69,6 +69,16 @@ expect() { # WANTED COMMAND...: the output must be exactly this
   fi
 }
 
+await() { # CONDITION...: true within half a minute
+  for attempt in $(seq 1 150); do
+    if "$@"; then return 0; fi
+    sleep 0.2
+  done
+  echo "not within half a minute: $*"
+  tail -n 20 "$folder"/*.log
+  exit 1
+}
+
 for endpoint in "${endpoints[@]}"; do
   ctl=(etcdctl --endpoints "$endpoint")
   expect OK "${ctl[@]}" put /fruit/apple red
@@ -136,11 +146,9 @@ for i in 0 1 2; do
 done
 expect OK etcdctl --endpoints "${endpoints[1]}" put /watch/b 2
 expect 1 etcdctl --endpoints "${endpoints[2]}" del /watch/a
+has_lines() { [ "$(wc -l <"$2")" -ge "$1" ]; }
 for i in 0 1 2; do
-  for attempt in $(seq 1 50); do
-    [ "$(wc -l <"$folder/watch.$i")" -lt 9 ] || break
-    sleep 0.2
-  done
+  await has_lines 9 "$folder/watch.$i"
   kill "${watchers[$i]}"
   expect "$watched" cat "$folder/watch.$i"
 done
@@ -173,15 +181,6 @@ expect '{"succeeded":true,"responses":[{"response_delete_range":{"deleted":"1"}}
 expect '"name":"n1"' bash -c "curl -s http://${endpoints[0]}/v3/cluster/member/list -d '{}' | grep -o '\"name\":\"n1\"'"
 curl -sN "http://${endpoints[2]}/v3/watch" -d '{"create_request":{"key":"L3dhdGNoLWpzb24="}}' >"$folder/watch.json" &
 json_watch=$!
-await() { # CONDITION...: true within half a minute
-  for attempt in $(seq 1 150); do
-    if "$@"; then return 0; fi
-    sleep 0.2
-  done
-  echo "not within half a minute: $*"
-  tail -n 20 "$folder"/*.log
-  exit 1
-}
 await grep -q '"created":true' "$folder/watch.json"
 expect OK etcdctl --endpoints "${endpoints[0]}" put /watch-json 1
 await grep -q '"events":\[{"kv":{"key":"L3dhdGNoLWpzb24="' "$folder/watch.json"
@@ -199,9 +198,12 @@ await grep -qx first "$folder/elect.first"
 kill -INT "$first"
 await grep -qx second "$folder/elect.second"
 leader_is second
-expect second bash -c "timeout -s INT 2 etcdctl --endpoints ${endpoints[0]} elect -l office | tail -1"
-kill -INT "$second"
-wait "$first" "$second" || true
+etcdctl --endpoints "${endpoints[0]}" elect -l office >"$folder/elect.observer" &
+observer=$!
+await has_lines 2 "$folder/elect.observer"
+expect second tail -1 "$folder/elect.observer"
+kill -INT "$observer" "$second"
+wait "$first" "$second" "$observer" || true
 echo "\$ etcdctl elect: second leads after first has resigned"
 
 # Maintenance: hashes are equal once all have applied the same, and each member can be told to make its file shorter.
