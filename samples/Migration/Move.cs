@@ -29,6 +29,10 @@ internal static class Move
         Preconditions.RequireDatabase(directory);
         await Preconditions.RequireSchemaAsync(postgres);
         await using AkkaHost tool = await StartAsync(postgres, directory, TagMode.TagTable);
+
+        // The plugins create their tables before they serve a recovery.
+        await tool.System.ActorOf(Props.Create<EmptyActor>()).Ask<string>("recovered?", TimeSpan.FromMinutes(1));
+
         await PostgresExport.RunAsync(
             HarmonyPersistence.Get(tool.System).Streams(HarmonyPersistence.JournalId), postgres);
         JournalCopy copy = await PrepareAsync(tool.System, postgres);
@@ -46,17 +50,11 @@ internal static class Move
     }
 
     // Add your own serializers here, but no event adapters. Those of Akka.NET's modules are not needed.
-    private static async Task<AkkaHost> StartAsync(string postgres, string directory, TagMode tags)
-    {
-        AkkaHost tool = await AkkaHost.StartAsync(akka => akka
+    private static Task<AkkaHost> StartAsync(string postgres, string directory, TagMode tags) =>
+        AkkaHost.StartAsync(akka => akka
             .WithPostgres(postgres, tags)
             .WithHarmonyDb(db => db.DataDirectory = directory)
             .WithHarmonyPersistence(isDefaultPlugin: false));
-
-        // The SQL plugins create their tables before they serve a recovery. The read journal waits only 5 s for that.
-        await tool.System.ActorOf(Props.Create<EmptyActor>()).Ask<string>("recovered?", TimeSpan.FromMinutes(1));
-        return tool;
-    }
 
     private static async Task<JournalCopy> PrepareAsync(ActorSystem system, string postgres)
     {
@@ -71,6 +69,9 @@ internal static class Move
             ids.Add(rows.GetString(0));
         }
 
+        // The read journal waits only 5 s for the journal's start, so wait for an empty replay first.
+        await Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(SqlPlugins.Journal)
+            .Ask<object>(replyTo => new ReplayMessages(1, 0, 0, "none", replyTo), TimeSpan.FromMinutes(1), default);
         var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
         return new JournalCopy(system, new JournalCopyOptions(queries, SqlPlugins.Journal)
         {
