@@ -43,6 +43,9 @@ public sealed class AnswerBudget
         return new AnswerShare(this, copies);
     }
 
+    /// <summary>Where its bytes count as well; null for nowhere.</summary>
+    internal MemoryBudget? CountedIn { get; init; }
+
     internal bool HasWaiters => Volatile.Read(ref _waiterCount) > 0;
 
     internal bool TryTake(long bytes) => TryTake(bytes, BytesMaximum);
@@ -76,6 +79,7 @@ public sealed class AnswerBudget
     internal void Return(long bytes)
     {
         Interlocked.Add(ref _bytes, -bytes);
+        CountedIn?.Add(-bytes);
         if (HasWaiters)
         {
             lock (_waiters)
@@ -91,6 +95,7 @@ public sealed class AnswerBudget
         {
             if (Interlocked.CompareExchange(ref _bytes, taken + bytes, taken) == taken)
             {
+                CountedIn?.Add(bytes);
                 return true;
             }
         }

@@ -87,7 +87,8 @@ public enum InvalidRequestReason
 }
 
 /// <summary>
-/// No leader could be reached, or none could confirm itself, before the deadline. Nothing was written.
+/// No leader could be reached or could confirm itself before the deadline, or load held a write back for too long.
+/// Nothing was written.
 /// </summary>
 public sealed class RequestTimeoutException : HarmonyException
 {
@@ -96,6 +97,9 @@ public sealed class RequestTimeoutException : HarmonyException
         : base(message, innerException)
     {
     }
+
+    /// <summary>Whether there is a leader, and earlier writes took the time.</summary>
+    internal bool IsOverload { get; init; }
 }
 
 /// <summary>

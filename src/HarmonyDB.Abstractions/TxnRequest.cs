@@ -36,6 +36,12 @@ public sealed record TxnRequest : TxnOperation
     /// The budget share for all its reads, if it only reads; null for none. The shares of its operations are ignored.
     /// </summary>
     public AnswerShare? Share { get; init; }
+
+    /// <summary>Lets its write wait out a burst, without a promised order; null for an ordinary write.</summary>
+    internal Ticket? Ticket { get; init; }
+
+    /// <summary>What it is for.</summary>
+    internal WorkClass Class { get; init; }
 }
 
 /// <summary>A comparison of a key, or of every key of a range, with something given.</summary>

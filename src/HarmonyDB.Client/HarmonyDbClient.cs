@@ -42,7 +42,10 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
 
     /// <inheritdoc/>
     public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
-        WriteAsync(request, txn => _etcd.TxnAsync(txn.ToWire(), cancellationToken), static done => done.ToResult());
+        WriteAsync(
+            request,
+            txn => _etcd.TxnAsync(txn.ToWire(), txn.Ticket, cancellationToken),
+            static done => done.ToResult());
 
     /// <inheritdoc/>
     public async Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default)

@@ -110,7 +110,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         {
             var call = new WriteCall(messages, _store, RecoveredWriter.Of(_caller.Find()));
             return call.PersistenceId is not { } id ? null : await _store
-                .CallAsync("write", id, new(call.Bytes), s => call.StoreAsync(s, cancellationToken), cancellationToken)
+                .CallAsync("write", id, s => call.StoreAsync(s, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (e is InvalidRequestException or not (HarmonyException or OperationCanceledException))

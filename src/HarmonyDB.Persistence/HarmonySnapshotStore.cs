@@ -11,14 +11,16 @@ public sealed class HarmonySnapshotStore : SnapshotStore
 {
     private readonly PluginStore _store;
     private readonly CurrentCaller _caller = new(Context.System);
-    private readonly SnapshotBacklog _backlog = new();
+    private readonly SnapshotBacklog _backlog;
     private SnapshotMetadata? _failedSave;
 
     /// <summary>Creates the snapshot store.</summary>
     /// <param name="config">Its section.</param>
     public HarmonySnapshotStore(Config config)
     {
-        _store = new PluginStore(Context.System, PluginSettings.From(Context.System, Self.Path.Name, config));
+        var settings = PluginSettings.From(Context.System, Self.Path.Name, config);
+        _store = new PluginStore(Context.System, settings);
+        _backlog = new SnapshotBacklog(new SpillFile(Path.GetTempPath()), settings.CallTimeout);
         PluginShutdown.Register(Context, _store);
     }
 
@@ -50,26 +52,15 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     protected override async Task SaveAsync(
         SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
-        Task<(StreamSnapshot Snapshot, IDisposable Permit)> serialized = _backlog.AddAsync(() =>
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            return _store.Serializer.ToSnapshot(metadata, snapshot);
-        });
+        // Before the first await, whatever the load: some applications go on changing the object.
+        using SnapshotBacklog.Entry entry = _backlog.Add(_store.Serializer.ToSnapshot(metadata, snapshot));
         string id = metadata.PersistenceId;
-        try
-        {
-            await _store.ChangeAsync(
-                "save_snapshot",
-                id,
-                RecoveredWriter.Of(_caller.Find()),
-                streams => streams.SaveSnapshotAsync(id, serialized.Result.Snapshot, cancellationToken),
-                cancellationToken,
-                serialized).ConfigureAwait(false);
-        }
-        finally
-        {
-            (await serialized.ConfigureAwait(false)).Permit.Dispose();
-        }
+        await _store.ChangeAsync(
+            "save_snapshot",
+            id,
+            RecoveredWriter.Of(_caller.Find()),
+            streams => entry.UseAsync(s => streams.SaveSnapshotAsync(id, s, cancellationToken), cancellationToken),
+            cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

@@ -7,26 +7,20 @@ using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>A plugin's way to its streams: orders, queues, repeats and measures the calls. Thread-safe.</summary>
+/// <summary>A plugin's way to its streams: orders, repeats and measures the calls. Thread-safe.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token source creates no wait handle or timer.")]
 internal sealed class PluginStore
 {
-    // The application's own requests queue behind these. It allows 4,096 small calls, or 8 large ones.
-    private const int MaxBytesInFlight = 8 << 20;
-    private const int MinCallBytes = 2 << 10;
-    private const int MaxCallBytes = 1 << 20;
-
     // About 3 s, which is longer than an election. A stop takes as much longer on a node that has no quorum.
     private const int MaxFailedProbesAtShutdown = 2;
     private static readonly TimeSpan ShutdownProbeInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly PluginSettings _settings;
-    private readonly Lazy<(IEventStreams Calls, IEventStreams Probe)> _streams;
+    private readonly Lazy<(IFencedStreams Calls, IEventStreams Probe)> _streams;
     private readonly CallDeadline _deadline;
     private readonly WriteGate _gate;
     private readonly CallOrder _order = new();
-    private readonly WeightedSemaphore _inFlight = new(MaxBytesInFlight);
 
     // Cancelled while the node shuts down without a quorum.
     private volatile CancellationTokenSource _abandoned = new();
@@ -46,13 +40,13 @@ internal sealed class PluginStore
         _deadline = new CallDeadline(
             settings, () => database.IsValueCreated && RestoreState.IsAwaitedBy(database.Value), TimeProvider.System);
         open ??= timeout => database.Value.WithTimeout(timeout).Streams(settings.JournalName);
-        _streams = new(() => (open(settings.CallTimeout), open(HealthTimeout)));
+        _streams = new(() => (((IFencedStreams)open(settings.CallTimeout)).Unordered(), open(HealthTimeout)));
         Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer);
         Telemetry = new PluginTelemetry(settings.PluginId);
     }
 
     /// <summary>The streams, whose requests wait as long as a call may.</summary>
-    public IFencedStreams Streams => (IFencedStreams)_streams.Value.Calls;
+    public IFencedStreams Streams => _streams.Value.Calls;
 
     /// <summary>The database's name; null for the unnamed one.</summary>
     public string? Database => _settings.Database;
@@ -73,17 +67,8 @@ internal sealed class PluginStore
     /// Makes a call after all earlier ones for its persistence id, and repeats it while the database is unavailable or
     /// overloaded, also if its outcome is unknown.
     /// </summary>
-    public Task<T> CallAsync<T>(
-        string operation, string persistenceId, Func<IFencedStreams, Task<T>> call, CancellationToken token) =>
-        CallAsync(operation, persistenceId, default, call, token);
-
-    /// <summary>The same, for a call that writes data.</summary>
     public async Task<T> CallAsync<T>(
-        string operation,
-        string persistenceId,
-        CallData data,
-        Func<IFencedStreams, Task<T>> call,
-        CancellationToken cancellationToken)
+        string operation, string persistenceId, Func<IFencedStreams, Task<T>> call, CancellationToken cancellationToken)
     {
         PluginTelemetry.Operation timed = Telemetry.Start(operation, persistenceId);
         Exception? failure = null;
@@ -92,37 +77,32 @@ internal sealed class PluginStore
             long started = _deadline.Start();
             using CallOrder.Turn turn = _order.Enter(persistenceId);
             await turn.Earlier.ConfigureAwait(false);
-            await (data.Serialized ?? Task.CompletedTask).ConfigureAwait(false);
-            long bytes = Math.Clamp(data.Bytes, MinCallBytes, MaxCallBytes);
-            using (await _inFlight.AcquireAsync(bytes, cancellationToken).ConfigureAwait(false))
+            IFencedStreams streams = Streams;
+            if (_settings.HasDefaultTimeout && !_deadline.HasTime(started))
             {
-                IFencedStreams streams = Streams;
-                if (_settings.HasDefaultTimeout && !_deadline.HasTime(started))
-                {
-                    throw new RequestTimeoutException(
-                        "The call timed out behind earlier ones, and had no effect. Check that the database has a "
-                        + "quorum and free space, or set the plugin's circuit-breaker.call-timeout.");
-                }
+                throw new RequestTimeoutException(
+                    "The call timed out behind earlier ones, and had no effect. Check that the database has a "
+                    + "quorum and free space, or set the plugin's circuit-breaker.call-timeout.");
+            }
 
-                // Not a RetryLoop, which would add a state machine to every write.
-                for (int attempt = 1; ; attempt++)
+            // Not a RetryLoop, which would add a state machine to every write.
+            for (int attempt = 1; ; attempt++)
+            {
+                CancellationToken abandoned = _abandoned.Token;
+                try
                 {
-                    CancellationToken abandoned = _abandoned.Token;
-                    try
-                    {
-                        abandoned.ThrowIfCancellationRequested();
-                        return await call(streams).WaitAsync(abandoned).ConfigureAwait(false);
-                    }
-                    catch (OperationCanceledException) when (abandoned.IsCancellationRequested)
-                    {
-                        throw new OutcomeUnknownException(
-                            "The node is shutting down, and the database has no quorum. A write that was in progress "
-                            + "may or may not have happened.");
-                    }
-                    catch (HarmonyException e) when (RetryLoop.MayRepeat(e) && _deadline.HasTime(started))
-                    {
-                        await PauseAsync(Backoff.After(attempt), cancellationToken).ConfigureAwait(false);
-                    }
+                    abandoned.ThrowIfCancellationRequested();
+                    return await call(streams).WaitAsync(abandoned).ConfigureAwait(false);
+                }
+                catch (OperationCanceledException) when (abandoned.IsCancellationRequested)
+                {
+                    throw new OutcomeUnknownException(
+                        "The node is shutting down, and the database has no quorum. A write that was in progress "
+                        + "may or may not have happened.");
+                }
+                catch (HarmonyException e) when (RetryLoop.MayRepeat(e) && _deadline.HasTime(started))
+                {
+                    await PauseAsync(Backoff.After(attempt), cancellationToken).ConfigureAwait(false);
                 }
             }
         }
@@ -148,12 +128,10 @@ internal sealed class PluginStore
         string persistenceId,
         RecoveredWriter? writer,
         Func<IEventStreams, Task> call,
-        CancellationToken cancellationToken,
-        Task? serialized = null) =>
+        CancellationToken cancellationToken) =>
         CallAsync(
             operation,
             persistenceId,
-            new CallData(Serialized: serialized),
             async streams =>
             {
                 await (writer?.ChangeAsync(this, persistenceId, call, cancellationToken) ?? call(streams))
@@ -257,8 +235,3 @@ internal sealed class PluginStore
         return Task.Delay(pause, cancellationToken);
     }
 }
-
-/// <summary>What a plugin's call writes.</summary>
-/// <param name="Bytes">The size of its events.</param>
-/// <param name="Serialized">Completes when its snapshot has passed the <see cref="SnapshotBacklog"/>.</param>
-internal readonly record struct CallData(long Bytes = 0, Task? Serialized = null);

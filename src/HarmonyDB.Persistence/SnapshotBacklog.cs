@@ -2,36 +2,83 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>Bounds the memory of snapshots that are serialized and not yet saved. For one actor.</summary>
-internal sealed class SnapshotBacklog
+/// <summary>Holds the snapshots that are serialized and not yet saved: in memory, or else in a file.</summary>
+/// <remarks>Thread-safe.</remarks>
+/// <param name="file">Takes what exceeds the budget.</param>
+/// <param name="timeout">How long a snapshot waits to be read back.</param>
+/// <param name="maxBytes">The budget.</param>
+internal sealed class SnapshotBacklog(SpillFile file, TimeSpan timeout, long maxBytes = Budgets.SnapshotBytes)
 {
-    /// <summary>From this many bytes on, further snapshots wait to be serialized.</summary>
-    public const int MaxBytes = 64 << 20;
+    private readonly MemoryBudget _memory = Budgets.Process.Part(maxBytes);
+    private readonly PermitGate _readBack = new(Budgets.ReadBackBytes, Budgets.ReadBackBytes);
 
-    private readonly WeightedSemaphore _bytes = new(MaxBytes);
-    private Task _last = Task.CompletedTask;
+    /// <summary>Takes what the file cannot. A container may have no writable temporary directory.</summary>
+    public MemoryBudget Fallback { get; init; } = Budgets.Backlog;
 
-    /// <summary>
-    /// Serializes a snapshot after the earlier ones. Unless the backlog is full, that is before it returns, since some
-    /// applications pass mutable state. The caller disposes of the permit when the save has ended.
-    /// </summary>
-    public async Task<(StreamSnapshot Snapshot, IDisposable Permit)> AddAsync(Func<StreamSnapshot> serialize)
+    /// <summary>Keeps a snapshot until its entry is disposed.</summary>
+    /// <exception cref="IOException">Neither the memory nor the file has room for it.</exception>
+    public Entry Add(StreamSnapshot snapshot)
     {
-        var added = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task earlier = _last;
-        _last = added.Task;
+        int bytes = snapshot.Data.Length;
+        if (_memory.TryEnter(bytes) is null)
+        {
+            return new InMemory(snapshot, new(_memory, bytes));
+        }
+
         try
         {
-            await earlier.ConfigureAwait(false);
-            StreamSnapshot snapshot = serialize();
-
-            // One huge snapshot must not hold up all others.
-            int bytes = Math.Min(snapshot.Data.Length, MaxBytes / 4);
-            return (snapshot, await _bytes.AcquireAsync(bytes, default).ConfigureAwait(false));
+            return new InFile(snapshot with { Data = default }, file.Write(snapshot.Data.Span), _readBack, timeout);
         }
-        finally
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            added.SetResult();
+            return Fallback.TryEnter(bytes) is null
+                ? new InMemory(snapshot, new(Fallback, bytes))
+                : throw new IOException(
+                    "The snapshot was not saved. The memory budget is used up, and it cannot wait in a file under "
+                    + $"{file.Directory}: {e.Message.TrimEnd('.')}. Free space there, set TMPDIR, or save fewer "
+                    + "snapshots at once.",
+                    e);
         }
+    }
+
+    /// <summary>A snapshot that waits. Dispose it once.</summary>
+    internal abstract class Entry : IDisposable
+    {
+        /// <summary>Makes one attempt to save it.</summary>
+        public abstract Task UseAsync(Func<StreamSnapshot, Task> save, CancellationToken token);
+
+        public abstract void Dispose();
+    }
+
+    private sealed class InMemory(StreamSnapshot snapshot, MemoryBudget.Share memory) : Entry
+    {
+        public override Task UseAsync(Func<StreamSnapshot, Task> save, CancellationToken token) => save(snapshot);
+
+        public override void Dispose() => memory.Dispose();
+    }
+
+    private sealed class InFile(StreamSnapshot header, SpillFile.Content content, PermitGate gate, TimeSpan timeout)
+        : Entry
+    {
+        private readonly Ticket _ticket = new(Lane.Events, timeout);
+
+        public override async Task UseAsync(Func<StreamSnapshot, Task> save, CancellationToken token)
+        {
+            // One huge snapshot must not hold up all others.
+            int weight = Math.Min(content.Length, Budgets.ReadBackBytes / 2);
+            using PermitGate.Pass? pass = await gate
+                .EnterAsync(_ticket.LaneFor(weight), weight, timeout, _ticket, token)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            if (pass is null)
+            {
+                token.ThrowIfCancellationRequested();
+                throw new RequestTimeoutException("The snapshot timed out behind earlier ones, and was not saved.");
+            }
+
+            await save(header with { Data = content.Read() }).ConfigureAwait(false);
+            pass.HasSucceeded = true;
+        }
+
+        public override void Dispose() => content.Dispose();
     }
 }

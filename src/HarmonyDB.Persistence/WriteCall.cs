@@ -36,7 +36,6 @@ internal sealed class WriteCall
                 foreach (IPersistentRepresentation message in messages)
                 {
                     events.Add(store.Serializer.ToEvent(message, now));
-                    Bytes += events[^1].Data.Length;
                 }
             }
             catch (Exception e)
@@ -45,9 +44,6 @@ internal sealed class WriteCall
             }
         }
     }
-
-    /// <summary>The size of the events' data.</summary>
-    public long Bytes { get; }
 
     /// <summary>The persistence id; null if there are no writes.</summary>
     public string? PersistenceId => _writes.Count == 0 ? null

@@ -125,7 +125,7 @@ public sealed class HarmonyDb
     /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(
         _limits.RequestBytesMaximum,
-        (command, token) => Track(BeginCall(), _writes.WriteAsync(command, token), isWrite: true),
+        (command, ticket, token) => Track(BeginCall(), _writes.WriteAsync(command, ticket, token), isWrite: true),
         (query, cancellationToken) =>
         {
             _calls?.Count(isWrite: false);
@@ -133,7 +133,7 @@ public sealed class HarmonyDb
             return _guard?.Guard(pages) ?? pages;
         },
         _options.IsApplication ? _endless : null,
-        _writes.BeginUploadAsync);
+        _options.Timeout);
 
     /// <summary>The node of an ActorSystem; the first call starts it.</summary>
     /// <remarks>

@@ -1,62 +1,74 @@
+using HarmonyDB.Client;
 using HarmonyDB.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
 
 namespace HarmonyDB.Collections.Tests;
 
-/// <summary>More transactions than may run at once.</summary>
+/// <summary>More transactions than the database takes at once.</summary>
 [Collection(nameof(SharedCluster))]
 public sealed class BurstTests(SharedCluster shared)
 {
-    private const int MaxRunning = TransactionAdmission.MaxRunning;
+    private const int Count = Budgets.MaxTransactionReads + 100;
+
+    private static readonly CollectionOptions Patient = new() { TransactionTimeout = TimeSpan.FromMinutes(5) };
 
     private readonly CountedDatabase _link = CountedDatabase.Of(shared.Database.WithTimeout(TimeSpan.FromMinutes(1)));
 
     [Fact]
-    public async Task Transactions_OfEveryKind_WaitBeforeTheyRead_AndThenAllCommit()
+    public async Task Bodies_StartInTheirCall_AndHoldNoPermitWhileTheyWaitForEachOtherOrAnOutsideWrite()
     {
-        var options = new CollectionOptions { TransactionTimeout = TimeSpan.FromHours(1) };
-        var collections = new HarmonyCollections(_link.Database, options);
+        var collections = new HarmonyCollections(_link.Database, Patient);
         HarmonyDictionary<int, int> numbers = collections.Open(new DictionaryDefinition<int, int>(NewName()));
         await numbers.SetAsync(0, 0);
-        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        int commits = 0, bodies = 0;
-        _link.BeforeWrite = _ =>
+        var allHaveRead = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int reused = 0, reads = 0;
+        List<Task> calls = [];
+
+        while (++reused <= Count)
         {
-            Interlocked.Increment(ref commits);
-            return gate.Task;
-        };
+            calls.Add(collections.TransactAsync(async _ =>
+            {
+                int own = reused;
+                await numbers.TryGetAsync(own);
+                Interlocked.Increment(ref reads);
+                await allHaveRead.Task;
+                await HarmonyCollections.OutsideTransactionAsync(async () => await numbers.SetAsync(own, own));
+            }));
+        }
 
-        Task[] calls =
-        [
-            .. Enumerable.Range(1, MaxRunning + 100).Select(i => numbers.SetAsync(i, i).AsTask()),
-            numbers.TryUpdateAsync(0, _ => Interlocked.Increment(ref bodies)).AsTask(),
-            collections.TransactAsync(async _ => await numbers.SetAsync(-1, Interlocked.Increment(ref bodies))),
-        ];
-        await Poll.UntilAsync("the first ones commit", () => commits >= MaxRunning);
-        Assert.Equal((MaxRunning, 0), (commits, bodies));
-        gate.SetResult();
-
+        await Poll.UntilAsync("all bodies have read", () => reads == Count);
+        allHaveRead.SetResult();
         await Task.WhenAll(calls);
-        Assert.Equal(calls.Length, await numbers.CountAsync());
+        Assert.Equal(Count + 1, await numbers.CountAsync());
     }
 
     [Fact]
-    public async Task Bodies_ThatWaitForEachOther_AllRun()
+    public async Task Transactions_OnOneEntry_AllCommit_AndKeepItsStoredLineShort()
     {
-        var collections = new HarmonyCollections(_link.Database);
-        var all = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        int started = 0;
+        const int Contenders = 10 * Budgets.TurnsPerLine;
+        string name = NewName();
+        var collections = new HarmonyCollections(_link.Database, Patient);
+        HarmonyDictionary<int, int> numbers = collections.Open(new DictionaryDefinition<int, int>(name));
+        await numbers.SetAsync(0, 0);
+        var lines = KeyRange.Of(new CollectionKeys(CollectionKeys.Root, name).Lines);
+        var allHaveRead = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        long[] tickets = new long[Contenders];
+        int reads = 0;
 
-        await Task.WhenAll(Enumerable.Range(0, MaxRunning + 1).Select(_ => collections.TransactAsync(_ =>
+        await Task.WhenAll(Enumerable.Range(0, Contenders).Select(i => collections.TransactAsync(async _ =>
         {
-            if (Interlocked.Increment(ref started) > MaxRunning)
+            int value = (await numbers.TryGetAsync(0)).Value;
+            if (Interlocked.Increment(ref reads) == Contenders)
             {
-                all.SetResult();
+                allHaveRead.SetResult();
             }
 
-            return all.Task;
-        }))).WaitAsync(TimeSpan.FromMinutes(1));
+            await allHaveRead.Task;
+            tickets[i] = (await _link.Database.RangeAsync(new(lines.Start, lines.End) { CountOnly = true })).Count;
+            await numbers.SetAsync(0, value + 1);
+        })));
 
-        Assert.Equal(MaxRunning + 1, started);
+        Assert.Equal(Contenders, (await numbers.TryGetAsync(0)).Value);
+        Assert.InRange(tickets.Max(), 1, 3 * Budgets.TurnsPerLine);
     }
 }

@@ -143,7 +143,8 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
             PluginSettings.From(system, plugins.JournalId) with { CallTimeout = timeout ?? Plugins.Timeout };
         StreamTransport real =
             ((IMemberDatabase)HarmonyDb.Connect(system).WithTimeout(Plugins.Timeout)).StreamTransport;
-        StreamTransport faulty = real with { Write = (command, token) => intercept(() => real.Write(command, token)) };
+        StreamTransport faulty =
+            real with { Write = (command, ticket, token) => intercept(() => real.Write(command, ticket, token)) };
         return new PluginStore(system, settings, _ => new EventStreams(faulty, settings.JournalName));
     }
 

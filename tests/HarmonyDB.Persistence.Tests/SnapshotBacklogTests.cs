@@ -1,52 +1,93 @@
+using Akka.Actor;
+using Akka.Persistence;
 using HarmonyDB.Client;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>Work that waits for memory waits in order, and is not serialized meanwhile.</summary>
+/// <summary>What the plugins do with calls that have to wait.</summary>
 public sealed class SnapshotBacklogTests
 {
     [Fact]
-    public async Task Burst_IsSerializedAtOnceUpToTheBound_AndThenAsSavesEnd()
+    public async Task Snapshots_BeyondTheBudget_WaitInAFileWithoutAName_AndReadBackWhole()
     {
-        var backlog = new SnapshotBacklog();
-        byte[] data = new byte[SnapshotBacklog.MaxBytes / 64];
-        int serialized = 0;
-        var saves = Enumerable.Range(0, 200).Select(_ => backlog.AddAsync(() => new(++serialized, 0, data))).ToList();
-        Assert.Equal(65, serialized);
-
-        for (int i = 0; i < saves.Count; i++)
+        using var folder = new TemporaryFolder();
+        var backlog = new SnapshotBacklog(new SpillFile(folder.File("")), Plugins.Timeout, maxBytes: 1);
+        using SnapshotBacklog.Entry inMemory = backlog.Add(new(0, 0, new byte[1]));
+        var random = new Random(1);
+        List<(SnapshotBacklog.Entry Entry, byte[] Bytes)> waiting = [];
+        for (int step = 0; step < 200 || waiting.Count > 0; step++)
         {
-            (StreamSnapshot snapshot, IDisposable permit) = await saves[i].WaitAsync(Plugins.Timeout);
-            Assert.Equal(i + 1, snapshot.SequenceNumber);
-            Assert.InRange(serialized, i + 1, i + 65);
-            permit.Dispose();
+            if (step < 200 && random.Next(waiting.Count + 3) < 3)
+            {
+                byte[] bytes = new byte[random.Next(2) == 0 ? random.Next(1, 300_000) : random.Next(1, 4) << 16];
+                random.NextBytes(bytes);
+                waiting.Add((backlog.Add(new(step, 0, bytes)), [.. bytes]));
+                Array.Clear(bytes);
+                Assert.True(OperatingSystem.IsWindows() || Directory.GetFiles(folder.File("")) is []);
+                continue;
+            }
+
+            (SnapshotBacklog.Entry Entry, byte[] Bytes) next = waiting[random.Next(waiting.Count)];
+            Assert.True((await ReadAsync(next.Entry)).Span.SequenceEqual(next.Bytes));
+            next.Entry.Dispose();
+            waiting.Remove(next);
         }
     }
 
     [Fact]
-    public async Task Snapshot_ThatCannotBeSerialized_FailsAlone()
+    public async Task Snapshot_WithoutAFile_WaitsInTheBacklog_AndBeyondThatFailsWithTheReason()
     {
-        var backlog = new SnapshotBacklog();
-        await Assert.ThrowsAsync<FormatException>(() => backlog.AddAsync(() => throw new FormatException()));
-        Assert.True(backlog.AddAsync(() => new(1, 0, default)).IsCompletedSuccessfully);
+        using var folder = new TemporaryFolder();
+        var backlog = new SnapshotBacklog(new SpillFile(folder.File("missing")), Plugins.Timeout, maxBytes: 1)
+        {
+            Fallback = new MemoryBudget(100),
+        };
+        using SnapshotBacklog.Entry first = backlog.Add(new(1, 0, new byte[100]));
+        using SnapshotBacklog.Entry second = backlog.Add(new(2, 0, new byte[100]));
+
+        IOException failure = Assert.Throws<IOException>(() => backlog.Add(new(3, 0, new byte[100])));
+
+        Assert.Contains(folder.File("missing"), failure.Message, StringComparison.Ordinal);
+        Assert.Equal(100, (await ReadAsync(second)).Length);
     }
 
     [Fact]
-    public async Task Semaphore_AWaiterLeaves_AndAPermitIsDisposedTwice_KeepsItsCount()
+    public async Task FullStore_TakesSnapshotsAtTheirCall_AndLetsOthersRecoverAndDelete()
     {
-        var semaphore = new WeightedSemaphore(10);
-        using var leave = new CancellationTokenSource();
-        IDisposable first = await semaphore.AcquireAsync(99, default);
-        Task leaver = semaphore.AcquireAsync(10, leave.Token).AsTask();
-        Task next = semaphore.AcquireAsync(10, default).AsTask();
-        await leave.CancelAsync();
-        await Assert.ThrowsAsync<OperationCanceledException>(() => leaver);
+        await using var nodes = new TestNodes();
+        var plugins = new Plugins(await nodes.StartLocalAsync());
+        IHarmonyDb database = HarmonyDb.Connect(plugins.System).WithTimeout(Plugins.Timeout);
+        await plugins.WriteAsync("old", 1, "a", "b");
+        var alarm = new Alarm((await database.StatusAsync()).Header.MemberId, AlarmKind.NoSpace);
+        await database.RaiseAlarmAsync(alarm);
+        byte[] large = new byte[Budgets.SnapshotBytes / 4];
+        byte[] state = new byte[100_000];
+        Task[] refused =
+        [
+            .. Enumerable.Range(0, 50).Select(i => plugins.WriteAsync($"w{i}", 1, (object)new byte[200_000])),
+            .. Enumerable.Range(0, 5).Select(i => plugins.SaveAsync($"large{i}", 1, large)),
+            plugins.SaveAsync("mutable", 1, state),
+        ];
+        await plugins.AskSnapshotsAsync<ActorIdentity>(new Identify(0));
+        state[0] = large[0] = 1;
 
-        first.Dispose();
-        first.Dispose();
+        await plugins.DeleteAsync("old", 1);
+        Assert.Equal(["b"], await plugins.PayloadsAsync("old"));
+        Assert.Null(await plugins.LoadAsync("old"));
+        Assert.DoesNotContain(refused, call => call.IsCompleted);
 
-        await next.WaitAsync(Plugins.Timeout);
-        Assert.False(semaphore.AcquireAsync(1, default).AsTask().IsCompleted);
+        await database.DisarmAsync(alarm);
+        await Task.WhenAll(refused);
+        SelectedSnapshot?[] saved = [await plugins.LoadAsync("mutable"), await plugins.LoadAsync("large4")];
+        Assert.All(saved, snapshot => Assert.Equal(0, ((byte[])snapshot!.Snapshot)[0]));
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadAsync(SnapshotBacklog.Entry entry)
+    {
+        ReadOnlyMemory<byte> data = default;
+        await entry.UseAsync(snapshot => Task.FromResult(data = snapshot.Data), default);
+        return data;
     }
 }

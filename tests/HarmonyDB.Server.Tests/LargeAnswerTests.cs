@@ -426,6 +426,43 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     }
 
     /// <summary>One more server for the node's database.</summary>
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task S2_SlowReadersOfQueries_BeyondTheBudget_AreDisconnected_AndResumeWithoutAGap()
+    {
+        const int Events = 500;
+        IHarmonyDb database = _full.Node!.Database;
+        await database.WithTimeout(TimeSpan.FromMinutes(1)).Streams()
+            .AppendAsync(new("slow", [.. Enumerable.Range(1, Events).Select(i => new StreamEvent(i, new byte[8000]))]));
+        var journal = new JournalService(database, TimeSpan.FromMinutes(1)) { Pages = new(300_000, TimeSpan.Zero) };
+        await using var server = await HarmonyServer.StartAsync(
+            database, new(Journal.JournalReflection.Descriptor.Services, journal.Methods), new() { Port = 0 }, default);
+        using var client = new HarmonyDbClient(
+            new EtcdClientOptions { Endpoints = [$"{server.Endpoint}"], RequestTimeout = TimeSpan.FromMinutes(1) });
+        var query = new EventQuery { Stream = "slow", Follow = true };
+        var resume = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        Task<List<long>[]> readers = Task.WhenAll(ReadAsync(), ReadAsync());
+        await Poll.UntilAsync("a reader is disconnected", async () =>
+            (await _full.Http.GetStringAsync(new Uri(server.Url, "/metrics"))).Split('\n').Any(line =>
+                line.StartsWith("grpc_server_handled_total", StringComparison.Ordinal)
+                && line.Contains("\"Read\"", StringComparison.Ordinal) && line[^2..] != " 0"));
+        resume.SetResult();
+
+        Assert.All(await readers, seen => Assert.Equal(Enumerable.Range(1, Events).Select(i => (long)i), seen));
+
+        async Task<List<long>> ReadAsync()
+        {
+            List<long> seen = [];
+            await foreach (StoredEvent next in client.Streams().ReadAsync(query).SelectMany(page => page).Take(Events))
+            {
+                await resume.Task;
+                seen.Add(next.SequenceNumber);
+            }
+
+            return seen;
+        }
+    }
+
     private Task<HarmonyServer> ServeAsync(AnswerBudget answers, TimeSpan sendTimeout, int callsMax = 100)
     {
         var database = _full.Node!.Database;

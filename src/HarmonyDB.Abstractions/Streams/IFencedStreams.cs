@@ -24,6 +24,9 @@ internal interface IFencedStreams : IEventStreams
 
     /// <summary>The same streams, whose reads share a barrier instead of each being linearizable.</summary>
     IFencedStreams Behind(SharedBarrier barrier);
+
+    /// <summary>The same streams for a caller that orders its writes itself, which then may wait out a burst.</summary>
+    IFencedStreams Unordered();
 }
 
 /// <summary>A stream lacks history that its writer has seen. Nothing was written.</summary>

@@ -6,6 +6,10 @@ using System.Text.Json;
 using Google.Protobuf;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
+using Budgets = HarmonyDB.Client.Budgets;
+using MemoryBudget = HarmonyDB.Client.MemoryBudget;
+using PermitGate = HarmonyDB.Client.PermitGate;
+using Ticket = HarmonyDB.Client.Ticket;
 
 namespace HarmonyDB.Server.Client;
 
@@ -26,7 +30,7 @@ public sealed partial class EtcdClient : IDisposable
     private readonly HttpClient _http;
     private readonly GrpcTransport _transport;
     private readonly WatchCaller _watches;
-    private readonly WriteLimiter _writes;
+    private readonly PermitGate _writes;
     private readonly TimeSpan _timeout;
     private readonly bool _ownsConnections = true;
     private readonly CancellationTokenSource _disposed;
@@ -51,10 +55,10 @@ public sealed partial class EtcdClient : IDisposable
         Endpoints = options.Validate();
         _disposed = new CancellationTokenSource();
         _current = new StrongBox<int>();
-        _writes = new WriteLimiter();
+        _writes = new PermitGate(Budgets.MinClientWindow, Budgets.MaxClientWindow);
         _timeout = options.RequestTimeout;
         _http = new HttpClient(handler ?? CreateHandler(options)) { Timeout = Timeout.InfiniteTimeSpan };
-        _http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, "true");
+        _http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, EtcdMethods.KnowsOverload);
         _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token)
         {
             Login = options.Credentials is { } credentials ? new LoginSession(credentials) : null,
@@ -189,7 +193,11 @@ public sealed partial class EtcdClient : IDisposable
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether it may have taken effect.
     /// </exception>
-    public Task<TxnResponse> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default)
+    public Task<TxnResponse> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
+        TxnAsync(request, ticket: null, cancellationToken);
+
+    /// <summary>The same, for a request that may have a ticket.</summary>
+    internal Task<TxnResponse> TxnAsync(TxnRequest request, Ticket? ticket, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
 
@@ -202,7 +210,8 @@ public sealed partial class EtcdClient : IDisposable
             TxnResponse.Parser,
             isWrite: Writes(request),
             needsLeader: !isLocal,
-            cancellationToken);
+            cancellationToken,
+            ticket);
     }
 
     /// <summary>Compacts the history before a revision. Cancelling leaves the outcome unknown.</summary>
@@ -475,13 +484,19 @@ public sealed partial class EtcdClient : IDisposable
         MessageParser<TResponse> parser,
         bool isWrite,
         bool needsLeader,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken,
+        Ticket? ticket = null)
         where TResponse : class, IMessage<TResponse>
     {
         ArgumentNullException.ThrowIfNull(request);
-        return isWrite
-            ? WriteOnAnyNodeAsync(request.CalculateSize(), CallNodeAsync, cancellationToken).Unwrap()
-            : OnAnyNodeAsync(CallNodeAsync, cancellationToken);
+        if (!isWrite)
+        {
+            return OnAnyNodeAsync(CallNodeAsync, cancellationToken);
+        }
+
+        // The caller may reuse its message while the write waits.
+        request = AdmittedWrite.Copy(request);
+        return WriteOnAnyNodeAsync(new(_writes, request, ticket), CallNodeAsync, cancellationToken).Unwrap();
 
         Task<TResponse> CallNodeAsync(Uri endpoint, CallDeadline deadline) =>
             _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader);
@@ -493,24 +508,27 @@ public sealed partial class EtcdClient : IDisposable
 
     // It returns the failure of a write that was not sent: under overload there are too many to throw.
     private async Task<Task<TResponse>> WriteOnAnyNodeAsync<TResponse>(
-        int bytes, Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
+        AdmittedWrite write, Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, this);
-        long started = Stopwatch.GetTimestamp();
-        using IDisposable? permit = await _writes.EnterAsync(bytes, _timeout, cancellationToken).ConfigureAwait(false);
+        if (Budgets.Backlog.TryEnter(write.MemoryBytes) is { } refusal)
+        {
+            return Task.FromException<TResponse>(
+                new EtcdException(GrpcStatusCode.ResourceExhausted, refusal.Message, Current, mayHaveHappened: false));
+        }
+
+        using var memory = new MemoryBudget.Share(Budgets.Backlog, write.MemoryBytes);
+        using PermitGate.Pass? first = await write.EnterAsync(_timeout, cancellationToken).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
         if (_disposed.IsCancellationRequested)
         {
             throw CallFailure.Disposed(new ObjectDisposedException(nameof(EtcdClient))).ToException(Current);
         }
 
-        TimeSpan left = _timeout - Stopwatch.GetElapsedTime(started);
-        return permit is not null && left > TimeSpan.Zero
-            ? Task.FromResult(await OnAnyNodeAsync(call, left, cancellationToken).ConfigureAwait(false))
-            : Task.FromException<TResponse>(new EtcdException(
-                GrpcStatusCode.DeadlineExceeded,
-                "the write was not sent, because earlier ones are not complete: write less at once, or wait longer",
-                Current,
-                mayHaveHappened: false));
+        return first?.TimeLeft is { Ticks: > 0 } left
+            ? Task.FromResult(
+                await OnAnyNodeAsync(write.Attempts(first, call), left, cancellationToken).ConfigureAwait(false))
+            : Task.FromException<TResponse>(AdmittedWrite.NotSent(Current));
     }
 
     private async Task<TResponse> OnAnyNodeAsync<TResponse>(

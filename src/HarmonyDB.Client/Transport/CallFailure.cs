@@ -66,7 +66,8 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
         GrpcStatusCode.DataLoss => status == EtcdErrors.Corrupt,
 
         // "server stopped" is not among these: etcd also reports it for writes in flight.
-        GrpcStatusCode.Unavailable => status == EtcdErrors.NoLeader || status == EtcdErrors.TransferTimedOut,
+        GrpcStatusCode.Unavailable =>
+            status == EtcdErrors.NoLeader || status == EtcdErrors.Overloaded || status == EtcdErrors.TransferTimedOut,
         _ => false,
     };
 

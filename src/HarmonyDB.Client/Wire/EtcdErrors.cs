@@ -55,6 +55,10 @@ internal static class EtcdErrors
     public static readonly GrpcStatus WatchOverCapacity = new(
         GrpcStatusCode.Unavailable, "etcdserver: too many large events wait for watchers");
 
+    /// <summary>Load held a write back for too long, and nothing was written. Clients retry this code.</summary>
+    public static readonly GrpcStatus Overloaded = new(
+        GrpcStatusCode.Unavailable, "etcdserver: too many requests, so the write could not start in time");
+
     /// <summary>The one text by which etcd's clients know that a write may or may not have happened.</summary>
     public static readonly GrpcStatus OutcomeUnknown = new(
         GrpcStatusCode.Unavailable, "etcdserver: request timed out, possibly due to previous leader failure");
@@ -163,7 +167,7 @@ internal static class EtcdErrors
         },
 
         // Nothing was written, which is what separates it from OutcomeUnknown.
-        RequestTimeoutException => NoLeader,
+        RequestTimeoutException timeout => timeout.IsOverload ? Overloaded : NoLeader,
         NodeTimeoutException => TimedOut,
         OutcomeUnknownException => OutcomeUnknown,
         TooManyRequestsException => TooManyRequests,
@@ -182,6 +186,19 @@ internal static class EtcdErrors
         HarmonyException { MayHaveHappened: true } => OutcomeUnknown,
         HarmonyException other => new GrpcStatus(GrpcStatusCode.Unavailable, $"etcdserver: {other.Message}"),
         _ => null,
+    };
+
+    /// <summary>The form of <see cref="Overloaded"/> that a caller understands.</summary>
+    /// <param name="path">The method.</param>
+    /// <param name="failFast">The caller's <see cref="EtcdMethods.FailFastHeader"/>; null for etcd's clients.</param>
+    public static GrpcStatus OverloadedFor(string path, string? failFast) => (failFast, path) switch
+    {
+        // etcd's Go client never repeats these writes. It does repeat those of leases, unless it gets etcd's text.
+        (null, EtcdMethods.Put or EtcdMethods.DeleteRange or EtcdMethods.Txn) => TooManyRequests,
+        (null or EtcdMethods.KnowsOverload, _) => Overloaded,
+
+        // With any other text, the .NET client of 0.6.0 or earlier would throw another exception.
+        _ => NoLeader,
     };
 
     private static GrpcStatus Invalid(string text) => new(GrpcStatusCode.InvalidArgument, $"etcdserver: {text}");

@@ -11,6 +11,9 @@ internal static class EtcdMethods
     /// </summary>
     public const string FailFastHeader = "harmony-fail-fast";
 
+    /// <summary>Its value in a client that knows <see cref="EtcdErrors.Overloaded"/>. Others send "true".</summary>
+    public const string KnowsOverload = "2";
+
     /// <summary>The header with the token of a login. <c>authorization</c> is accepted too.</summary>
     public const string TokenHeader = "token";
 

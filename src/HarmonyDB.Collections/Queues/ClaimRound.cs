@@ -115,6 +115,8 @@ internal sealed class ClaimRound(QueueStore store)
     {
         try
         {
+            request = request with { Class = CommitRequest.ClassOf(request) };
+
             // Not cancelled: claims whose consumer has left are given back, which needs the result.
             TxnResult result = await store.Runner.Database.TxnAsync(request).ConfigureAwait(false);
             _maxItems = Math.Min(QueueLimits.MaxBatchItems, _maxItems + 1);

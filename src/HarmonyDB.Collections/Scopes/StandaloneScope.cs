@@ -56,7 +56,7 @@ internal sealed class StandaloneScope(
     public override ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
         CommitsAlone()
-            ? CommitAsync(operation, cancellationToken)
+            ? runner.RunForApplicationAsync(operation, readsLocally: true, cancellationToken)
             : ReadAsync(operation, cancellationToken);
 
     public override ValueTask<T> ReadAsync<T>(
@@ -74,14 +74,6 @@ internal sealed class StandaloneScope(
         }
 
         return wanted == consistency ? this : _withOtherConsistency!;
-    }
-
-    private async ValueTask<T> CommitAsync<T>(Func<Transaction, ValueTask<T>> operation, CancellationToken token)
-    {
-        using (runner.Admission.TryEnter() ?? await runner.Admission.EnterAsync(token).ConfigureAwait(false))
-        {
-            return await runner.RunAsync(operation, readsLocally: true, token).ConfigureAwait(false);
-        }
     }
 
     // A transaction that this scope cannot join may still write what it reads here.

@@ -6,15 +6,10 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
 {
-    // A slower body gives up its permit. It waits for something else, perhaps for another transaction.
-    private static readonly TimeSpan SlowBody = TimeSpan.FromSeconds(1);
-
     private static readonly AsyncLocal<Attempt?> Current = new();
 
     private readonly CallerContext _caller = new();
     private Attempt? _wroteOutside;
-    private IDisposable? _permit;
-    private bool _hasWaited;
 
     /// <summary>Whether the caller runs in a body, with any runner.</summary>
     public static bool IsRunning => Current.Value is { Scope.HasEnded: false };
@@ -47,20 +42,7 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
     public Task<T> RunAsync<T>(Func<ICollectionScope, Task<T>> body, bool readsLocally, CancellationToken token) =>
         ScopeOf(runner) is { } outer
             ? outer.NestAsync(body)
-            : RunAdmittedAsync(body, readsLocally, token);
-
-    private async Task<T> RunAdmittedAsync<T>(
-        Func<ICollectionScope, Task<T>> body, bool readsLocally, CancellationToken token)
-    {
-        IDisposable? permit = runner.Admission.TryEnter();
-        _hasWaited = permit is null;
-        using (permit ??= await runner.Admission.EnterAsync(token).ConfigureAwait(false))
-        {
-            _permit = permit;
-            return await runner.RunAsync(tx => AttemptAsync(body, tx, token), readsLocally, token)
-                .ConfigureAwait(false);
-        }
-    }
+            : runner.RunForApplicationAsync(tx => AttemptAsync(body, tx, token), readsLocally, token).AsTask();
 
     private async ValueTask<T> AttemptAsync<T>(
         Func<ICollectionScope, Task<T>> body, Transaction transaction, CancellationToken token)
@@ -71,16 +53,8 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         T result;
         try
         {
-            Task<T> run = transaction.IsRetry || _hasWaited
-                ? _caller.RunAsync(() => body(scope), runner.Timeout, token)
-                : body(scope);
-            await ((Task)run).WaitAsync(SlowBody, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!run.IsCompleted)
-            {
-                _permit?.Dispose();
-            }
-
+            Task<T> run =
+                transaction.IsRetry ? _caller.RunAsync(() => body(scope), runner.Timeout, token) : body(scope);
             result = await run.ConfigureAwait(false);
         }
         finally

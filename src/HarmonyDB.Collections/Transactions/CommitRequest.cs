@@ -17,16 +17,14 @@ internal static class CommitRequest
         ? operations
         : [.. operations.Chunk(groupSize).Select(group => new TxnRequest { Success = group })];
 
-    /// <summary>Makes the writes if all guards hold, and returns whether they did.</summary>
-    public static async ValueTask<bool> SendAsync(
-        IHarmonyDb database, List<TxnCompare> guards, TxnOperation[] writes, CancellationToken cancellationToken)
+    /// <summary>The request that makes the writes if all guards hold.</summary>
+    public static TxnRequest Of(List<TxnCompare> guards, TxnOperation[] writes)
     {
         if (guards.Count <= MaxPlainGuards)
         {
             bool fits = writes.Length <= MaxPlainGuards * GroupSize;
             TxnOperation[] groups = fits ? Nest(writes, GroupSize) : Nest(Nest(writes, GroupSize / 2), GroupSize / 2);
-            var plain = new TxnRequest { Compares = guards, Success = groups };
-            return (await database.TxnAsync(plain, cancellationToken).ConfigureAwait(false)).Succeeded;
+            return new TxnRequest { Compares = guards, Success = groups };
         }
 
         // The comparisons of a request's only nested transaction count 64 as one, which leaves 63 for the groups.
@@ -35,8 +33,36 @@ internal static class CommitRequest
             Compares = guards,
             Success = writes.Length <= 64 * 63 ? Nest(writes, 63) : Nest(Nest(writes, 31), 31),
         };
-        var request = new TxnRequest { Success = [guarded] };
-        TxnResult result = await database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
-        return result.Results is [TxnResult { Succeeded: true }];
+        return new TxnRequest { Success = [guarded] };
+    }
+
+    /// <summary>Whether the guards of such a request held.</summary>
+    public static bool HasCommitted(TxnResult result) =>
+        result is { Succeeded: true, Results: not [TxnResult { Succeeded: false }] };
+
+    /// <summary>What a request is for.</summary>
+    public static WorkClass ClassOf(TxnRequest request) => CollectionLayout.ClassOf(WritesOf(request));
+
+    private static IEnumerable<(ReadOnlyMemory<byte> Key, bool IsPut)> WritesOf(TxnRequest request)
+    {
+        foreach (TxnOperation operation in request.Success.Concat(request.Failure))
+        {
+            switch (operation)
+            {
+                case PutRequest put:
+                    yield return (put.Key, true);
+                    break;
+                case DeleteRangeRequest delete:
+                    yield return (delete.Key, false);
+                    break;
+                case TxnRequest inner:
+                    foreach ((ReadOnlyMemory<byte>, bool) write in WritesOf(inner))
+                    {
+                        yield return write;
+                    }
+
+                    break;
+            }
+        }
     }
 }

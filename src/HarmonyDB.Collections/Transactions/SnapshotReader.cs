@@ -12,8 +12,12 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     /// <summary>Why the last failed read failed; null if none did.</summary>
     public Exception? Failure { get; private set; }
 
+    /// <summary>Makes the reads of a burst wait; null if they all start at once.</summary>
+    public TransactionAdmission? Admission { get; init; }
+
     public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
-        await ReadAsync(local => database.RangeAsync(Pinned(request, local), cancellationToken)).ConfigureAwait(false);
+        await ReadAsync(local => database.RangeAsync(Pinned(request, local), cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
 
     public async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
     {
@@ -22,9 +26,11 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
             return [Found(await RangeAsync(new RangeRequest(single), cancellationToken).ConfigureAwait(false))];
         }
 
-        TxnResult result = await ReadAsync(local => database.TxnAsync(
-            new TxnRequest { Success = [.. keys.Select(key => Pinned(new RangeRequest(key), local))] },
-            cancellationToken)).ConfigureAwait(false);
+        TxnResult result = await ReadAsync(
+            local => database.TxnAsync(
+                new TxnRequest { Success = [.. keys.Select(key => Pinned(new RangeRequest(key), local))] },
+                cancellationToken),
+            cancellationToken).ConfigureAwait(false);
         return [.. result.Results.Select(Found)];
     }
 
@@ -35,12 +41,18 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
         ? request with { Consistency = consistency }
         : request with { Revision = Revision, Serializable = local };
 
-    private async ValueTask<T> ReadAsync<T>(Func<bool, Task<T>> read)
+    private async ValueTask<T> ReadAsync<T>(Func<bool, Task<T>> read, CancellationToken token)
         where T : TxnOperationResult
     {
         try
         {
-            T result = await (Revision == 0 ? read(false) : ReadPinnedAsync(read)).ConfigureAwait(false);
+            bool isLocal = database is IInPlaceDatabase && (Revision != 0 || consistency == ReadConsistency.Local);
+            Task<T>? atOnce = isLocal || Admission is null ? StartAsync(read) : null;
+
+            // A store that is not known to be recent asks the leader, and may have too many such reads.
+            bool needsPermit = atOnce is null or { Exception.InnerException: TooManyRequestsException };
+            T result = await (needsPermit && Admission is { } admission ? AdmitAsync(admission, read, token) : atOnce!)
+                .ConfigureAwait(false);
             Revision = Revision == 0 ? result.Header.Revision : Revision;
             return result;
         }
@@ -50,6 +62,11 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
             throw;
         }
     }
+
+    private Task<T> AdmitAsync<T>(TransactionAdmission admission, Func<bool, Task<T>> read, CancellationToken token) =>
+        admission.ReadAsync(() => StartAsync(read), token);
+
+    private Task<T> StartAsync<T>(Func<bool, Task<T>> read) => Revision == 0 ? read(false) : ReadPinnedAsync(read);
 
     private static async Task<T> ReadPinnedAsync<T>(Func<bool, Task<T>> read)
     {

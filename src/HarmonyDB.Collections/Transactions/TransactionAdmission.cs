@@ -1,34 +1,45 @@
-using System.Diagnostics;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// Makes a burst of the application's transactions wait before their first read. A running one takes far more memory,
-/// and its reads would go stale while its commit is queued. Thread-safe.
+/// Lets one of the application's transactions wait out a burst. Only its requests wait, each for its own permit, so its
+/// body starts at once and holds none. A retry keeps its place. One call at a time.
 /// </summary>
-internal sealed class TransactionAdmission(TimeSpan timeout)
+/// <param name="reads">The permits for reads that take a round trip. The database has those for commits.</param>
+/// <param name="patience">How long a request may wait.</param>
+internal sealed class TransactionAdmission(PermitGate reads, TimeSpan patience)
 {
-    /// <summary>How many run at once. They fill two batches.</summary>
-    public const int MaxRunning = 1024;
+    // A larger commit counts against the node's max-pending-bytes, like a put.
+    private const int MaxBacklogBytes = 256 << 10;
 
-    private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(30);
+    private readonly Ticket _commits = new(Lane.Transactions, patience);
+    private Ticket? _reads;
 
-    private readonly WeightedSemaphore _running = new(MaxRunning);
+    /// <summary>How long load has held its requests back.</summary>
+    public TimeSpan Waited => _commits.Waited + (_reads?.Waited ?? default);
 
-    /// <summary>Returns a permit, if the transaction need not wait.</summary>
-    public IDisposable? TryEnter() => _running.TryAcquire(1);
+    /// <summary>The ticket of a commit; null for an ordinary write.</summary>
+    public Ticket? TicketFor(Transaction tx) => tx.Writes.Bytes <= MaxBacklogBytes ? _commits : null;
 
-    /// <summary>Waits for a permit.</summary>
-    /// <exception cref="RequestTimeoutException">That took too long.</exception>
-    public async Task<IDisposable> EnterAsync(CancellationToken token)
+    /// <summary>Makes a read with a permit.</summary>
+    /// <exception cref="HarmonyException">It could not start in time, or there is no memory for its wait.</exception>
+    public async Task<T> ReadAsync<T>(Func<Task<T>> read, CancellationToken token)
     {
-        long started = Stopwatch.GetTimestamp();
-        IDisposable? permit =
-            await _running.TryAcquireAsync(1, timeout > MinWait ? timeout : MinWait, token).ConfigureAwait(false);
-        CollectionMetrics.Held(Stopwatch.GetElapsedTime(started));
-        return permit ?? throw new RequestTimeoutException(
-            "The transaction could not start in time, because earlier ones are not complete. Nothing was written. "
-            + "Write less at once, or raise CollectionOptions.TransactionTimeout.");
+        using MemoryBudget.Share memory = Budgets.Backlog.Enter(Budgets.CallBytes);
+        _reads ??= new Ticket(Lane.Transactions, default);
+        using PermitGate.Pass? pass =
+            await reads.EnterAsync(Lane.Transactions, 1, patience, _reads, token).ConfigureAwait(false);
+        if (pass is null)
+        {
+            token.ThrowIfCancellationRequested();
+            throw new RequestTimeoutException(
+                "The transaction could not start in time, because earlier ones are not complete. Nothing was written. "
+                + "Write less at once, or raise CollectionOptions.TransactionTimeout.");
+        }
+
+        T result = await read().ConfigureAwait(false);
+        pass.HasSucceeded = true;
+        return result;
     }
 }

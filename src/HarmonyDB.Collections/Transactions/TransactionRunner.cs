@@ -7,7 +7,11 @@ namespace HarmonyDB.Collections;
 /// <param name="Started">The timestamp from which its timeout counts.</param>
 /// <param name="ReadsLocally">Whether an attempt may read a member's store without a barrier.</param>
 /// <param name="LossesBeforeTurn">After how many conflicts it waits for a <see cref="Turn"/>.</param>
-internal readonly record struct AttemptPlan(long Started, bool ReadsLocally, int LossesBeforeTurn = 2);
+internal readonly record struct AttemptPlan(long Started, bool ReadsLocally, int LossesBeforeTurn = 2)
+{
+    /// <summary>Set for the application's transactions. Those of workers and jobs do not wait behind a burst.</summary>
+    public TransactionAdmission? Admission { get; init; }
+}
 
 /// <summary>How one attempt of a transaction has ended.</summary>
 internal enum AttemptOutcome
@@ -38,6 +42,10 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private const int MaxSmallCommitBytes = 512 << 10;
     private const int MaxConcurrentGrants = 128;
 
+    private static readonly TimeSpan MinPatience = TimeSpan.FromSeconds(30);
+
+    private readonly PermitGate _reads = new(Budgets.MinTransactionReads, Budgets.MaxTransactionReads);
+    private readonly LineEntrances _entrances = new();
     private readonly ExpiryLeases _leases = new(database, slack: 0.01);
     private volatile bool _areLinesDenied;
 
@@ -56,8 +64,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     public ReadConsistency Optimistic { get; } =
         database is IInPlaceDatabase ? ReadConsistency.Local : ReadConsistency.Linearizable;
 
-    public TransactionAdmission Admission =>
-        field ?? Interlocked.CompareExchange(ref field, new(Timeout), null) ?? field;
+    /// <summary>Changes whenever the database has responded to a commit.</summary>
+    public int Progress { get; private set; }
 
     public UpdateCombiner Updates =>
         field ?? Interlocked.CompareExchange(ref field, new(this, options.CombineUpdates), null) ?? field;
@@ -66,6 +74,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private bool TakesTurns => options.TransactionTimeout > 2 * TurnPatience && !_areLinesDenied;
 
     public TurnOwner NewTurnOwner() => new(database, TurnPatience);
+
+    public TransactionAdmission NewAdmission() => new(_reads, Timeout > MinPatience ? Timeout : MinPatience);
 
     /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
     public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
@@ -79,6 +89,12 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, bool readsLocally, CancellationToken token) =>
         RunAsync(body, new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally), NewTurnOwner(), token);
+
+    /// <summary>Runs a transaction that the application has asked for, perhaps in a burst.</summary>
+    public ValueTask<T> RunForApplicationAsync<T>(
+        Func<Transaction, ValueTask<T>> body, bool readsLocally, CancellationToken token) =>
+        RunAsync(
+            body, new(Stopwatch.GetTimestamp(), readsLocally) { Admission = NewAdmission() }, NewTurnOwner(), token);
 
     public async ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> body, AttemptPlan plan, TurnOwner turns, CancellationToken token)
@@ -95,6 +111,13 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             finally
             {
                 turns.Settle(outcome, tx.TurnUse);
+            }
+
+            // The timeout is for conflicts, and so begins after the wait in a burst.
+            if (attempt == 1 && plan.Admission?.Waited is { Ticks: > 0 } waited)
+            {
+                CollectionMetrics.Held(waited);
+                plan = plan with { Started = plan.Started + (long)(waited.TotalSeconds * Stopwatch.Frequency) };
             }
 
             switch (outcome)
@@ -120,7 +143,10 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         // A turn begins with a write or a watch event, after which the local store is recent enough.
         bool isLocal = plan.ReadsLocally && (attempt == 1 || turn is not null);
         ReadConsistency consistency = isLocal ? Optimistic : ReadConsistency.Linearizable;
-        return new Transaction(new SnapshotReader(database, consistency), TransactionMode.Guarded)
+
+        // Others wait for an attempt that has a turn, so it does not wait behind a burst.
+        var reader = new SnapshotReader(database, consistency) { Admission = turn is null ? plan.Admission : null };
+        return new Transaction(reader, TransactionMode.Guarded)
         {
             IsRetry = attempt > 1,
             MayBeStale = consistency == ReadConsistency.Local,
@@ -142,11 +168,11 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             isInBody = false;
             if (tx.Writes.Count == 0)
             {
-                bool isCurrent = await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false);
+                bool isCurrent = await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
                 return (isCurrent ? AttemptOutcome.OnlyRead : AttemptOutcome.Conflict, result);
             }
 
-            bool isCommitted = await TryCommitAsync(tx, snapshot.Revision, token).ConfigureAwait(false);
+            bool isCommitted = await TryCommitAsync(tx, snapshot, token).ConfigureAwait(false);
             return (isCommitted ? AttemptOutcome.Committed : AttemptOutcome.Conflict, result);
         }
         catch (CompactedRevisionException) when (TimeLeft(started) > TimeSpan.Zero)
@@ -161,7 +187,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
         {
             // The exception counts only if it follows from current data.
-            if (await ConfirmAsync(tx, snapshot.Revision, token).ConfigureAwait(false))
+            if (await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false))
             {
                 throw;
             }
@@ -183,7 +209,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         // One that lost in its turn has a rival that takes none. It backs off without holding up the line.
         int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
         return TakesTurns && lost.Turn is null && attempt >= plan.LossesBeforeTurn && lost.Lines.Count > 0
-            ? turns.TakeAsync(lost.Lines, left, token)
+            ? _entrances.EnterAsync(lost.Lines, rest => turns.TakeAsync(lost.Lines, rest, token), left, token)
             : Task.Delay(Random.Shared.Next(ceiling), token);
     }
 
@@ -219,45 +245,53 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     }
 
     // Whether an attempt without a commit has read current data. A request with only guards is a linearizable read.
-    private ValueTask<bool> ConfirmAsync(Transaction transaction, long revision, CancellationToken token)
+    private async ValueTask<bool> ConfirmAsync(Transaction tx, SnapshotReader snapshot, CancellationToken token)
     {
-        if (!transaction.MayBeStale || revision == 0)
+        if (!tx.MayBeStale || snapshot.Revision == 0)
         {
-            return new(true);
+            return true;
         }
 
-        List<TxnCompare> guards = transaction.Reads.ToGuards(revision);
-        return transaction.Reads.IsOverLimit || guards.Count > CommitRequest.MaxPlainGuards
-            ? new(false)
-            : CommitRequest.SendAsync(database, guards, [], token);
+        List<TxnCompare> guards = tx.Reads.ToGuards(snapshot.Revision);
+        return !tx.Reads.IsOverLimit && guards.Count <= CommitRequest.MaxPlainGuards
+            && (await (snapshot.Admission?.ReadAsync(ReadAsync, token) ?? ReadAsync()).ConfigureAwait(false)).Succeeded;
+
+        Task<TxnResult> ReadAsync() => database.TxnAsync(CommitRequest.Of(guards, []), token);
+    }
+
+    private TxnRequest ToRequest(Transaction tx, SnapshotReader snapshot, Dictionary<TimeSpan, long>? leases)
+    {
+        TxnOperation[] writes = tx.Writes.ToOperations(leases);
+        List<TxnCompare> guards = tx.Reads.ToGuards(snapshot.Revision);
+
+        // Turns must not push a commit over a limit.
+        bool hasRoom = guards.Count + Turn.MaxLines <= CommitRequest.MaxPlainGuards
+            && writes.Length < Transaction.MaxWrites && tx.Writes.Bytes <= MaxSmallCommitBytes;
+        if (hasRoom && tx is { Turn: { } ending, TurnUse: not TurnUse.Kept })
+        {
+            tx.TurnUse = TurnUse.EndedByCommit;
+            writes = [.. writes, .. ending.Deletes];
+        }
+        else if (hasRoom && TakesTurns && tx.Turn is null)
+        {
+            guards.AddRange(tx.Lines.Select(Turn.IsEmpty));
+        }
+
+        TxnRequest request = CommitRequest.Of(guards, writes);
+        return request with { Ticket = snapshot.Admission?.TicketFor(tx), Class = CommitRequest.ClassOf(request) };
     }
 
     private async ValueTask<bool> TryCommitAsync(
-        Transaction transaction, long revision, CancellationToken cancellationToken)
+        Transaction transaction, SnapshotReader snapshot, CancellationToken token)
     {
         string outcome = "failed";
         try
         {
             transaction.ThrowIfTooLarge();
-            TxnOperation[] writes = transaction.Writes.ToOperations(
-                await LeasesForAsync(transaction.Writes, cancellationToken).ConfigureAwait(false));
-            List<TxnCompare> guards = transaction.Reads.ToGuards(revision);
-
-            // Turns must not push a commit over a limit.
-            bool hasRoom = guards.Count + Turn.MaxLines <= CommitRequest.MaxPlainGuards
-                && writes.Length < Transaction.MaxWrites && transaction.Writes.Bytes <= MaxSmallCommitBytes;
-            if (hasRoom && transaction is { Turn: { } ending, TurnUse: not TurnUse.Kept })
-            {
-                transaction.TurnUse = TurnUse.EndedByCommit;
-                writes = [.. writes, .. ending.Deletes];
-            }
-            else if (hasRoom && TakesTurns && transaction.Turn is null)
-            {
-                guards.AddRange(transaction.Lines.Select(Turn.IsEmpty));
-            }
-
-            bool isCommitted =
-                await CommitRequest.SendAsync(database, guards, writes, cancellationToken).ConfigureAwait(false);
+            Dictionary<TimeSpan, long>? leases = await LeasesForAsync(transaction.Writes, token).ConfigureAwait(false);
+            bool isCommitted = CommitRequest.HasCommitted(
+                await database.TxnAsync(ToRequest(transaction, snapshot, leases), token).ConfigureAwait(false));
+            Progress++;
             outcome = isCommitted ? "committed" : "conflict";
             return isCommitted;
         }

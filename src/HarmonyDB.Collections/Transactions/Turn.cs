@@ -122,7 +122,7 @@ internal sealed class Turn
             if (left.Select(ticket => ticket.ModRevision).SequenceEqual(ahead.Select(ticket => ticket.ModRevision)))
             {
                 TxnOperation[] deletes = [.. left.Take(MaxEvictedTickets).Select(t => new DeleteRangeRequest(t.Key))];
-                await CommitRequest.SendAsync(_database, [], deletes, token).ConfigureAwait(false);
+                await _database.TxnAsync(CommitRequest.Of([], deletes), token).ConfigureAwait(false);
                 return;
             }
 

@@ -52,7 +52,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
     }
 
     // The callers of this process do not conflict, so one loss already shows that another process wants the key.
-    private static AttemptPlan PlanFrom(long started) => new(started, ReadsLocally: true, LossesBeforeTurn: 1);
+    private AttemptPlan PlanFrom(long started) =>
+        new(started, ReadsLocally: true, LossesBeforeTurn: 1) { Admission = runner.NewAdmission() };
 
     // A call leaves a stalled lane: the delegate ahead of it may be blocked, even on this call.
     private async Task WaitInLaneAsync(Lane lane, Call call)
@@ -60,13 +61,14 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         Task served = call.IsServed.Task;
         while (!served.IsCompleted)
         {
-            long attempts = lane.Attempts;
+            (long attempts, int progress) = (lane.Attempts, runner.Progress);
             TimeSpan left = runner.TimeLeft(call.Started);
             await served.WaitAsync(left < Patience ? left : Patience, call.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_lanes)
             {
-                bool isStalled = lane.Attempts == attempts && !lane.AwaitsAdmission;
+                // A commit only waits behind a burst for as long as others get through.
+                bool isStalled = lane.Attempts == attempts && (lane.RunsCalls || runner.Progress == progress);
                 if (isStalled || left < Patience || call.Token.IsCancellationRequested)
                 {
                     if (!served.IsCompleted && lane.Waiting.Remove(call))
@@ -86,10 +88,6 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         ExceptionDispatchInfo? failure = null;
         try
         {
-            // Other processes wait for a turn, so its holder does not wait here.
-            using IDisposable? permit = turns.Current is not null
-                ? null
-                : runner.Admission.TryEnter() ?? await EnterAsync(lane, batch).ConfigureAwait(false);
             await runner.RunAsync(tx => AttemptAsync(tx, lane, batch), PlanFrom(started), turns, default)
                 .ConfigureAwait(false);
         }
@@ -124,19 +122,6 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         }
     }
 
-    // The first call joins the batch now, so that it gets a failure of the wait.
-    private Task<IDisposable> EnterAsync(Lane lane, List<Call> batch)
-    {
-        lock (_lanes)
-        {
-            batch.AddRange(lane.Waiting.Take(1));
-            lane.Waiting.RemoveRange(0, batch.Count);
-            lane.AwaitsAdmission = true;
-        }
-
-        return runner.Admission.EnterAsync(CancellationToken.None);
-    }
-
     // Calls join only before the first read, which must not precede them. Returns how many it has run.
     private async ValueTask<int> AttemptAsync(Transaction tx, Lane lane, List<Call> batch)
     {
@@ -146,7 +131,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
             batch.AddRange(lane.Waiting.Take(joining));
             lane.Waiting.RemoveRange(0, joining);
             lane.Attempts++;
-            lane.AwaitsAdmission = false;
+            lane.RunsCalls = true;
         }
 
         int done = 0;
@@ -157,6 +142,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
         lock (_lanes)
         {
+            lane.RunsCalls = false;
             lane.Waiting.InsertRange(0, batch[done..]);
             batch.RemoveRange(done, batch.Count - done);
 
@@ -180,7 +166,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
         public long Attempts { get; set; }
 
-        public bool AwaitsAdmission { get; set; }
+        public bool RunsCalls { get; set; }
     }
 
     private sealed class Call(Func<Transaction, Task> operation, CancellationToken token)

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using HarmonyDB.Client;
 using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Rpc;
@@ -11,7 +12,7 @@ namespace HarmonyDB.Server.Rpc;
 internal sealed class PartialMessageBudget
 {
     private readonly long _bytesMax;
-    private long _bytes;
+    private readonly MemoryBudget _memory = Budgets.Process.Part();
 
     /// <param name="bytesMax">The total limit in bytes. A single message may exceed it while there is no other.</param>
     /// <param name="timeout">
@@ -33,10 +34,10 @@ internal sealed class PartialMessageBudget
 
     private void Change(long before, long now)
     {
-        var bytes = Interlocked.Add(ref _bytes, now - before);
+        var bytes = _memory.Add(now - before);
         if (now > before && bytes > _bytesMax && bytes > now)
         {
-            Interlocked.Add(ref _bytes, before - now);
+            _memory.Add(before - now);
             throw new GrpcStatusException(GrpcStatus.TooManyRequests);
         }
     }

@@ -1,4 +1,5 @@
 using HarmonyDB.Requests;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Grpc;
 using Microsoft.AspNetCore.Http;
@@ -139,6 +140,10 @@ internal sealed partial class RpcInvoker
         catch (Exception exception)
         {
             status = StatusOf(exception, call, deadline, path);
+            if (status == EtcdErrors.Overloaded)
+            {
+                status = EtcdErrors.OverloadedFor(path, call.Header(EtcdMethods.FailFastHeader));
+            }
         }
         finally
         {

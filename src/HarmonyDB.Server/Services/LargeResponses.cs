@@ -1,11 +1,13 @@
 using System.Runtime.InteropServices;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Mvcc;
+using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Bounds the large watch responses that wait for their callers (S2). A value counts once, however many callers get it.
+/// Bounds the large responses of watches or queries that wait for their callers (S2).
+/// A value counts once, however many callers get it.
 /// Over the limit, the caller that has been idle longest is disconnected and must resume, so no caller waits for one
 /// that does not read.
 /// </summary>
@@ -22,11 +24,11 @@ internal sealed class LargeResponses
     private readonly Dictionary<StreamCaller, HashSet<List<(object Part, long Bytes)>>> _responses = [];
     private readonly long _bytesMax;
     private readonly TimeSpan _idle;
-    private long _bytes;
+    private readonly Db.MemoryBudget _memory = Db.Budgets.Process.Part();
 
     /// <param name="bytesMax">Most bytes at a time.</param>
     /// <param name="idle">A caller that has read nothing for this long counts as idle; null for one second.</param>
-    public LargeResponses(long bytesMax = 128 * 1024 * 1024, TimeSpan? idle = null)
+    public LargeResponses(long bytesMax = Db.Budgets.WatchResponseBytes, TimeSpan? idle = null)
     {
         _bytesMax = bytesMax;
         _idle = idle ?? TimeSpan.FromSeconds(1);
@@ -37,9 +39,12 @@ internal sealed class LargeResponses
     /// <param name="caller">The receiver. Its stream stays open meanwhile.</param>
     /// <param name="isCopied">Whether the connection gets a copy of all of it at once, as JSON.</param>
     /// <param name="wait">Sends it, or waits until it can be.</param>
-    public async ValueTask CountAsync(WatchResponse response, StreamCaller caller, bool isCopied, Func<ValueTask> wait)
+    public ValueTask CountAsync(WatchResponse response, StreamCaller caller, bool isCopied, Func<ValueTask> wait) =>
+        CountAsync(PartsOf(response, isCopied), caller, wait);
+
+    /// <summary>The same for any response, by the objects that hold its memory.</summary>
+    public async ValueTask CountAsync(List<(object Part, long Bytes)> parts, StreamCaller caller, Func<ValueTask> wait)
     {
-        var parts = PartsOf(response, isCopied);
         lock (_gate)
         {
             if (!caller.IsCutOff)
@@ -47,7 +52,7 @@ internal sealed class LargeResponses
                 Add(caller, parts);
             }
 
-            if (_bytes > _bytesMax)
+            if (_memory.Bytes > _bytesMax)
             {
                 MakeRoom(caller);
             }
@@ -88,7 +93,7 @@ internal sealed class LargeResponses
         {
             var sharers = _sharers.GetValueOrDefault(part);
             _sharers[part] = sharers + 1;
-            _bytes += sharers == 0 ? bytes : 0;
+            _memory.Add(sharers == 0 ? bytes : 0);
         }
     }
 
@@ -98,7 +103,7 @@ internal sealed class LargeResponses
         foreach (var idle in idlers.OrderByDescending(HasLargeOfItsOwn).ThenBy(caller => caller.LastTaken))
         {
             CutOff(idle, TimeSpan.Zero);
-            if (_bytes <= _bytesMax)
+            if (_memory.Bytes <= _bytesMax)
             {
                 return;
             }
@@ -133,7 +138,7 @@ internal sealed class LargeResponses
             if (_sharers[part] == 0)
             {
                 _sharers.Remove(part);
-                _bytes -= bytes;
+                _memory.Add(-bytes);
             }
         }
     }

@@ -208,7 +208,7 @@ public sealed record LimitSettings
 
     /// <summary>Most writes that wait for the leader. They cost less than a server's calls.</summary>
     internal int MaxWaitingWrites =>
-        PendingRequestsMaximum < 10_000 ? PendingRequestsMaximum : Math.Max(PendingRequestsMaximum, 50_000);
+        PendingRequestsMaximum < 10_000 ? PendingRequestsMaximum : PendingRequestsMaximum + 40_000;
 
     internal static LimitSettings From(SettingsReader reader) => new()
     {

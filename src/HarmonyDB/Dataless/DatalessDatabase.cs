@@ -219,7 +219,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
             _writes.WriteAsync,
             _reader.ReadAsync,
             EndlessCalls,
-            _writes.BeginUploadAsync),
+            requestTimeout),
         journal);
 
     Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>

@@ -21,8 +21,11 @@ internal static class ClusterVersion
     /// <summary>Release 0.6.0: values that are stored in fragments.</summary>
     public const int V5 = 5;
 
+    /// <summary>Release 0.7.0: commands that carry their class.</summary>
+    public const int V6 = 6;
+
     /// <summary>The newest version that this build supports.</summary>
-    public const int Newest = V5;
+    public const int Newest = V6;
 
     /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
     public const int MaxV1KeyBytes = 1 << 10;
@@ -39,7 +42,8 @@ internal static class ClusterVersion
 
     // What later versions added to operations of earlier ones.
     private static int RequiredByFields(Command command) =>
-        command.Stream is { Expected: not null } or { Import.ReservedThrough: not 0 } ? V3
+        command.WorkClass != 0 ? V6
+        : command.Stream is { Expected: not null } or { Import.ReservedThrough: not 0 } ? V3
         : command.Caller is not null
         || PutsLongKey(command.Put, command.Txn)
         || (command.Txn is { } txn && TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2))

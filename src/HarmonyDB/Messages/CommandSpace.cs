@@ -1,3 +1,5 @@
+using HarmonyDB.Client;
+
 namespace HarmonyDB.Messages;
 
 /// <summary>
@@ -10,7 +12,20 @@ internal static class CommandSpace
     public static bool AddsData(Command command) => OperationTable.RuleOf(command).Effect == DataEffect.Adds;
 
     /// <summary>Whether a full disk takes a command, as far as it has room left.</summary>
-    public static bool FitsOnFullDisk(Command command) => !AddsData(command) || QueueWork.Includes(command);
+    public static bool FitsOnFullDisk(Command command) => !AddsData(command) || IsPrivileged(command);
+
+    /// <summary>Whether a command adds data, and yet a full store could not be emptied without it.</summary>
+    public static bool IsPrivileged(Command command) => ClassOf(command) != WorkClass.None;
+
+    /// <summary>What a command is for.</summary>
+    /// <remarks>Earlier releases and etcd's protocol carry no class, so the collections' layout supplies it.</remarks>
+    public static WorkClass ClassOf(Command command) => command.Txn is not { } txn ? WorkClass.None
+        : command.WorkClass != 0 ? (WorkClass)command.WorkClass
+        : CollectionLayout.ClassOf(
+            from operation in Operations(txn)
+            let key = operation.Put?.Key ?? operation.DeleteRange?.Key
+            where key is not null
+            select (key.Memory, operation.Put is not null));
 
     /// <summary>Whether an encoded <see cref="CommandBatch"/> has commands, and a full disk takes them all.</summary>
     public static bool FitsOnFullDisk(ReadOnlySpan<byte> batch)

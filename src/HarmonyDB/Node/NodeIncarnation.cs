@@ -17,7 +17,7 @@ internal sealed class NodeIncarnation
 {
     private readonly TaskCompletionSource<NodeActors> _actors = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly AdmissionLimit _waiting;
+    private readonly MemoryBudget _waiting;
 
     private readonly CancellationTokenSource _ended = new();
     private readonly CancellationTokenSource _foundCorrupt = new();
@@ -46,7 +46,7 @@ internal sealed class NodeIncarnation
         _restoresIfEmpty = restoresIfEmpty;
         _serving = _serving.Next(StoreCondition.Incomplete, null, restoresIfEmpty);
         _endOfScans = CancellationTokenSource.CreateLinkedTokenSource(FoundCorrupt, Stopping);
-        _waiting = new AdmissionLimit(maxWaiting);
+        _waiting = new MemoryBudget(maxCalls: maxWaiting);
     }
 
     /// <summary>

@@ -136,13 +136,13 @@ internal sealed class SpaceAdmission(LocalNode node, NodeFiles files) : ISpaceAd
 
     private bool MayExempt(IReadOnlyList<Command> commands, StoreSpace space, long cost)
     {
-        if (!commands.Any(QueueWork.Includes) || commands.Any(command => command.Alarm is not null))
+        if (!commands.Any(CommandSpace.IsPrivileged) || commands.Any(command => command.Alarm is not null))
         {
             return false;
         }
 
         _allowance ??= new QuotaAllowance(QuotaBytes, space.UsedBytes);
-        long extra = commands.Where(QueueWork.Includes).All(QueueWork.IsForJobs) ? QuotaAllowance.JobBytes : 0;
+        long extra = commands.Select(CommandSpace.ClassOf).Contains(WorkClass.Queue) ? 0 : QuotaAllowance.JobBytes;
         bool fits = space.UsedBytes + cost <= _allowance.LimitBytes + extra;
         if (!fits && !_allowance.WasUsedUp)
         {

@@ -18,9 +18,7 @@ internal sealed class BatchOrder
     /// <summary>Whether this batch's predecessor has passed.</summary>
     public bool Allows(BatchPlace? place) => place is null || place.After <= _newest.GetValueOrDefault(place.Origin);
 
-    /// <summary>
-    /// Records that a batch was accepted or will never be resent, so that its successor may be accepted.
-    /// </summary>
+    /// <summary>Records that a batch was accepted, so that its successor may be.</summary>
     public void Pass(BatchPlace? place)
     {
         if (place is not null)
@@ -46,10 +44,7 @@ internal sealed class BatchOrder
 /// </param>
 internal sealed record BatchPlace(object Origin, ulong Number, ulong After)
 {
-    /// <summary>
-    /// Whether the batch comes from the leader's own node, which gets every response and so never resends a rejected
-    /// batch.
-    /// </summary>
+    /// <summary>Whether the batch comes from the leader's own node.</summary>
     public bool IsOwn { get; init; }
 
     /// <summary>Set if the sending node commits the batch itself.</summary>

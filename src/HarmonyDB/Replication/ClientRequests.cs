@@ -56,13 +56,7 @@ internal sealed class ClientRequests
 
                 break;
             case ProposeStatus.TooManyUncommitted or ProposeStatus.TooManyUnapplied:
-                // A remote node may miss the rejection and resend the batch, so nothing may overtake it. The local node
-                // always gets the rejection, so the batches behind this one are rejected too, instead of queued (S22).
-                if (place is { IsOwn: true })
-                {
-                    _order.Pass(place);
-                }
-
+                // Its node sends the commands again, so nothing may overtake it (S22).
                 _emit(new CompleteBatchEffect(batchId, BatchOutcome.Overloaded, []));
                 break;
             case ProposeStatus.TooLarge:

@@ -8,7 +8,14 @@ namespace HarmonyDB.Requests;
 /// <summary>A request to <c>ClientActor</c>.</summary>
 /// <param name="Timeout">How long it may take from its arrival.</param>
 /// <param name="Bytes">The size of its command; 0 for a read.</param>
-internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : ILocalMessage;
+internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : ILocalMessage
+{
+    /// <inheritdoc cref="PermitRequest.Patience"/>
+    public virtual TimeSpan Patience => default;
+
+    /// <summary>What it takes of its <see cref="MemoryBudget"/>.</summary>
+    public virtual long MemoryBytes => Bytes;
+}
 
 /// <summary>Commit and apply a command. The response is a <see cref="CommandResponse"/>.</summary>
 internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
@@ -23,8 +30,30 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
     /// <summary>How long that client still waits, if it has said so.</summary>
     public TimeSpan? ClientTimeout { get; init; }
 
-    /// <inheritdoc cref="WriteAdmission.MaxWait"/>
-    public TimeSpan MaxWait => WriteAdmission.MaxWait(ClientTimeout < Timeout ? ClientTimeout.Value : Timeout, Bytes);
+    /// <inheritdoc cref="Client.Ticket"/>
+    public Ticket? Ticket { get; init; }
+
+    /// <inheritdoc cref="PermitRequest.Cancellation"/>
+    public CancellationToken Cancellation { get; init; }
+
+    /// <inheritdoc/>
+    /// <remarks>A network client's own deadline counts, since a retry would only lose its place.</remarks>
+    public override TimeSpan Patience => Ticket?.Patience ?? (IsFromNetwork ? ClientTimeout ?? Timeout : default);
+
+    /// <inheritdoc/>
+    /// <remarks>The part of an upload is a slice of content that counts as a whole.</remarks>
+    public override long MemoryBytes =>
+        Ticket is null ? Bytes : Budgets.CallBytes + (Command.Stream is { Upload: not 0 } ? 0 : Bytes);
+
+    /// <summary>The lane that it waits in.</summary>
+    public Lane Lane => this switch
+    {
+        { Ticket: { } ticket } => ticket.LaneFor(Bytes),
+        { Command.Stream: { SaveSnapshot: not null } or { Import: not null } } => Lane.Bulk,
+        { IsFromNetwork: true, Bytes: >= Budgets.LargeBytes } => Lane.Bulk,
+        _ when OperationTable.IsPlainWrite(Command) || OperationTable.IsUserWrite(Command) => Lane.Ordinary,
+        _ => Lane.Upkeep,
+    };
 
     /// <summary>The span of the request, if it is recorded.</summary>
     public Activity? Activity { get; init; }

@@ -59,9 +59,9 @@ internal static class CommandLimits
             return LeaseProblem(command);
         }
 
-        // Neither the session's fields nor the two bytes that mark a network client count as the client's.
-        int bytes =
-            command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0) - (command.Caller is null ? 0 : 2);
+        // The session's fields, the two bytes that mark a network client and the class do not count as the client's.
+        int bytes = command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0)
+            - (command.Caller is null ? 0 : 2) - (command.WorkClass == 0 ? 0 : 3);
         if (bytes > limits.RequestBytesMaximum)
         {
             return new InvalidRequestException(

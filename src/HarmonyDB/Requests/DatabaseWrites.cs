@@ -63,8 +63,9 @@ internal sealed class DatabaseWrites
     {
         ArgumentNullException.ThrowIfNull(request);
         TxnCommand txn = request.ToCommand();
-        var command = new Command { Txn = txn };
-        Task<CommandResult> run = TxnRules.Writes(txn) ? WriteAsync(command, cancellationToken)
+        var command = new Command { Txn = txn, WorkClass = (uint)request.Class };
+        Task<CommandResult> run = TxnRules.Writes(txn)
+            ? _gateway.WriteAsync(command, _options with { Ticket = request.Ticket }, cancellationToken)
             : CommandLimits.Problem(command, _settings.Limits) is { } problem ? throw problem
             : read(txn, ConsistencyOf(request));
         CommandResult result = await run.ConfigureAwait(false);
@@ -139,17 +140,9 @@ internal sealed class DatabaseWrites
     }
 
     /// <summary>Commits a command of the event streams.</summary>
-    public Task<StreamResult> WriteAsync(StreamCommand command, CancellationToken cancellationToken) =>
+    public Task<StreamResult> WriteAsync(StreamCommand command, Ticket? ticket, CancellationToken token) =>
         _gateway.WriteAsync(
-            new Command { Stream = command }, _options, static result => result.Stream, cancellationToken);
-
-    /// <summary>Waits until an upload may begin, for a number of request timeouts.</summary>
-    public async Task<IDisposable> BeginUploadAsync(int bytes, int timeouts, CancellationToken cancellationToken)
-    {
-        var limit = TimeSpan.FromDays(Math.Min(1, _options.Timeout.TotalDays * timeouts));
-        return await _gateway.Uploads.TryAcquireAsync(bytes, limit, cancellationToken).ConfigureAwait(false)
-            ?? throw WriteOutcomes.NotStarted();
-    }
+            new Command { Stream = command }, _options with { Ticket = ticket }, static result => result.Stream, token);
 
     /// <summary>Commits a mark of the archive.</summary>
     public Task<ArchiveRecord> MarkAsync(MarkCommand mark, CancellationToken cancellationToken) => _gateway.WriteAsync(

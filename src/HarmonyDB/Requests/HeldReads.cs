@@ -7,7 +7,7 @@ namespace HarmonyDB.Requests;
 /// The reads that arrive while a ReadIndex request is in flight. That request cannot cover them, so they wait here for
 /// the next one, and do not each wake the thread of <c>ClientActor</c>.
 /// </summary>
-/// <remarks>Thread-safe. Held reads still count against their <see cref="AdmissionLimit"/>.</remarks>
+/// <remarks>Thread-safe. Held reads still count against the limit of pending reads.</remarks>
 internal sealed class HeldReads(CallCompletions completions) : IContinuation, ILocalMessage
 {
     private readonly Lock _gate = new();

@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -26,8 +27,8 @@ internal interface IBrokerObserver
     /// <summary>A batch was applied. Only the leader knows the times of its stages.</summary>
     void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now);
 
-    /// <summary>The users' writes that wait at a tick.</summary>
-    void Waiting(WriteQueue ordinary, WriteQueue bulk, TimeSpan now);
+    /// <summary>The writes that wait at a tick.</summary>
+    void Waiting(IReadOnlyList<WaitingLine<PendingCommand>> lanes, TimeSpan now);
 
     /// <summary>A write has failed.</summary>
     void Failed(PendingCommand command, TimeSpan now);

@@ -1,4 +1,5 @@
 using HarmonyDB.Actors;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Requests;
 
@@ -28,14 +29,8 @@ internal sealed record InflightBatch(
     /// <summary>How many of its commands count as in flight. A resent command counts in its new batch.</summary>
     public int CountedCommands { get; set; } = Commands.Count;
 
-    /// <summary>How many of its bytes count.</summary>
-    public long CountedBytes { get; set; } = Bytes;
-
-    /// <summary>What it takes of the <see cref="WriteWindow"/>.</summary>
-    public WriteLoad Load { get; set; }
-
-    /// <summary>Whether that was empty and small when it was sent.</summary>
-    public bool IsUnloaded { get; init; }
+    /// <summary>Its permit; null for a batch that was received whole.</summary>
+    public Permit? Permit { get; init; }
 
     /// <summary>The batch that the leader must have accepted first; 0 for none.</summary>
     public ulong After { get; init; }

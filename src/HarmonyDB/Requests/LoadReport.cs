@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Telemetry;
 
@@ -14,10 +15,10 @@ internal sealed class LoadReport(NodeLog log)
     private TimeSpan _nextLineAt;
 
     /// <summary>Looks at the queues, at each tick.</summary>
-    public void Observe(WriteQueue ordinary, WriteQueue bulk, TimeSpan now)
+    public void Observe(IReadOnlyList<WaitingLine<PendingCommand>> lanes, TimeSpan now)
     {
-        Observe(ordinary, "ordinary", now);
-        Observe(bulk, "bulk", now);
+        Observe(lanes.Take((int)Lane.Bulk), "ordinary", now);
+        Observe(lanes.Skip((int)Lane.Bulk), "bulk", now);
         _countedUntil = now;
     }
 
@@ -31,9 +32,9 @@ internal sealed class LoadReport(NodeLog log)
         _ => $"a {command.OperationCase}",
     };
 
-    private void Observe(WriteQueue queue, string lane, TimeSpan now)
+    private void Observe(IEnumerable<WaitingLine<PendingCommand>> lines, string lane, TimeSpan now)
     {
-        if (queue is not { HeldSince: { } since, First: { } oldest })
+        if (lines.MinBy(line => line.HeldSince) is not { HeldSince: { } since, First: { } oldest })
         {
             return;
         }
@@ -42,7 +43,9 @@ internal sealed class LoadReport(NodeLog log)
         if (now - since >= Threshold && now >= _nextLineAt)
         {
             _nextLineAt = now + Interval;
-            log.WritesWait(queue.Count, lane, queue.Bytes >> 10, KindOf(oldest.Command), oldest.Bytes);
+            int count = lines.Sum(line => line.Count);
+            long bytes = lines.Sum(line => line.Weight) - ((long)count * Budgets.CommandWeight);
+            log.WritesWait(count, lane, bytes >> 10, KindOf(oldest.Command), oldest.Bytes);
         }
     }
 }

@@ -1,40 +1,43 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
 
 /// <summary>A command that waits for its result.</summary>
-/// <param name="Command">The command.</param>
-/// <param name="CommandBytes">Its size, without a session.</param>
-/// <param name="Requester">The receiver of the result; null for the registration of this node's own session.</param>
-/// <param name="Deadline">When it times out.</param>
-internal sealed record PendingCommand(Command Command, int CommandBytes, object? Requester, TimeSpan Deadline)
+/// <param name="command">The command.</param>
+/// <param name="commandBytes">Its size, without a session.</param>
+/// <param name="requester">The receiver of the result; null for the registration of this node's own session.</param>
+/// <param name="timeout">How long it may take.</param>
+internal sealed class PendingCommand(Command command, int commandBytes, object? requester, TimeSpan timeout)
+    : PermitRequest(timeout)
 {
     // What a session's id, a sequence and the protobuf around them add at most.
     private const int SessionBytesMaximum = 40;
+
+    public Command Command => command;
+
+    public object? Requester => requester;
 
     /// <summary>Whether it registers this node's session: no client has asked for it.</summary>
     [MemberNotNullWhen(false, nameof(Requester))]
     public bool IsRegistration => Requester is null;
 
     /// <summary>The command's size in a batch.</summary>
-    public int Bytes => CommandBytes + (UsesSession ? SessionBytesMaximum : 0);
+    public int Bytes => commandBytes + (UsesSession ? SessionBytesMaximum : 0);
 
     /// <summary>Whether it is a session request, which is retried until its deadline and applied once.</summary>
     public bool UsesSession { get; init; }
 
-    /// <summary>The queue that it waits in.</summary>
-    public WriteLane Lane { get; init; }
+    /// <inheritdoc/>
+    public override long Weight => Bytes + Budgets.CommandWeight;
 
-    /// <summary>If load holds it back until this time, it fails without being sent.</summary>
-    public TimeSpan StartBy { get; init; } = Deadline;
+    /// <inheritdoc/>
+    public override bool HasStarted => SendCount > 0;
 
-    /// <summary>When it arrived, on the monotonic clock.</summary>
-    public TimeSpan ArrivedAt { get; init; }
-
-    /// <summary>Its arrival number, which orders the queue; 0 for the registration, which goes first.</summary>
-    public long ArrivalNumber { get; set; }
+    /// <inheritdoc/>
+    public override bool IsWithdrawn => IsDone || base.IsWithdrawn;
 
     /// <summary>Its activity, if that is recorded.</summary>
     public Activity? Activity { get; init; }

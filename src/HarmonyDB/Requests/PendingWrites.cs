@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
@@ -7,7 +6,7 @@ namespace HarmonyDB.Requests;
 /// <summary>
 /// A node's writes between its clients and the leader. Waiting writes may be sent to any leader. Writes in flight are
 /// never resent unless they belong to the node's session; those are retried until their deadline and applied once
-/// (R54). It has no clock of its own, and is bounded by the given limits.
+/// (R54). It has no clock of its own.
 /// </summary>
 internal sealed class PendingWrites
 {
@@ -17,15 +16,13 @@ internal sealed class PendingWrites
     private readonly PendingWriteLimits _limits;
     private readonly Action<object, object> _reply;
     private readonly ClientSession _session = new();
-    private readonly WriteQueue[] _lanes = [.. Enum.GetValues<WriteLane>().Select(_ => new WriteQueue())];
-    private readonly List<WriteQueue> _openLanes = [];
-    private readonly WriteQueue _waitingForSession = new();
-    private readonly WriteWindow _window;
+    private readonly Permits<PendingCommand> _permits;
+    private readonly WaitingLine<PendingCommand> _waitingForSession = new();
     private readonly Dictionary<ulong, InflightBatch> _inflight = [];
     private readonly ProposalOrder _order = new();
-    private long _arrivals;
     private int _inflightCommands;
-    private long _inflightBytes;
+    private (int Count, long Bytes) _received;
+    private bool _isLeaderOverloaded;
     private ulong _lastBatchId;
     private TimeSpan _lastBatchAt;
     private (ulong BatchId, TimeSpan At) _lastApplied;
@@ -36,7 +33,7 @@ internal sealed class PendingWrites
     {
         _limits = limits;
         _reply = reply;
-        _window = new WriteWindow(limits.MaxWindowSize);
+        _permits = new(Budgets.MinNodeWindow, limits.MaxWindowSize, Refuse);
     }
 
     /// <summary>Called for each command of a client that fails.</summary>
@@ -51,14 +48,15 @@ internal sealed class PendingWrites
     /// <summary>Whether users' writes stay queued, while the commands that keep the cluster running pass.</summary>
     public bool HoldsUserWrites { get; set; }
 
-    private int WaitingCount => _lanes[0].Count + _lanes[1].Count + _lanes[2].Count;
+    /// <summary>Whether a leader is known, so that load is the reason if a write cannot start.</summary>
+    public bool HasLeader { get; set; }
 
-    private long WaitingBytes => _lanes[0].Bytes + _lanes[1].Bytes + _lanes[2].Bytes;
+    /// <inheritdoc cref="Permits{T}.Lines"/>
+    public IReadOnlyList<WaitingLine<PendingCommand>> Lines => _permits.Lines;
 
-    private long HeldBytes => WaitingBytes + _waitingForSession.Bytes + _inflightBytes;
+    private int WaitingCount => _permits.Count;
 
-    /// <summary>The commands that wait in a lane.</summary>
-    public WriteQueue QueueOf(WriteLane lane) => _lanes[(int)lane];
+    private long WaitingBytes => _permits.Weight - ((long)WaitingCount * Budgets.CommandWeight);
 
     /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
     public bool IsBatchDue(LeaderKnown leader, TimeSpan now) =>
@@ -66,27 +64,8 @@ internal sealed class PendingWrites
         || Batching.IsWorthBatch(WaitingCount, _inflightCommands, _roundTrip)
         || (!leader.IsSelf && Batching.IsForwardingDue(_inflight.Count, now - _lastBatchAt));
 
-    /// <summary>Queues a command, or rejects it if there are too many.</summary>
-    public void Add(PendingCommand command)
-    {
-        if (WaitingCount + _waitingForSession.Count + _inflightCommands >= _limits.RequestsMaximum)
-        {
-            Fail(command, new TooManyRequestsException(
-                $"{_limits.RequestsMaximum} requests are waiting on this node already "
-                + $"(harmony.limits.max-pending-requests)."));
-        }
-        else if (HeldBytes > 0 && HeldBytes + command.Bytes > _limits.BytesMaximum)
-        {
-            // One command always fits, or a large one could never be written.
-            Fail(command, new TooManyRequestsException(
-                $"{HeldBytes} bytes of requests are waiting on this node already (harmony.limits.max-pending-bytes)."));
-        }
-        else
-        {
-            command.ArrivalNumber = ++_arrivals;
-            QueueOf(command.Lane).Add(command);
-        }
-    }
+    /// <summary>Queues a command. <see cref="RequestGateway"/> has counted its memory.</summary>
+    public void Add(PendingCommand command) => _permits.Add(command);
 
     /// <summary>Builds the next batch for a leader from the waiting commands.</summary>
     /// <param name="leader">The current leader.</param>
@@ -97,14 +76,16 @@ internal sealed class PendingWrites
     /// <returns>False if no waiting command can be sent now.</returns>
     public bool TryTakeBatch(LeaderKnown leader, TimeSpan now, out ulong batchId, out ulong after, out byte[] payload)
     {
+        (batchId, after, payload) = (0, _order.Newest, []);
+        if (_permits.TryBegin(now, HoldsUserWrites ? Lane.Upkeep : default) is not { } permit || _order.MustWait)
+        {
+            return false;
+        }
+
         var batch = new CommandBatch();
         var commands = new List<PendingCommand>();
         int bytes = 0;
-        WriteLoad load = default;
-        after = _order.Newest;
-        OpenLanes(now);
-        while (!_order.MustWait && commands.Count < _limits.BatchCommandsMaximum
-            && TryPrepareFirst(now, out PendingCommand? command))
+        while (commands.Count < _limits.BatchCommandsMaximum && PrepareFirst(permit) is { } command)
         {
             int size = command.Bytes + CommandOverheadBytes;
             if (commands.Count > 0
@@ -114,24 +95,21 @@ internal sealed class PendingWrites
             }
 
             bytes += size;
+            _permits.Grant(permit, command);
             Number(command);
             batch.Commands.Add(command.Command);
             commands.Add(command);
-            load = load.With(command);
-            QueueOf(command.Lane).RemoveFirst();
         }
 
         if (commands.Count == 0)
         {
-            (batchId, payload) = (0, []);
             return false;
         }
 
         var inflight = new InflightBatch(commands, null, 0, commands.Max(c => c.Deadline), leader, bytes, now)
         {
             After = after,
-            Load = load,
-            IsUnloaded = _window.IsUnloaded,
+            Permit = permit,
         };
         if (!leader.IsSelf && commands.Exists(c => c.IsSafeToRepeat))
         {
@@ -150,20 +128,16 @@ internal sealed class PendingWrites
         return true;
     }
 
-    /// <summary>Tracks a batch that was received whole. False if there are too many.</summary>
-    public bool TryTrack(
-        object proposer,
-        ulong proposerBatchId,
-        long bytes,
-        TimeSpan now,
-        TimeSpan timeout,
-        LeaderKnown leader,
-        out ulong batchId)
+    /// <summary>Whether there is room for another node's batch. This node's own writes take none of it.</summary>
+    public bool HasRoomFor(long bytes) => _received.Count < _limits.RequestsMaximum
+        && (_received.Bytes == 0 || _received.Bytes + bytes <= _limits.BytesMaximum);
+
+    /// <summary>Tracks a batch that was received whole, and returns its number.</summary>
+    public ulong Track(
+        object proposer, ulong proposerBatchId, long bytes, TimeSpan now, TimeSpan timeout, LeaderKnown leader)
     {
-        bool room = _inflight.Count < _limits.RequestsMaximum
-            && (HeldBytes == 0 || HeldBytes + bytes <= _limits.BytesMaximum);
-        batchId = room ? Track(new InflightBatch([], proposer, proposerBatchId, now + timeout, leader, bytes, now)) : 0;
-        return room;
+        _received = (_received.Count + 1, _received.Bytes + bytes);
+        return Track(new InflightBatch([], proposer, proposerBatchId, now + timeout, leader, bytes, now));
     }
 
     /// <summary>The batch in flight with this id; null if there is none.</summary>
@@ -173,10 +147,10 @@ internal sealed class PendingWrites
     public void Measure(ulong batchId, InflightBatch batch, TimeSpan now)
     {
         _roundTrip = now - batch.SentAt;
-        if (batch.Proposer is null)
+        if (batch.Permit is { } permit)
         {
-            _lastApplied = (batchId, now);
-            _window.Applied(batch, now);
+            (_lastApplied, _isLeaderOverloaded) = ((batchId, now), false);
+            _permits.Measure(permit, now);
         }
     }
 
@@ -192,6 +166,7 @@ internal sealed class PendingWrites
     /// </summary>
     public void LeaderChanged(LeaderKnown leader)
     {
+        _isLeaderOverloaded = false;
         ulong[] lost =
         [
             .. _inflight.Where(b => b.Value.Proposer is null && !b.Value.SentTo.IsSelf && b.Value.SentTo != leader)
@@ -204,7 +179,7 @@ internal sealed class PendingWrites
 
         foreach (InflightBatch own in _inflight.Values.Where(b => b.Proposer is null && b.SentTo != leader))
         {
-            _window.Leave(own);
+            _permits.Release(own.Permit);
 
             // This node may not have rejected yet the batches that it got as the previous leader.
             _order.MarkReturned();
@@ -240,8 +215,8 @@ internal sealed class PendingWrites
     /// <summary>Fails the commands that are past their deadline, and resends overdue ones where that is safe.</summary>
     public void Expire(TimeSpan now)
     {
-        Array.ForEach(_lanes, lane => Expire(lane, now));
-        Expire(_waitingForSession, now);
+        _permits.Expire(now);
+        _waitingForSession.TakeExpired(now, c => c.Deadline <= now).ForEach(c => Refuse(c, isHeld: false));
         ulong[] late =
             [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsCompletedElsewhere).Select(b => b.Key)];
         foreach (ulong batchId in late)
@@ -273,7 +248,7 @@ internal sealed class PendingWrites
             else if (batch is { RepeatAfter: null, SentTo.IsSelf: false } && silence >= _limits.RepeatAfter)
             {
                 // It may be lost, and must not hold back the others until its deadline.
-                _window.Leave(batch);
+                _permits.Release(batch.Permit);
             }
         }
 
@@ -303,18 +278,20 @@ internal sealed class PendingWrites
             return;
         }
 
-        Uncount(batch, batch.CountedCommands, batch.CountedBytes);
-        _window.Leave(batch);
+        Uncount(batch, batch.CountedCommands);
+        _permits.Release(batch.Permit);
         _order.End(batchId);
         if (batch.Proposer is not null)
         {
+            _received = (_received.Count - 1, _received.Bytes - batch.Bytes);
             _reply(batch.Proposer, new ForwardedBatchResponse(
                 batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
         }
-        else if (outcome == BatchOutcome.NotTaken
+        else if (outcome is BatchOutcome.NotTaken or BatchOutcome.Overloaded
             || (batch.Commands.Count > 1 && batch.Commands.Any(c => MayPassAlone(c, outcome))))
         {
             _order.MarkReturned();
+            _isLeaderOverloaded |= outcome == BatchOutcome.Overloaded;
             if (outcome == BatchOutcome.NotTaken && _inflight.ContainsKey(batch.After))
             {
                 // The preceding batch may be lost, and all writes now wait for it. A batch that did reach the leader
@@ -354,18 +331,16 @@ internal sealed class PendingWrites
     private void Repeat(InflightBatch batch)
     {
         (batch.RepeatAfter, batch.IsRepeated) = (null, true);
-        _window.Leave(batch);
+        _permits.Release(batch.Permit);
         PendingCommand[] again = [.. batch.Commands.Where(c => c.IsSafeToRepeat)];
-
-        // The batch's other commands keep all of it in memory.
-        Uncount(batch, again.Length, again.Length == batch.Commands.Count ? batch.CountedBytes : 0);
+        Uncount(batch, again.Length);
         Requeue(again);
     }
 
     // Also handles a response with the wrong number of results, none of which can be trusted.
     private void NotApplied(InflightBatch batch, BatchOutcome outcome, bool mayRepeat)
     {
-        bool isRefused = outcome is BatchOutcome.Overloaded or BatchOutcome.DiskFull or BatchOutcome.Invalid;
+        bool isRefused = outcome is BatchOutcome.DiskFull or BatchOutcome.Invalid;
         bool repeats = mayRepeat && !isRefused;
         if (repeats && !batch.IsRepeated)
         {
@@ -433,61 +408,25 @@ internal sealed class PendingWrites
         Requeue(again ?? []);
     }
 
-    // Decides which lanes the next batch takes from.
-    private void OpenLanes(TimeSpan now)
+    // The first command that can be sent. Session commands wait in another line while there is no session.
+    private PendingCommand? PrepareFirst(Permit permit)
     {
-        _openLanes.Clear();
-        for (WriteLane lane = HoldsUserWrites ? WriteLane.Upkeep : default; lane <= WriteLane.Upkeep; lane++)
+        while (_permits.Peek(permit) is { } command)
         {
-            if (_window.Admits(lane, now))
+            if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
             {
-                _openLanes.Add(QueueOf(lane));
+                return command;
             }
-            else if (QueueOf(lane).Count > 0)
-            {
-                QueueOf(lane).HeldSince ??= now;
-            }
-        }
-    }
 
-    // The first command that can be sent. Session commands wait in another queue while there is no session.
-    private bool TryPrepareFirst(TimeSpan now, [NotNullWhen(true)] out PendingCommand? command)
-    {
-        while ((command = OldestOfOpenLanes()) is not null)
-        {
-            WriteQueue lane = QueueOf(command.Lane);
-            if (command.IsDone || lane.IsTooLate(command, now))
-            {
-                lane.RemoveFirst();
-                Fail(command, WriteOutcomes.NotStarted());
-            }
-            else if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
-            {
-                return true;
-            }
-            else
-            {
-                lane.RemoveFirst();
-                _waitingForSession.Add(command);
-                Register();
-            }
+            _permits.Remove(command);
+            _waitingForSession.Add(command);
+            Register();
         }
 
-        return false;
+        return null;
     }
 
-    private PendingCommand? OldestOfOpenLanes()
-    {
-        PendingCommand? oldest = null;
-        foreach (WriteQueue lane in _openLanes)
-        {
-            oldest = oldest is null || lane.First?.ArrivalNumber < oldest.ArrivalNumber ? lane.First : oldest;
-        }
-
-        return oldest;
-    }
-
-    private PendingCommand[] TakeAllWaiting() => [.. _lanes.Append(_waitingForSession).SelectMany(q => q.TakeAll())];
+    private PendingCommand[] TakeAllWaiting() => [.. _permits.TakeAll(), .. _waitingForSession.TakeAll()];
 
     private void Number(PendingCommand command)
     {
@@ -526,9 +465,12 @@ internal sealed class PendingWrites
         {
             _session.IsRegistering = true;
             var register = new Command { SessionRegister = new SessionRegisterCommand() };
-            QueueOf(WriteLane.Upkeep).Add(new PendingCommand(register, register.CalculateSize(), null, first.Deadline)
+            TimeSpan timeout = first.Deadline - first.ArrivedAt;
+
+            // It has no arrival number, and so goes first.
+            _permits.PutBack(new PendingCommand(register, register.CalculateSize(), null, timeout)
             {
-                Lane = WriteLane.Upkeep,
+                Lane = Lane.Upkeep,
                 ArrivedAt = first.ArrivedAt,
             });
         }
@@ -538,20 +480,16 @@ internal sealed class PendingWrites
     {
         foreach (PendingCommand command in commands.Where(c => !c.IsDone))
         {
-            QueueOf(command.Lane).Add(command);
+            _permits.PutBack(command);
         }
     }
 
-    private void Expire(WriteQueue waiting, TimeSpan now)
-    {
-        bool isHeld = waiting.HeldSince is not null;
-        foreach (PendingCommand command in waiting.TakeExpired(now))
-        {
-            Fail(command, command.SendCount > 0 ? WriteOutcomes.Unknown()
-                : isHeld ? WriteOutcomes.NotStarted()
-                : WriteOutcomes.NoLeader());
-        }
-    }
+    private void Refuse(PendingCommand command, bool isHeld) => Fail(
+        command,
+        command.HasStarted ? WriteOutcomes.Unknown()
+        : HasLeader && _isLeaderOverloaded ? WriteOutcomes.Failure(BatchOutcome.Overloaded, command.Command)
+        : HasLeader && isHeld ? WriteOutcomes.NotStarted()
+        : WriteOutcomes.NoLeader());
 
     private void Fail(PendingCommand command, HarmonyException failure)
     {
@@ -569,7 +507,7 @@ internal sealed class PendingWrites
 
         command.IsDone = true;
         _session.IsRegistering = false;
-        if (failure is TooManyRequestsException or DiskSpaceException or InvalidRequestException)
+        if (failure is DiskSpaceException or InvalidRequestException)
         {
             // The failure of the registration also fails the requests that wait for the session.
             foreach (PendingCommand waiting in _waitingForSession.TakeAll())
@@ -598,17 +536,13 @@ internal sealed class PendingWrites
     private ulong Track(InflightBatch batch)
     {
         _inflight.Add(++_lastBatchId, batch);
-        _window.Enter(batch);
         _inflightCommands += batch.CountedCommands;
-        _inflightBytes += batch.CountedBytes;
         return _lastBatchId;
     }
 
-    private void Uncount(InflightBatch batch, int commands, long bytes)
+    private void Uncount(InflightBatch batch, int commands)
     {
         batch.CountedCommands -= commands;
-        batch.CountedBytes -= bytes;
         _inflightCommands -= commands;
-        _inflightBytes -= bytes;
     }
 }

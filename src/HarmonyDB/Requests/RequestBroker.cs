@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -54,12 +55,12 @@ internal sealed class RequestBroker
         // A batch is one log entry, so it must fit the log's entry limit, which follows from the request limit.
         var writeLimits = new PendingWriteLimits(
             limits.MaxWaitingWrites,
-            limits.PendingBytesMaximum + AdmissionLimit.ReserveOf(limits.PendingBytesMaximum),
+            limits.PendingBytesMaximum,
             limits.BatchCommandsMaximum,
             Math.Min(raft.AppendBytesMaximum, limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes),
             maxResponseBytes,
             2 * raft.ElectionTimeoutMaximum,
-            Math.Max(WriteWindow.MinSize, 2 * raft.InflightBytesMaximum));
+            Math.Max(Budgets.MinNodeWindow, 2 * raft.InflightBytesMaximum));
         _writes = new PendingWrites(writeLimits, output.Reply) { Failed = command => observer?.Failed(command, Now) };
         _reads = new PendingReads(limits.PendingRequestsMaximum, 2 * raft.HeartbeatInterval, output.Reply);
     }
@@ -86,12 +87,15 @@ internal sealed class RequestBroker
 
     /// <summary>Event: a write arrived. Its requester gets one <see cref="CommandResponse"/>.</summary>
     public void Submit(SubmitCommand write, object requester) =>
-        _writes.Add(new PendingCommand(write.Command, write.Bytes, requester, Now + write.Timeout)
+        _writes.Add(new PendingCommand(write.Command, write.Bytes, requester, write.Timeout)
         {
             UsesSession = write.UsesSession,
-            Lane = WriteLanes.Of(write),
+            Lane = write.Lane,
             ArrivedAt = Now,
-            StartBy = Now + write.MaxWait,
+            Ticket = write.Ticket,
+            Patience = write.Patience,
+            CallerTimeout = write.ClientTimeout ?? TimeSpan.MaxValue,
+            Cancellation = write.Cancellation,
             Activity = write.Activity,
         });
 
@@ -142,7 +146,8 @@ internal sealed class RequestBroker
     public void ChangeLeader(LeaderKnown leader)
     {
         (_leader, _sendFrom) = (leader, TimeSpan.Zero);
-        if (leader.IsSelf || leader.Address is not null)
+        _writes.HasLeader = leader.IsSelf || leader.Address is not null;
+        if (_writes.HasLeader)
         {
             _writes.LeaderChanged(leader);
             _reads.LeaderChanged();
@@ -189,9 +194,10 @@ internal sealed class RequestBroker
             _observer?.Rejected(sender, problem);
             Reject(sender, batch.BatchId, BatchOutcome.Invalid);
         }
-        else if (_writes.TryTrack(
-            sender, batch.BatchId, batch.Payload.Length, Now, _limits.RequestTimeout, _leader, out ulong batchId))
+        else if (_writes.HasRoomFor(batch.Payload.Length))
         {
+            ulong batchId =
+                _writes.Track(sender, batch.BatchId, batch.Payload.Length, Now, _limits.RequestTimeout, _leader);
             var place = new BatchPlace(sender, batch.BatchId, batch.After)
             {
                 Ticket = Committer.IsNone ? null : batch.Ticket,
@@ -210,9 +216,9 @@ internal sealed class RequestBroker
     /// </summary>
     public void TakeDecision(Term term, ulong senderBatchId, ReadOnlyMemory<byte> payload, object sender)
     {
-        if (_leader is { IsSelf: true } && _leader.Term == term
-            && _writes.TryTrack(sender, senderBatchId, payload.Length, Now, NoDeadline, _leader, out ulong batchId))
+        if (_leader is { IsSelf: true } && _leader.Term == term)
         {
+            ulong batchId = _writes.Track(sender, senderBatchId, payload.Length, Now, NoDeadline, _leader);
             _output.Propose(batchId, payload, term, null);
         }
         else
@@ -225,7 +231,7 @@ internal sealed class RequestBroker
     public void Tick()
     {
         _writes.Expire(Now);
-        _observer?.Waiting(_writes.QueueOf(WriteLane.Ordinary), _writes.QueueOf(WriteLane.Bulk), Now);
+        _observer?.Waiting(_writes.Lines, Now);
 
         // A store that is behind is logged once, and is not the leader's fault.
         bool diverts = Node.Serving.Diverts;
@@ -259,10 +265,9 @@ internal sealed class RequestBroker
         }
 
         _writes.Complete(batchId, outcome, results);
-        if (outcome == BatchOutcome.NotTaken)
+        if (outcome is BatchOutcome.NotTaken or BatchOutcome.Overloaded)
         {
-            // A node that does not lead will not lead at once. Without a pause, each new request would resend all
-            // waiting ones.
+            // The cause will not pass at once. Without a pause, each new request would resend all waiting ones.
             _sendFrom = Now + TickInterval;
         }
     }

@@ -18,8 +18,8 @@ internal sealed class RequestGateway
     // ClientActor responds by the deadline itself. One that is this many sweeps late (2 s) is taken to hang.
     private const int MaxOverdueSweeps = 20;
 
-    // Enough to keep the write window full.
-    private const int MaxUploadBytes = 16 << 20;
+    // A sweep visits every call, so the next one comes one interval later for each so many.
+    private const int CallsPerInterval = 20_000;
 
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(100);
 
@@ -27,8 +27,12 @@ internal sealed class RequestGateway
     private readonly IVersionGate? _versions;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
-    private readonly AdmissionLimit _writes;
-    private readonly AdmissionLimit _reads;
+    private readonly MemoryBudget _writes;
+    private readonly MemoryBudget _backlog = Budgets.Backlog.Part();
+
+    // Deletes and the cluster's own commands. Like reads, they are never refused because of writes that add data.
+    private readonly MemoryBudget _removals;
+    private readonly MemoryBudget _reads;
     private readonly CallCompletions _completions = new();
     private readonly VersionQueue _versionQueue = new();
 
@@ -42,6 +46,7 @@ internal sealed class RequestGateway
     private NodeStoppedException? _stopped;
 
     private int _isTimerSet;
+    private int _sweepDebt;
     private long _failedWrites;
     private long _writtenRevision;
 
@@ -52,8 +57,10 @@ internal sealed class RequestGateway
         _limits = limits;
         _time = time;
         HeldReads = new HeldReads(_completions);
-        _writes = new AdmissionLimit(limits.MaxWaitingWrites, limits.PendingBytesMaximum);
-        _reads = new AdmissionLimit(limits.PendingRequestsMaximum);
+        const string Setting = "harmony.limits.max-pending-bytes";
+        _writes = Budgets.Process.Part(limits.PendingBytesMaximum, Setting, limits.MaxWaitingWrites);
+        _removals = new MemoryBudget(limits.PendingBytesMaximum, Setting, limits.MaxWaitingWrites);
+        _reads = new MemoryBudget(maxCalls: limits.PendingRequestsMaximum);
         _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -69,10 +76,7 @@ internal sealed class RequestGateway
     /// </summary>
     public long WrittenRevision => Volatile.Read(ref _writtenRevision);
 
-    /// <summary>Lets a few large writes to event streams upload at a time, so that each ends soon.</summary>
-    public WeightedSemaphore Uploads { get; } = new(MaxUploadBytes);
-
-    /// <summary>Why a write of this size would be rejected now; null if it is worth copying.</summary>
+    /// <summary>Why a put of this size would be rejected now; null if it is worth copying.</summary>
     public TooManyRequestsException? CheckRoom(long bytes) => bytes <= _limits.RequestBytesMaximum && _stopped is null
         ? _writes.Check(bytes)
         : null;
@@ -130,10 +134,10 @@ internal sealed class RequestGateway
         // The node may rejoin a restored cluster, whose revisions are lower.
         Volatile.Write(ref _writtenRevision, 0);
         calls.ForEach(call => (call.IsSent, call.IsCounted) = (false, true));
-        foreach (AdmissionLimit limit in (AdmissionLimit[])[_writes, _reads])
+        foreach (MemoryBudget limit in (MemoryBudget[])[_writes, _backlog, _removals, _reads])
         {
             WaitingCall[] counted = [.. calls.Where(call => call.Limit == limit)];
-            limit.Reset(counted.Length, counted.Sum(call => (long)call.Request.Bytes));
+            limit.Reset(counted.Length, counted.Sum(call => call.Request.MemoryBytes));
         }
     });
 
@@ -178,6 +182,11 @@ internal sealed class RequestGateway
             command.Caller = hasUsers ? caller() : null;
         }
 
+        if (command.WorkClass != 0 && _versions is { KnownVersion: < ClusterVersion.V6 })
+        {
+            command.WorkClass = 0;
+        }
+
         if (CommandLimits.Problem(command, _limits) is { } problem)
         {
             throw problem;
@@ -198,10 +207,12 @@ internal sealed class RequestGateway
             UsesSession = options.UsesSession,
             IsFromNetwork = options.Caller is not null,
             ClientTimeout = options.Caller is null ? null : ClientDeadline.TimeLeft,
+            Ticket = options.Ticket,
+            Cancellation = options.Ticket is null ? default : cancellationToken,
             Activity = NodeActivities.Current,
         };
         ValueTask<object?> outcome = !options.UsesSession || (allowed.IsCompletedSuccessfully && _versionQueue.IsEmpty)
-            ? Send(request, _writes, cancellationToken)
+            ? Send(request, BudgetOf(request), cancellationToken)
             : SendInTurn(allowed, request, cancellationToken);
         var result = (CommandResult)(await outcome.ConfigureAwait(false))!;
         HarmonyException? rejection = CommandRefusals.ForAuth(result)
@@ -224,10 +235,13 @@ internal sealed class RequestGateway
         }
     }
 
-    private ValueTask<object?> SendInTurn(Task allowed, SubmitCommand request, CancellationToken token) =>
-        _versionQueue.SendAsync(allowed, () => Send(request, _writes, token), request.Timeout, token);
+    private MemoryBudget BudgetOf(SubmitCommand write) =>
+        write.Ticket is not null ? _backlog : CommandSpace.AddsData(write.Command) ? _writes : _removals;
 
-    private ValueTask<object?> Send(ClientRequest request, AdmissionLimit limit, CancellationToken cancellationToken)
+    private ValueTask<object?> SendInTurn(Task allowed, SubmitCommand request, CancellationToken token) =>
+        _versionQueue.SendAsync(allowed, () => Send(request, BudgetOf(request), token), request.Timeout, token);
+
+    private ValueTask<object?> Send(ClientRequest request, MemoryBudget limit, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         WaitingCallList list = _lists[Thread.GetCurrentProcessorId() & (_lists.Length - 1)];
@@ -240,7 +254,7 @@ internal sealed class RequestGateway
                 throw new NodeStoppedException(stopped.Message, stopped.InnerException);
             }
 
-            limit.Enter(request.Bytes);
+            limit.Enter(request.MemoryBytes);
             list.Add(call);
             client = _client;
             call.IsSent = client is not null;
@@ -290,15 +304,26 @@ internal sealed class RequestGateway
     private void Sweep()
     {
         Interlocked.Exchange(ref _isTimerSet, 0);
+        if (_sweepDebt >= CallsPerInterval)
+        {
+            _sweepDebt -= CallsPerInterval;
+            SetTimer();
+            return;
+        }
+
         long now = _time.GetTimestamp();
+        _sweepDebt = 0;
         foreach (WaitingCallList list in _lists)
         {
             lock (list.Gate)
             {
                 foreach (WaitingCall call in list.Calls())
                 {
-                    TimeSpan left = call.Request.Timeout - _time.GetElapsedTime(call.StartedAt, now);
-                    if (left <= TimeSpan.Zero && (!call.IsSent || ++call.OverdueSweeps > MaxOverdueSweeps))
+                    _sweepDebt++;
+                    TimeSpan late = _time.GetElapsedTime(call.StartedAt, now) - call.Request.Timeout;
+                    if (call.IsSent
+                        ? late >= call.Request.Patience && ++call.OverdueSweeps > MaxOverdueSweeps
+                        : late >= TimeSpan.Zero)
                     {
                         Complete(call, TimedOut(call));
                     }

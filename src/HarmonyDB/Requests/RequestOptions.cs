@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
@@ -11,6 +12,9 @@ internal readonly record struct RequestOptions(TimeSpan Timeout, bool UsesSessio
 {
     /// <summary>Returns the network client that the current request is for; null for trusted code.</summary>
     public Func<Caller>? Caller { get; init; }
+
+    /// <inheritdoc cref="Client.Ticket"/>
+    public Ticket? Ticket { get; init; }
 
     /// <summary>
     /// Whether the caller is the application in this process. Unlike a network client, it cannot try another node.

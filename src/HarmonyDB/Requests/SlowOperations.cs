@@ -1,4 +1,5 @@
 using Akka.Actor;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Telemetry;
@@ -100,7 +101,7 @@ internal sealed class SlowOperations : IBrokerObserver
     public void Rejected(object sender, string problem) => _log.BatchRefused(((IActorRef)sender).Path, problem);
 
     /// <inheritdoc/>
-    public void Waiting(WriteQueue ordinary, WriteQueue bulk, TimeSpan now) => _load.Observe(ordinary, bulk, now);
+    public void Waiting(IReadOnlyList<WaitingLine<PendingCommand>> lanes, TimeSpan now) => _load.Observe(lanes, now);
 
     /// <summary>Writes the pending line if it is due.</summary>
     public void Tick(TimeSpan now)

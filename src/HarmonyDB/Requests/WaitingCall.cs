@@ -1,5 +1,6 @@
 using System.Threading.Tasks.Sources;
 using Akka.Actor;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Requests;
 
@@ -9,7 +10,7 @@ namespace HarmonyDB.Requests;
 /// </summary>
 /// <remarks>The first response counts. The settable properties belong to the lock of <see cref="List"/>.</remarks>
 internal sealed class WaitingCall(
-    RequestGateway gateway, WaitingCallList list, AdmissionLimit limit, ClientRequest request, long startedAt)
+    RequestGateway gateway, WaitingCallList list, MemoryBudget limit, ClientRequest request, long startedAt)
     : ActorRefBase, IValueTaskSource<object?>, IContinuation
 {
     private static readonly ActorPath CallPath = new RootActorPath(Address.AllSystems) / "harmony-call";
@@ -25,7 +26,7 @@ internal sealed class WaitingCall(
     public WaitingCallList List => list;
 
     /// <summary>Counts the call until <c>ClientActor</c> has responded, also if its caller has left.</summary>
-    public AdmissionLimit Limit => limit;
+    public MemoryBudget Limit => limit;
 
     /// <summary>The request, with its whole timeout.</summary>
     public ClientRequest Request => request;
@@ -73,7 +74,7 @@ internal sealed class WaitingCall(
     {
         if (Interlocked.Exchange(ref _isCounted, 0) == 1)
         {
-            limit.Leave(request.Bytes);
+            limit.Leave(request.MemoryBytes);
         }
     }
 

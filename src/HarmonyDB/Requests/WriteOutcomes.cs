@@ -30,7 +30,10 @@ internal static class WriteOutcomes
     /// <summary>The write waited behind others for too long.</summary>
     public static RequestTimeoutException NotStarted() => new(
         "The write could not start in time, because earlier writes of this node are not complete. Nothing was "
-        + "written. Write less at once, or use a longer timeout.");
+        + "written. Write less at once, or use a longer timeout.")
+    {
+        IsOverload = true,
+    };
 
     /// <summary>The node has no usable store yet.</summary>
     public static RequestTimeoutException NotServing() => new(

@@ -89,6 +89,9 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         new EventStreams(transport.Behind(barrier), journal, builtOn);
 
     /// <inheritdoc/>
+    public IFencedStreams Unordered() => new EventStreams(transport with { IsUnordered = true }, journal, builtOn);
+
+    /// <inheritdoc/>
     public async Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default)
     {
         StreamQuery query = Query(Kind.Statistics);

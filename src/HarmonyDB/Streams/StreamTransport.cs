@@ -12,28 +12,25 @@ namespace HarmonyDB.Streams;
 /// <param name="Write">Commits and applies a command.</param>
 /// <param name="Read">Runs a query, up to its last page.</param>
 /// <param name="Endless">Where live queries count; null if they are not the application's.</param>
-/// <param name="BeginUpload">Limits the concurrent uploads; null for no limit.</param>
+/// <param name="Timeout">The timeout of one request.</param>
 internal sealed record StreamTransport(
     int MaxRequestBytes,
-    Func<StreamCommand, CancellationToken, Task<StreamResult>> Write,
+    Func<StreamCommand, Ticket?, CancellationToken, Task<StreamResult>> Write,
     Func<StreamQuery, CancellationToken, IAsyncEnumerable<StreamPage>> Read,
     EndlessCalls? Endless = null,
-    StreamTransport.UploadAdmission? BeginUpload = null)
+    TimeSpan Timeout = default)
 {
     // Small enough, and few enough at a time, that other writes and heartbeats get in between.
     private const int MaxChunkBytes = 256 << 10;
     private const int MaxChunksInFlight = 4;
     private const int MaxUploadAttempts = 3;
 
-    // A long upload gives up its permit after this many chunks, so that short ones do not wait for its end.
-    private const int MaxChunksWithPermit = 64;
-
     // A rejected part of an upload is sent again, so that the other parts are not wasted.
     private static readonly RetryLoop ChunkRetries =
         new() { MaxTime = TimeSpan.FromSeconds(5), While = e => e is TooManyRequestsException };
 
-    /// <summary>Waits until an upload may have some bytes in flight, for a number of request timeouts.</summary>
-    public delegate Task<IDisposable> UploadAdmission(int bytes, int timeouts, CancellationToken cancellationToken);
+    /// <summary>Whether the caller orders its writes itself, so that those that add data get a ticket.</summary>
+    public bool IsUnordered { get; init; }
 
     private int ChunkBytes => Math.Min(MaxChunkBytes, MaxRequestBytes / 2);
 
@@ -48,19 +45,22 @@ internal sealed record StreamTransport(
         command.Data = UnsafeByteOperations.UnsafeWrap(content[(chunks * ChunkBytes)..]);
         if (chunks == 0)
         {
-            return Checked(await Write(command, cancellationToken).ConfigureAwait(false));
+            bool addsData = command is { Append: not null } or { SaveSnapshot: not null };
+            Ticket? own = IsUnordered && addsData ? new Ticket(Lane.Events, Timeout) : null;
+            return Checked(await Write(command, own, cancellationToken).ConfigureAwait(false));
         }
 
         // It may wait for as long as its requests could take, one round after another.
-        int bytes = Math.Min(content.Length, MaxChunksInFlight * ChunkBytes);
-        using IDisposable? permit = BeginUpload is null
-            ? null
-            : await BeginUpload(bytes, 1 + ((chunks - 1) / MaxChunksInFlight), cancellationToken).ConfigureAwait(false);
+        int rounds = 1 + ((chunks - 1) / MaxChunksInFlight);
+        var ticket = new Ticket(rounds == 1 ? Lane.Bulk : Lane.Uploads, rounds * Timeout);
+
+        // A snapshot's content is its caller's memory.
+        using MemoryBudget.Share memory = Budgets.Backlog.Enter(command.SaveSnapshot is null ? content.Length : 0);
         for (int attempt = 1; attempt <= MaxUploadAttempts; attempt++)
         {
             command = new StreamCommand(command) { Upload = Random.Shared.NextInt64(1, long.MaxValue) };
-            await UploadAsync(command, content, chunks, permit, cancellationToken).ConfigureAwait(false);
-            StreamResult result = await WritePartAsync(command, cancellationToken).ConfigureAwait(false);
+            await UploadAsync(command, content, chunks, ticket, cancellationToken).ConfigureAwait(false);
+            StreamResult result = await WritePartAsync(command, ticket, cancellationToken).ConfigureAwait(false);
             if (result.Outcome != Outcome.UploadLost)
             {
                 return result;
@@ -101,14 +101,14 @@ internal sealed record StreamTransport(
         }
     }
 
-    private async Task<StreamResult> WritePartAsync(StreamCommand part, CancellationToken token) =>
-        Checked(await ChunkRetries.IdempotentAsync(() => Write(part, token), token).ConfigureAwait(false));
+    private async Task<StreamResult> WritePartAsync(StreamCommand part, Ticket ticket, CancellationToken token) =>
+        Checked(await ChunkRetries.IdempotentAsync(() => Write(part, ticket, token), token).ConfigureAwait(false));
 
     private async Task UploadAsync(
         StreamCommand command,
         ReadOnlyMemory<byte> content,
         int chunks,
-        IDisposable? permit,
+        Ticket ticket,
         CancellationToken cancellationToken)
     {
         var options = new ParallelOptions
@@ -131,11 +131,7 @@ internal sealed record StreamTransport(
                     // A cluster that is too old for it says so before anything is uploaded.
                     Expected = command.Expected,
                 };
-                await WritePartAsync(stage, token).ConfigureAwait(false);
-                if (index == MaxChunksWithPermit)
-                {
-                    permit?.Dispose();
-                }
+                await WritePartAsync(stage, ticket, token).ConfigureAwait(false);
             }).ConfigureAwait(false);
         }
         catch (HarmonyException e) when (e.MayHaveHappened)

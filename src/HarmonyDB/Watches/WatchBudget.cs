@@ -1,10 +1,12 @@
+using HarmonyDB.Client;
+
 namespace HarmonyDB.Watches;
 
 /// <summary>The bytes that may wait in the buffers of all watchers of a node together (S2). Thread-safe.</summary>
 internal sealed class WatchBudget
 {
     private readonly long _bytesMax;
-    private long _used;
+    private readonly MemoryBudget _used = Budgets.Process.Part();
 
     public WatchBudget(long bytesMax)
     {
@@ -14,7 +16,7 @@ internal sealed class WatchBudget
     /// <summary>
     /// The buffered bytes. An event that several watchers buffer counts once for each, though it is in memory once.
     /// </summary>
-    public long UsedBytes => Interlocked.Read(ref _used);
+    public long UsedBytes => _used.Bytes;
 
     /// <summary>Whether less than an eighth is left.</summary>
     public bool IsNearlyFull => UsedBytes > _bytesMax - (_bytesMax / 8);
@@ -23,20 +25,20 @@ internal sealed class WatchBudget
     public long LeftBytes => _bytesMax - UsedBytes;
 
     /// <summary>Takes bytes, even beyond the budget.</summary>
-    public void Take(long bytes) => Interlocked.Add(ref _used, bytes);
+    public void Take(long bytes) => _used.Add(bytes);
 
     /// <summary>Takes bytes if the budget allows.</summary>
     public bool TryTake(long bytes)
     {
-        if (Interlocked.Add(ref _used, bytes) <= _bytesMax)
+        if (_used.Add(bytes) <= _bytesMax)
         {
             return true;
         }
 
-        Interlocked.Add(ref _used, -bytes);
+        _used.Add(-bytes);
         return false;
     }
 
     /// <summary>Returns bytes to the budget.</summary>
-    public void Return(long bytes) => Interlocked.Add(ref _used, -bytes);
+    public void Return(long bytes) => _used.Add(-bytes);
 }

@@ -161,14 +161,13 @@ public sealed class ClientActorTests : ClientScenario
     }
 
     [Fact]
-    public void Write_MoreThanTheLimitWaits_IsRefusedAtOnce()
+    public void Write_MoreThanABatchWaits_GoesInSeveral()
     {
-        foreach (string key in new[] { "a", "b", "c", "d" })
+        foreach (string key in new[] { "a", "b", "c" })
         {
             Submit(key);
         }
 
-        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandResponse>().Failure);
         Lead();
         Assert.Equal(["a", "b"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
         Assert.Equal(["c"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));

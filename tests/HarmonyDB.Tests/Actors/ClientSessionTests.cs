@@ -265,7 +265,6 @@ public sealed class ClientSessionTests : ClientScenario
     }
 
     [Theory]
-    [InlineData(BatchOutcome.Overloaded)]
     [InlineData(BatchOutcome.DiskFull)]
     [InlineData(BatchOutcome.Invalid)]
     internal void LeaderRefusesLate_WhatWasHandedOverAgain_TheSecondAnswerDecides(BatchOutcome outcome)
@@ -339,7 +338,6 @@ public sealed class ClientSessionTests : ClientScenario
     }
 
     [Theory]
-    [InlineData(BatchOutcome.Overloaded)]
     [InlineData(BatchOutcome.DiskFull)]
     [InlineData(BatchOutcome.Invalid)]
     internal void Retry_IsRefused_IsUnknownForTheFirstTryMayHaveHappened(BatchOutcome outcome)
@@ -379,7 +377,7 @@ public sealed class ClientSessionTests : ClientScenario
     }
 
     [Theory]
-    [InlineData(BatchOutcome.Overloaded, typeof(TooManyRequestsException))]
+    [InlineData(BatchOutcome.DiskFull, typeof(DiskSpaceException))]
     [InlineData(BatchOutcome.Invalid, typeof(InvalidRequestException))]
     internal void Registration_LeaderRefusesIt_RequestsAreRefusedAtOnce(BatchOutcome outcome, Type failure)
     {

@@ -167,44 +167,21 @@ public sealed class ClientWaitingTests : ClientScenario
     }
 
     [Fact]
-    public void PendingBytes_MoreThanTheLimit_IsRefusedAtOnceAndRoomComesBackWithAnswers()
-    {
-        Lead();
-        Submit("a", 600 * Kilobyte);
-        ProposeBatch first = Raft.ExpectMsg<ProposeBatch>();
-        Submit("b", 600 * Kilobyte);
-        TooManyRequestsException refusal = Assert.IsType<TooManyRequestsException>(
-            User.ExpectMsg<CommandResponse>().Failure);
-        Assert.Contains("harmony.limits.max-pending-bytes", refusal.Message, StringComparison.Ordinal);
-        Assert.False(refusal.MayHaveHappened);
-
-        // What another node forwards takes of the same room.
-        Client.Tell(new ForwardedBatch(ClusterId, 5, Large(600)), Peer.Ref);
-        Assert.Equal((5ul, BatchOutcome.Overloaded), Outcome(Peer.ExpectMsg<ForwardedBatchResponse>()));
-
-        Client.Tell(
-            new CompleteBatchEffect(first.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]),
-            Raft.Ref);
-        Assert.NotNull(User.ExpectMsg<CommandResponse>().Result);
-        Client.Tell(new ForwardedBatch(ClusterId, 6, Large(600)), Peer.Ref);
-        ProposeBatch forwarded = Raft.ExpectMsg<ProposeBatch>();
-        Submit("c", 600 * Kilobyte);
-        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandResponse>().Failure);
-
-        Client.Tell(new CompleteBatchEffect(forwarded.BatchId, BatchOutcome.Unknown, []), Raft.Ref);
-        Peer.ExpectMsg<ForwardedBatchResponse>();
-        Submit("d", 600 * Kilobyte);
-        Assert.Equal(["d"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
-    }
-
-    [Fact]
-    public void PendingBytes_OneRequestAboveTheLimit_IsTakenWhileNothingElseWaits()
+    public void ForwardedBytes_MoreThanTheLimit_AreReturnedUntilOthersEnd_WhateverTheOwnWritesTake()
     {
         Lead();
         Submit("a", 1200 * Kilobyte);
         Raft.ExpectMsg<ProposeBatch>();
-        Submit("b", 1);
-        Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandResponse>().Failure);
+        Client.Tell(new ForwardedBatch(ClusterId, 5, Large(600)), Peer.Ref);
+        ProposeBatch forwarded = Raft.ExpectMsg<ProposeBatch>();
+
+        Client.Tell(new ForwardedBatch(ClusterId, 6, Large(600)), Peer.Ref);
+        Assert.Equal((6ul, BatchOutcome.Overloaded), Outcome(Peer.ExpectMsg<ForwardedBatchResponse>()));
+
+        Client.Tell(new CompleteBatchEffect(forwarded.BatchId, BatchOutcome.Unknown, []), Raft.Ref);
+        Peer.ExpectMsg<ForwardedBatchResponse>();
+        Client.Tell(new ForwardedBatch(ClusterId, 7, Large(1200)), Peer.Ref);
+        Raft.ExpectMsg<ProposeBatch>();
     }
 
     [Fact]

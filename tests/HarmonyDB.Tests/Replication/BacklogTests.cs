@@ -41,8 +41,9 @@ public sealed class BacklogTests
         leader.Replica.Propose(80, new byte[] { 1 }, place: new BatchPlace("n1", 1, 0) { IsOwn = true });
         leader.Replica.Propose(81, new byte[] { 1 }, place: new BatchPlace("n1", 2, 1) { IsOwn = true });
         cluster.Execute(leader);
-        Assert.Equal(2, leader.Told.OfType<CompleteBatchEffect>()
-            .Count(a => a.BatchId is 80 or 81 && a.Outcome == BatchOutcome.Overloaded));
+        Assert.Equal(
+            [BatchOutcome.Overloaded, BatchOutcome.NotTaken],
+            leader.Told.OfType<CompleteBatchEffect>().Where(a => a.BatchId is 80 or 81).Select(a => a.Outcome));
 
         // The store resumes. If that response gets lost the batch comes again, and what was forwarded after it must not
         // be taken before.

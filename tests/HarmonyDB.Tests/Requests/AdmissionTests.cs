@@ -1,201 +1,152 @@
-using Google.Protobuf;
 using HarmonyDB.Client;
-using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
-using HarmonyDB.Raft;
-using HarmonyDB.Replication;
-using HarmonyDB.Requests;
 using Xunit;
+using static HarmonyDB.Tests.Requests.AdmissionSimulation;
 
 namespace HarmonyDB.Tests.Requests;
 
-/// <summary>A follower's broker under load, against a leader that works at a fixed rate in simulated time.</summary>
-public sealed class AdmissionTests : IBrokerOutput
+/// <summary>Single situations of admission. <see cref="AdmissionRulesTests"/> draws them at random.</summary>
+public sealed class AdmissionTests
 {
-    private const int Large = 250_000;
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-    private static readonly byte[] Data = new byte[Large];
-
-    private readonly RequestBroker _broker;
-    private readonly Queue<(TimeSpan At, ForwardedBatchResponse Response)> _responses = new();
-    private readonly List<string> _applied = [];
-    private readonly List<Call> _calls = [];
-    private double _bytesPerSecond = 10e6;
-    private TimeSpan _roundTrip = TimeSpan.FromMilliseconds(2);
-    private TimeSpan _busyUntil;
-    private bool _losesBatches;
-
-    public AdmissionTests()
-    {
-        HarmonySettings settings = TestSettings.Read("");
-        _broker = new RequestBroker(settings.Limits, settings.Raft, 1 << 20, 0, this);
-        _broker.ChangeLeader(new LeaderKnown(false, "127.0.0.1:4063", new Term(2)));
-    }
+    private readonly AdmissionSimulation _node = new();
 
     [Theory]
     [InlineData(Large, 600, 10e6)]
     [InlineData(100, 45_000, 500e3)]
     public void Burst_AboveTheCapacity_KeepsTheLeaderBusy_AndTheRestIsNotWritten(int bytes, int count, double rate)
     {
-        _bytesPerSecond = rate;
-        Submit(count, () => Put(bytes));
-        RunUntilIdle();
+        _node.BytesPerSecond = rate;
+        Call[] calls = _node.Submit(count, () => _node.Put(bytes));
+        _node.RunUntilIdle();
 
-        Assert.Equal(_calls.Where(call => call.Failure is null).Select(call => call.Key), _applied);
-        Assert.All(_calls.Skip(_applied.Count), call => Assert.IsType<RequestTimeoutException>(call.Failure));
-        Assert.InRange(_applied.Count * (bytes + 20L) / rate, 3.5, 5.2);
+        Assert.Equal(calls.Where(call => call.Failure is null), _node.Applied);
+        Assert.All(
+            calls.Skip(_node.Applied.Count),
+            call => Assert.True(Assert.IsType<RequestTimeoutException>(call.Failure).IsOverload));
+        Assert.InRange(_node.Applied.Count * (bytes + 20L) / rate, 3.5, 5.2);
     }
 
-    [Fact]
-    public void Burst_OfClientsWithAShortDeadline_StartsOnlyWhatEndsInTime()
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(20, true)]
+    public void Burst_OfNetworkClients_StartsWhatEndsByTheirDeadline(int seconds, bool allFit)
     {
-        var deadline = TimeSpan.FromSeconds(1);
-        Submit(200, () => Put(Large) with { IsFromNetwork = true, UsesSession = false, ClientTimeout = deadline });
-        RunUntilIdle();
+        var deadline = TimeSpan.FromSeconds(seconds);
+        Call[] calls = _node.Submit(
+            500, () => _node.Put(Large) with { IsFromNetwork = true, UsesSession = false, ClientTimeout = deadline });
+        _node.RunUntilIdle();
 
-        Assert.NotEmpty(_applied);
-        Assert.All(_calls, call => Assert.True(call.EndedAt < deadline));
+        Assert.InRange(_node.Applied.Count, allFit ? 500 : 20, 500);
+        Assert.All(calls, call => Assert.True(call.Took < deadline));
     }
 
     [Fact]
     public void Batch_QueuedBehindSlowOnes_IsNotSentAgain()
     {
-        _bytesPerSecond = 300e3;
-        Submit(20, () => Put(Large) with { Timeout = TimeSpan.FromMinutes(1) });
-        RunUntilIdle();
+        _node.BytesPerSecond = 300e3;
+        Call[] calls = _node.Submit(20, () => _node.Put(Large) with { Timeout = Minute });
+        _node.RunUntilIdle();
 
-        Assert.Equal(_calls.Select(call => call.Key), _applied);
+        Assert.All(calls, call => Assert.Equal(1, call.TimesInLog));
     }
 
     [Fact]
     public void Window_OnALongLink_GrowsUntilTheLeaderIsBusy()
     {
-        (_bytesPerSecond, _roundTrip) = (30e6, TimeSpan.FromMilliseconds(200));
-        Submit(240, () => Put(Large));
-        RunUntilIdle();
+        (_node.BytesPerSecond, _node.RoundTrip) = (30e6, TimeSpan.FromMilliseconds(200));
+        _node.Submit(240, () => _node.Put(Large));
+        _node.RunUntilIdle();
 
-        Assert.Equal(240, _applied.Count);
-        Assert.InRange(_broker.Now.TotalSeconds, 2, 3.5);
-    }
-
-    [Theory]
-    [InlineData("network")]
-    [InlineData("upload")]
-    public void SmallWrite_PassesBulkWork(string kind)
-    {
-        Submit(120, () => kind == "upload" ? Chunk() : Put(Large) with { IsFromNetwork = true });
-        Submit(1, () => Put(10));
-        RunUntilIdle();
-
-        Assert.All(_calls, call => Assert.Null(call.Failure));
-        Assert.InRange(_calls[^1].EndedAt.TotalMilliseconds, 0, 250);
+        Assert.Equal(240, _node.Applied.Count);
+        Assert.InRange(_node.Now.TotalSeconds, 2, 3.5);
     }
 
     [Fact]
-    public void OrdinaryWrites_KeepTheirOrder_AndStarveNeitherBulkWorkNorAnAlarm()
+    public void Window_OnALongAndNarrowLink_StaysSmall()
     {
-        Submit(120, () => Put(Large));
-        Submit(1, () => Put(10));
-        Submit(1, Chunk);
-        Submit(1, () => new SubmitCommand(new Command { Alarm = new AlarmCommand() }, Timeout));
-        RunUntilIdle();
+        (_node.BytesPerSecond, _node.RoundTrip) = (1.5e6, TimeSpan.FromMilliseconds(100));
+        _node.Submit(200, () => _node.Put(Large) with { Timeout = Minute });
+        _node.RunUntilIdle();
 
-        Assert.Equal(_calls[..^2].Select(call => call.Key), _applied);
-        Assert.All(_calls[^2..], call => Assert.InRange(call.EndedAt.TotalMilliseconds, 0, 250));
+        Assert.Equal(200, _node.Applied.Count);
+        Assert.InRange(_node.LongestLinkQueue.TotalSeconds, 0, 1);
+    }
+
+    [Fact]
+    public void Window_DiskTurnsSlowUnderLoad_GrowsAgain()
+    {
+        _node.BytesPerSecond = 50e6;
+        _node.Submit(1000, () => _node.Put(Large) with { Timeout = Minute });
+        _node.Run(TimeSpan.FromSeconds(1));
+        _node.Flush = TimeSpan.FromMilliseconds(300);
+        _node.RunUntilIdle();
+
+        Assert.Equal(1000, _node.Applied.Count);
     }
 
     [Fact]
     public void SmallWrite_BehindMoreLargeOnesThanCanFinish_Succeeds()
     {
-        Submit(600, () => Put(Large));
-        Submit(1, () => Put(10));
-        RunUntilIdle();
+        Call[] large = _node.Submit(600, () => _node.Put(Large));
+        Call small = _node.Submit(_node.Put(10));
+        _node.RunUntilIdle();
 
-        Assert.NotNull(_calls[^2].Failure);
-        Assert.Null(_calls[^1].Failure);
+        Assert.NotNull(large[^1].Failure);
+        Assert.Null(small.Failure);
     }
 
     [Fact]
     public void LostBatches_ThatCannotBeResent_DoNotHoldTheWindowUntilTheirDeadline()
     {
-        _losesBatches = true;
-        Submit(5, () => Put(Large) with { UsesSession = false });
-        _losesBatches = false;
-        Submit(1, () => Put(10));
-        RunUntilIdle();
+        _node.Decide = _ => BatchOutcome.Unknown;
+        _node.Submit(5, () => _node.Put(Large) with { UsesSession = false });
+        _node.Decide = _ => BatchOutcome.Applied;
+        Call small = _node.Submit(_node.Put(10));
+        _node.RunUntilIdle();
 
-        Assert.Null(_calls[^1].Failure);
+        Assert.Null(small.Failure);
     }
 
-    void IBrokerOutput.Reply(object requester, object response) =>
-        (((Call)requester).Failure, ((Call)requester).EndedAt) = (((CommandResponse)response).Failure, _broker.Now);
-
-    void IBrokerOutput.Forward(ForwardedBatch batch, string leaderAddress)
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void WritesWithTickets_OutlastTheirTimeout_OnlyWhileOthersComplete(bool completes)
     {
-        if (_losesBatches)
-        {
-            return;
-        }
+        _node.Decide = _ => completes ? BatchOutcome.Applied : BatchOutcome.NotTaken;
+        Call[] calls = _node.Submit(400, () => _node.Put(Large) with { Ticket = new(Lane.Transactions, Minute) });
+        _node.RunUntilIdle();
 
-        IList<Command> commands = CommandBatch.Parser.ParseFrom(batch.Payload.Span).Commands;
-        _applied.AddRange(commands.Where(c => c.Put is not null).Select(c => c.Put.Key.ToStringUtf8()));
-        _busyUntil = (_busyUntil > _broker.Now ? _busyUntil : _broker.Now)
-            + TimeSpan.FromSeconds(batch.Payload.Length / _bytesPerSecond);
-        CommandResult[] results = [.. commands.Select(_ => new CommandResult { SessionId = 1 })];
-        _responses.Enqueue((_busyUntil + _roundTrip, new(batch.BatchId, BatchOutcome.Applied, results)));
+        Assert.All(calls, call => Assert.Equal(completes, call.Failure is null));
+        Assert.Equal(completes ? 10 : 5, Math.Round(_node.Now.TotalSeconds));
     }
 
-    void IBrokerOutput.Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn, BatchPlace? place) =>
-        Assert.Fail("A follower only forwards.");
-
-    void IBrokerOutput.ReadIndex(ulong requestId) => Assert.Fail("A follower only forwards.");
-
-    private static ByteString Value(int bytes) => UnsafeByteOperations.UnsafeWrap(Data.AsMemory(0, bytes));
-
-    private static SubmitCommand Chunk() =>
-        new(new() { Stream = new() { Upload = 1, Stage = 0, Data = Value(Large) } }, Timeout) { UsesSession = true };
-
-    private SubmitCommand Put(int bytes)
+    [Fact]
+    public void Ticket_GivesALaterRequestThePlaceOfTheFirst_AndACancelledOneIsNotSent()
     {
-        var put = new PutCommand { Key = ByteString.CopyFromUtf8($"{_calls.Count}"), Value = Value(bytes) };
-        return new(new Command { Put = put }, Timeout) { UsesSession = true };
+        var ticket = new Ticket(Lane.Uploads, Minute);
+        using var cancelled = new CancellationTokenSource();
+        _node.Submit(_node.Put(Large) with { Ticket = ticket });
+        Call[] others = _node.Submit(
+            100, () => _node.Put(Large) with { Ticket = new(Lane.Uploads, Minute), Cancellation = cancelled.Token });
+        Call later = _node.Submit(_node.Put(Large) with { Ticket = ticket });
+        _node.RunWhile(() => later.Took is null);
+        cancelled.Cancel();
+        _node.RunUntilIdle();
+
+        Assert.Null(later.Failure);
+        Assert.All(others[20..], call => Assert.Equal(0, call.TimesInLog));
     }
 
-    private void Submit(int count, Func<SubmitCommand> write)
+    [Fact]
+    public void Leader_StaysOverloaded_TheWriteFailsAtItsDeadlineWithThatReason()
     {
-        for (int i = 0; i < count; i++)
-        {
-            var call = new Call($"{_calls.Count}");
-            _broker.Submit(write(), call);
-            _calls.Add(call);
-        }
+        _node.Decide = _ => BatchOutcome.Overloaded;
+        Call call = _node.Submit(_node.Put(10));
+        _node.RunUntilIdle();
 
-        _broker.Send();
-    }
-
-    private void RunUntilIdle()
-    {
-        while (!_broker.IsIdle)
-        {
-            _broker.Now += TimeSpan.FromMilliseconds(1);
-            while (_responses.Count > 0 && _responses.Peek().At <= _broker.Now)
-            {
-                _broker.Complete(_responses.Dequeue().Response);
-                _broker.Send();
-            }
-
-            if (_broker.Now.Ticks % RequestBroker.TickInterval.Ticks == 0)
-            {
-                _broker.Tick();
-            }
-        }
-    }
-
-    private sealed record Call(string Key)
-    {
-        public HarmonyException? Failure { get; set; }
-
-        public TimeSpan EndedAt { get; set; }
+        Assert.IsType<TooManyRequestsException>(call.Failure);
+        Assert.Equal(call.Write.Timeout, call.Took);
     }
 }

@@ -124,6 +124,43 @@ public sealed class RequestGatewayTests : TestKit
     }
 
     [Fact]
+    public async Task Write_AboveTheLimitOfBytes_IsTakenAlone_AndLocksOutNoDeleteOrAlarm()
+    {
+        var options = new RequestOptions(Timeout, UsesSession: false);
+        Task[] taken =
+        [
+            WriteAsync(1, 1200 << 10),
+            _gateway.WriteAsync(new() { DeleteRange = new() { Key = Put(1).Put.Key } }, options, default),
+            _gateway.WriteAsync(new() { Alarm = new() { Kind = (int)AlarmKind.NoSpace } }, options, default),
+        ];
+
+        TooManyRequestsException refusal = await Assert.ThrowsAsync<TooManyRequestsException>(() => WriteAsync(2));
+
+        Assert.Contains("harmony.limits.max-pending-bytes", refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(taken, call => call.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(10_000, 50_000)]
+    [InlineData(10_001, 50_001)]
+    public void Write_TheLimitIsRaised_MoreMayWait(int setting, int writes) => Assert.Equal(
+        writes, TestSettings.Read($"harmony.limits.max-pending-requests = {setting}").Limits.MaxWaitingWrites);
+
+    [Theory]
+    [InlineData(true, WorkClass.None)]
+    [InlineData(false, WorkClass.Queue)]
+    internal void Write_CarriesItsClass_UnlessOldMembersCouldNotReadIt(bool isOld, WorkClass expected)
+    {
+        var gateway = new RequestGateway(TestSettings.Read("").Limits, _time, isOld ? new LaggingGate(1) : null);
+        gateway.Connect(_client);
+        var txn = new TxnCommand { Success = { new OperationCommand { Put = Put(1).Put } } };
+
+        _ = gateway.WriteAsync(new() { Txn = txn, WorkClass = (uint)WorkClass.Queue }, new(Timeout, false), default);
+
+        Assert.Equal(expected, CommandSpace.ClassOf(_client.ExpectMsg<SubmitCommand>(WaitLimit).Command));
+    }
+
+    [Fact]
     public async Task Write_TooManyAreWaiting_IsRejectedUntilOneLeaves()
     {
         using var cancellation = new CancellationTokenSource();

@@ -44,7 +44,7 @@ internal sealed class SnapshotContents : ICollectionReader, IDisposable
     public IEventStreams Streams(string journal) => new EventStreams(
         new StreamTransport(
             MaxRequestBytes: 0,
-            (_, _) => throw new InvalidOperationException("A backup is read-only."),
+            (_, _, _) => throw new InvalidOperationException("A backup is read-only."),
             (query, _) => Pages(query).ToAsyncEnumerable()),
         journal);
 

@@ -15,7 +15,13 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
 {
     private const int SnapshotsPerResponse = 1024;
 
-    private readonly TransferBudget _transfers = new();
+    // What Kestrel takes of a stream before a write waits.
+    private const int StreamBufferBytes = 64 << 10;
+
+    private readonly MemoryBudget _transfers = Budgets.Process.Part();
+
+    /// <summary>Bounds the pages that wait for their readers.</summary>
+    public LargeResponses Pages { get; init; } = new(Budgets.QueryPages.MaxBytes);
 
     /// <summary>Its methods.</summary>
     public IEnumerable<RpcMethod> Methods =>
@@ -66,6 +72,23 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         }
 
         return query.Follow ? query : query with { Through = end };
+    }
+
+    // A transfer of any size is admitted while the budget is not used up, so that the largest snapshot fits.
+    private MemoryBudget.Share BeginTransfer(long bytes) => bytes > 0 && _transfers.Bytes >= Budgets.TransferBytes
+        ? throw new TooManyRequestsException("Too many large events and snapshots are in transfer.")
+        : _transfers.Enter(bytes);
+
+    // A page that waits for its reader is in memory twice. A large event counts as a transfer instead.
+    private ValueTask SendAsync<TRequest, TPage>(RpcStream<TRequest, TPage> call, StreamCaller caller, TPage page)
+        where TRequest : class, IMessage<TRequest>
+        where TPage : class, IMessage<TPage>
+    {
+        ValueTask sent = call.WriteAsync(page);
+        return sent.IsCompleted ? sent : Pages.CountAsync(
+            [(page, (2 * Math.Min(page.CalculateSize(), JournalMethods.PartBytes)) + StreamBufferBytes)],
+            caller,
+            () => sent);
     }
 
     private async Task<WriteResponse> WriteAsync(WriteRequest request, CancellationToken cancellationToken)
@@ -123,7 +146,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                 : Invalid("the upload has no size");
         }
 
-        using TransferBudget.Share share = _transfers.Take(part.Size);
+        using MemoryBudget.Share share = BeginTransfer(part.Size);
         WriteRequest request = await ReceiveAsync(call, part);
         await call.WriteAsync(await WriteAsync(request, call.Cancellation));
     }
@@ -206,14 +229,15 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         IAsyncEnumerable<IReadOnlyList<StoredEvent>> pages = streams.ReadAsync(query, call.Cancellation);
         ulong clusterId = await ClusterIdAsync(call.Cancellation);
         await call.WriteAsync(new ReadResponse { After = query.After, Through = query.Through, ClusterId = clusterId });
+        await using var caller = new StreamCaller(call.Abort);
         await foreach (IReadOnlyList<StoredEvent> page in pages)
         {
-            // A reader may pause for as long as it likes, unless its page has a large event.
+            // A reader may pause for as long as it likes, unless its page has a large event or memory is short.
             int bytes = page.Max(e => e.Data.Length);
             bool isLarge = bytes > JournalMethods.PartBytes;
-            using TransferBudget.Share share = _transfers.Take(isLarge ? bytes : 0);
+            using MemoryBudget.Share share = BeginTransfer(isLarge ? bytes : 0);
             await using SendTimeout? timeout = isLarge ? new SendTimeout(sendTimeout, call.Abort, bytes) : null;
-            await call.WriteAsync(new ReadResponse
+            await SendAsync(call, caller, new ReadResponse
             {
                 Events = { page.Select(ToMessage) },
                 After = Number(query, page[^1]),
@@ -234,12 +258,13 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         }
 
         ulong? clusterId = null;
+        await using var caller = new StreamCaller(call.Abort);
         await foreach (StreamListPage page in streams.ListPagesAsync(query, call.Cancellation))
         {
             IEnumerable<StreamInfo> found =
                 page.Streams.Where(s => s.Name.Contains(request.Contains, StringComparison.OrdinalIgnoreCase));
             clusterId ??= await ClusterIdAsync(call.Cancellation);
-            await call.WriteAsync(new ListResponse
+            await SendAsync(call, caller, new ListResponse
             {
                 Streams = { found.Select(ToMessage) },
                 Cursor = page.Cursor,
@@ -268,7 +293,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             (database.Streams(request.Journal), ToCriteria(request.Filter));
         SnapshotInfo? found = await streams.ListSnapshotsAsync(request.Stream, criteria, call.Cancellation)
             .FirstOrDefaultAsync(call.Cancellation);
-        using TransferBudget.Share share = _transfers.Take(found?.Bytes ?? 0);
+        using MemoryBudget.Share share = BeginTransfer(found?.Bytes ?? 0);
 
         // Ends the caller's deadline: loading a large snapshot may take longer.
         await call.WriteAsync(new LoadSnapshotResponse());

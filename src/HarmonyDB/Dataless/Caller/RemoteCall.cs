@@ -10,7 +10,11 @@ namespace HarmonyDB.Dataless;
 internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILocalMessage
 {
     // Bounded by the credit that the member has.
-    private readonly Channel<MemberFrame> _frames = Channel.CreateUnbounded<MemberFrame>(new() { SingleReader = true });
+    private readonly Channel<(MemberFrame Frame, int CountedBytes)> _frames =
+        Channel.CreateUnbounded<(MemberFrame, int)>(new() { SingleReader = true });
+
+    private MemoryBudget? _memory;
+    private int _unreadResponses;
 
     /// <summary>The operation.</summary>
     public RemoteMethod Method => method;
@@ -25,17 +29,32 @@ internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILo
     /// <exception cref="HarmonyException">The call was lost.</exception>
     public async ValueTask<MemberFrame> ReadAsync(CancellationToken cancellationToken)
     {
-        MemberFrame? frame;
-        while (!_frames.Reader.TryRead(out frame))
+        (MemberFrame Frame, int CountedBytes) next;
+        while (!_frames.Reader.TryRead(out next))
         {
             await _frames.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        return frame;
+        _memory?.Add(-next.CountedBytes);
+        Interlocked.Add(ref _unreadResponses, next.Frame.EndsResponse ? -1 : 0);
+        return next.Frame;
     }
 
     /// <summary>Hands a frame to the caller.</summary>
-    public void Deliver(MemberFrame frame) => _frames.Writer.TryWrite(frame);
+    /// <remarks>A query's pages behind an unread one need memory. Without it the query ends, and resumes.</remarks>
+    public void Deliver(MemberFrame frame)
+    {
+        int bytes = method == RemoteMethods.ReadStreams && _unreadResponses > 0 ? frame.Piece.Length : 0;
+        if (bytes > 0 && (_memory ??= Budgets.QueryPages.Part()).Check(bytes) is { } refusal)
+        {
+            Fail(refusal);
+        }
+        else if (_frames.Writer.TryWrite((frame, bytes)))
+        {
+            _memory?.Add(bytes);
+            Interlocked.Add(ref _unreadResponses, frame.EndsResponse ? 1 : 0);
+        }
+    }
 
     /// <summary>Fails the call, after the frames that it has already.</summary>
     public void Fail(HarmonyException failure) => _frames.Writer.TryComplete(failure);

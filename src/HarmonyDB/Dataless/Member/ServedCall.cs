@@ -75,6 +75,9 @@ internal sealed class ServedCall
                 ThrowIfLoginIsNeeded(opening, database);
             }
 
+            // A page that waits for its reader is in memory twice. A refused query resumes when its reader does.
+            bool waits = method == RemoteMethods.ReadStreams && _credit.CurrentCount == 0;
+            using MemoryBudget.Share memory = waits ? Budgets.QueryPages.Enter(2L * response.Length) : default;
             ReadOnlyMemory<byte> rest = response;
             do
             {

@@ -5,7 +5,7 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// A batch whose <see cref="QueueWork"/> passes the NOSPACE alarms: it clears them before that work, and raises them
+/// A batch whose privileged work passes the NOSPACE alarms: it clears them before that work, and raises them
 /// again after it. An entry is atomic, so no reader sees them cleared, and every release applies it alike.
 /// </summary>
 internal sealed class AlarmExemption
@@ -22,7 +22,7 @@ internal sealed class AlarmExemption
         bool areCleared = false;
         foreach (Command command in commands)
         {
-            SetCleared(QueueWork.Includes(command));
+            SetCleared(CommandSpace.IsPrivileged(command));
             _positions.Add(batch.Commands.Count);
             batch.Commands.Add(command);
         }

@@ -14,6 +14,7 @@ internal sealed class StreamPageReader
     private const int PageBytes = 60 << 10;
 
     // A page costs as much as several large events, so that of one stream grows to hold some more of them.
+    // That of a live query does not: thousands of those may each hold a page for a slow reader.
     private const int MaxPageBytes = 4 * PageBytes;
     private const int WantedEvents = 16;
 
@@ -240,7 +241,7 @@ internal sealed class StreamPageReader
                 _namedStream = StreamRecord.Find(_streams, _journal, _stream.Number, out name).Number;
             }
 
-            if (_query.Of == Kind.EventsOfStream && _data.WrittenCount == 0)
+            if (_query is { Of: Kind.EventsOfStream, Follows: false } && _data.WrittenCount == 0)
             {
                 _maxBytes = (int)Math.Clamp((long)WantedEvents * encoded.Length, PageBytes, MaxPageBytes);
             }

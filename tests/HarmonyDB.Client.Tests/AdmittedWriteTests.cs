@@ -2,24 +2,26 @@ using Google.Protobuf;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
 using Xunit;
+using Budgets = HarmonyDB.Client.Budgets;
 
 namespace HarmonyDB.Server.Client.Tests;
 
 /// <summary>A burst of writes to a node that takes them and does not respond.</summary>
-public sealed class WriteLimiterTests : IDisposable
+public sealed class AdmittedWriteTests : IDisposable
 {
-    private const int LargeBytes = WriteLimiter.MaxBytes / 4;
+    private const int LargeBytes = Budgets.MinClientWindow / 4;
 
     private readonly SemaphoreSlim _taken = new(0);
     private readonly EtcdClient _client;
+    private long _lastBytes;
 
-    public WriteLimiterTests()
+    public AdmittedWriteTests()
     {
-        _client = new EtcdClient(new() { RequestTimeout = TimeSpan.FromMinutes(5) }, new SilentNode(_taken));
+        _client = new EtcdClient(new() { RequestTimeout = TimeSpan.FromMinutes(5) }, new SilentNode(this));
     }
 
     [Theory]
-    [InlineData(10, WriteLimiter.MaxWrites)]
+    [InlineData(10, Budgets.MinClientWindow / Budgets.ClientCallWeight)]
     [InlineData(LargeBytes, 4)]
     public async Task Put_BeyondTheLimit_IsNotSent(int bytes, int limit)
     {
@@ -33,17 +35,20 @@ public sealed class WriteLimiterTests : IDisposable
     }
 
     [Fact]
-    public async Task Put_Small_PassesLargeOnes_WhichStartWhenOthersEnd()
+    public async Task Put_Small_PassesLargeOnes_WhichStartLaterWithTheValueOfTheirCall()
     {
         using var first = new CancellationTokenSource();
         await SendAsync(LargeBytes, 4, first.Token);
-        _ = _client.PutAsync(Put(LargeBytes));
+        PutRequest reused = Put(LargeBytes);
+        _ = _client.PutAsync(reused);
+        reused.Value = ByteString.Empty;
 
         await SendAsync(10, 1);
         Assert.Equal(0, _taken.CurrentCount);
 
         await first.CancelAsync();
         Assert.True(await _taken.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.True(_lastBytes > LargeBytes);
     }
 
     [Fact]
@@ -75,13 +80,15 @@ public sealed class WriteLimiterTests : IDisposable
         }
     }
 
-    private sealed class SilentNode(SemaphoreSlim taken) : HttpMessageHandler
+    private sealed class SilentNode(AdmittedWriteTests test) : HttpMessageHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            await request.Content!.CopyToAsync(Stream.Null, cancellationToken);
-            taken.Release();
+            using var body = new MemoryStream();
+            await request.Content!.CopyToAsync(body, cancellationToken);
+            test._lastBytes = body.Length;
+            test._taken.Release();
             return await new TaskCompletionSource<HttpResponseMessage>().Task.WaitAsync(cancellationToken);
         }
     }

@@ -1,0 +1,85 @@
+namespace HarmonyDB.Client;
+
+/// <summary>
+/// Decides how much may be in flight: what the cluster completes in three unloaded round trips and 50 ms. More would
+/// not finish sooner. It would wait in sockets and mailboxes, where a timeout leaves its outcome unknown.
+/// </summary>
+/// <remarks>
+/// Pure. A completion that had more load than the baseline, and took longer, gives a lower bound of the cluster's rate.
+/// So the first response tells a slow disk or a long link, which need a large window, from a narrow link.
+/// </remarks>
+/// <param name="minSize">Its size after an idle time.</param>
+/// <param name="maxSize">Its largest size.</param>
+internal sealed class Window(long minSize, long maxSize)
+{
+    private const int MaxGrowth = 32;
+    private const int RoundTripsPerProbe = 16;
+
+    private static readonly TimeSpan MinQueueing = TimeSpan.FromMilliseconds(50);
+
+    private (long Load, TimeSpan RoundTrip)? _baseline;
+    private (long Size, TimeSpan At) _best;
+    private TimeSpan _confirmedAt;
+    private TimeSpan _probeUntil;
+
+    /// <summary>How long the last completion took.</summary>
+    public TimeSpan RoundTrip { get; private set; }
+
+    /// <summary>When that was.</summary>
+    public TimeSpan LastCompletion { get; private set; }
+
+    private long LightLoad => minSize / 32;
+
+    private TimeSpan BaseRoundTrip => _baseline.GetValueOrDefault().RoundTrip;
+
+    // A write may wait for the flush in progress, on the leader and again on a follower.
+    private TimeSpan Queueing => (2 * BaseRoundTrip) + MinQueueing;
+
+    private TimeSpan Horizon => BaseRoundTrip + Queueing;
+
+    public long SizeAt(TimeSpan now, long inFlight) => now < _probeUntil && inFlight >= LightLoad ? 0
+        : now - LastCompletion > Horizon ? minSize
+        : Math.Clamp(_best.Size, minSize, maxSize);
+
+    /// <summary>Notes that a permit is granted. One that has little ahead of it measures the baseline.</summary>
+    public void Granted(Permit permit)
+    {
+        if (permit.Ahead < LightLoad)
+        {
+            (_probeUntil, _confirmedAt) = (default, permit.GrantedAt);
+        }
+    }
+
+    /// <summary>Learns from a permit whose requests have completed.</summary>
+    /// <param name="permit">The permit.</param>
+    /// <param name="inFlight">The load now, with the permit's own.</param>
+    /// <param name="now">The time.</param>
+    public void Completed(Permit permit, long inFlight, TimeSpan now)
+    {
+        long load = permit.Ahead + permit.Weight;
+        (RoundTrip, LastCompletion) = (now - permit.GrantedAt, now);
+        bool isSlow = RoundTrip > Horizon;
+        if (_baseline is not { } baseline || (permit.Ahead < LightLoad && (isSlow || inFlight < LightLoad)))
+        {
+            _baseline = baseline = (load, RoundTrip);
+        }
+        else if (RoundTrip < baseline.RoundTrip)
+        {
+            _baseline = baseline = (Math.Min(load, baseline.Load), RoundTrip);
+        }
+
+        double growth = Math.Min(MaxGrowth, Queueing / (RoundTrip - baseline.RoundTrip));
+        long size = baseline.Load + (long)((load - baseline.Load) * growth);
+        if (size >= _best.Size || now - _best.At > Horizon)
+        {
+            _best = (size, now);
+        }
+
+        // If even the smallest window stays slow, the path may have changed. Only an almost empty window can tell.
+        _confirmedAt = isSlow && _best.Size < minSize ? _confirmedAt : now;
+        if (minSize < maxSize && now - _confirmedAt > RoundTripsPerProbe * RoundTrip)
+        {
+            (_probeUntil, _confirmedAt) = (now + (2 * RoundTrip), now);
+        }
+    }
+}

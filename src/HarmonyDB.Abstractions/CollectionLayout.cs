@@ -1,0 +1,44 @@
+namespace HarmonyDB.Client;
+
+/// <summary>What a transaction is for. A full store still takes those without which it could not be emptied.</summary>
+/// <remarks>The numbers are in the log.</remarks>
+internal enum WorkClass
+{
+    /// <summary>Any other transaction, or one whose sender cannot say.</summary>
+    None = 0,
+
+    /// <summary>It removes a queue's item: a claim, a renewal, a retry, or an acknowledgement with writes.</summary>
+    Queue = 1,
+
+    /// <summary>It puts nothing but the state of jobs.</summary>
+    Jobs = 2,
+}
+
+/// <summary>The part of the collections' key layout that gives a transaction its <see cref="WorkClass"/>.</summary>
+internal static class CollectionLayout
+{
+    private static ReadOnlySpan<byte> Root => "/harmony/collections/"u8;
+
+    private static ReadOnlySpan<byte> Jobs => "/harmony/collections/harmony.jobs"u8;
+
+    /// <summary>The class of a transaction that puts and deletes these keys.</summary>
+    public static WorkClass ClassOf(IEnumerable<(ReadOnlyMemory<byte> Key, bool IsPut)> writes)
+    {
+        (bool puts, bool putsOthers, bool removesItem) = (false, false, false);
+        foreach ((ReadOnlyMemory<byte> key, bool isPut) in writes)
+        {
+            puts |= isPut;
+            putsOthers |= isPut && !key.Span.StartsWith(Jobs);
+            removesItem |= !isPut && IsItem(key.Span);
+        }
+
+        return puts && !putsOthers ? WorkClass.Jobs : puts && removesItem ? WorkClass.Queue : WorkClass.None;
+    }
+
+    private static bool IsItem(ReadOnlySpan<byte> key)
+    {
+        ReadOnlySpan<byte> rest = key.StartsWith(Root) ? key[Root.Length..] : [];
+        int nameBytes = rest.IndexOf((byte)'/');
+        return nameBytes > 0 && rest[nameBytes..].StartsWith("/q/"u8);
+    }
+}

@@ -1,0 +1,117 @@
+using System.IO.Hashing;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>
+/// A private temporary file for bytes that wait. It exists only while it has content, and the OS removes it if the
+/// process dies. Its blocks are reused, so it is no larger than the most that has waited at once. Thread-safe.
+/// </summary>
+internal sealed class SpillFile(string directory)
+{
+    private const int BlockBytes = 64 << 10;
+
+    private readonly Stack<int> _freeBlocks = new();
+    private FileStream? _stream;
+    private int _blocks;
+
+    public string Directory => directory;
+
+    /// <summary>Stores bytes until the result is disposed.</summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    /// <exception cref="UnauthorizedAccessException">It cannot be created.</exception>
+    public Content Write(ReadOnlySpan<byte> bytes)
+    {
+        int[] blocks = new int[1 + ((bytes.Length - 1) / BlockBytes)];
+        FileStream stream = Allocate(blocks);
+        try
+        {
+            for (int i = 0; i < blocks.Length; i++)
+            {
+                RandomAccess.Write(stream.SafeFileHandle, bytes[Part(i, bytes.Length)], (long)blocks[i] * BlockBytes);
+            }
+        }
+        catch
+        {
+            Free(blocks);
+            throw;
+        }
+
+        return new Content(this, stream, blocks, bytes.Length, XxHash3.HashToUInt64(bytes));
+    }
+
+    private static Range Part(int index, int length) =>
+        (index * BlockBytes)..Math.Min(length, (index + 1) * BlockBytes);
+
+    private FileStream Allocate(int[] blocks)
+    {
+        lock (_freeBlocks)
+        {
+            _stream ??= Create();
+            for (int i = 0; i < blocks.Length; i++)
+            {
+                blocks[i] = _freeBlocks.TryPop(out int free) ? free : _blocks++;
+            }
+
+            return _stream;
+        }
+    }
+
+    private void Free(int[] blocks)
+    {
+        lock (_freeBlocks)
+        {
+            Array.ForEach(blocks, _freeBlocks.Push);
+            if (_freeBlocks.Count == _blocks)
+            {
+                _freeBlocks.Clear();
+                _stream?.Dispose();
+                (_stream, _blocks) = (null, 0);
+            }
+        }
+    }
+
+    private FileStream Create()
+    {
+        string path = Path.Combine(directory, $"harmony-snapshots-{Guid.NewGuid():N}");
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.None,
+            BufferSize = 0,
+        };
+        if (OperatingSystem.IsWindows())
+        {
+            options.Options = FileOptions.DeleteOnClose;
+            return new FileStream(path, options);
+        }
+
+        // On Unix, DeleteOnClose is the runtime's work, which a crash skips.
+        options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        var stream = new FileStream(path, options);
+        File.Delete(path);
+        return stream;
+    }
+
+    /// <summary>Bytes in the file. Dispose it once.</summary>
+    internal sealed class Content(SpillFile file, FileStream stream, int[] blocks, int length, ulong hash) : IDisposable
+    {
+        public int Length => length;
+
+        /// <exception cref="IOException">The disk has failed, or has returned other bytes.</exception>
+        public byte[] Read()
+        {
+            byte[] bytes = GC.AllocateUninitializedArray<byte>(length);
+            for (int i = 0; i < blocks.Length; i++)
+            {
+                RandomAccess.Read(stream.SafeFileHandle, bytes.AsSpan(Part(i, length)), (long)blocks[i] * BlockBytes);
+            }
+
+            return XxHash3.HashToUInt64(bytes) == hash
+                ? bytes
+                : throw new IOException($"A temporary file under {file.Directory} is corrupt. Check that disk.");
+        }
+
+        public void Dispose() => file.Free(blocks);
+    }
+}
