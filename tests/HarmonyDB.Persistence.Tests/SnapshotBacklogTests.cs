@@ -13,7 +13,7 @@ public sealed class SnapshotBacklogTests
     public async Task Snapshots_BeyondTheBudget_WaitInAFileWithoutAName_AndReadBackWhole()
     {
         using var folder = new TemporaryFolder();
-        var backlog = new SnapshotBacklog(new SpillFile(folder.File("")), Plugins.Timeout, maxBytes: 1);
+        var backlog = new SnapshotBacklog(new SpillFile(folder.FullPath), Plugins.Timeout, maxBytes: 1);
         using SnapshotBacklog.Entry inMemory = backlog.Add(new(0, 0, new byte[1]));
         var random = new Random(1);
         List<(SnapshotBacklog.Entry Entry, byte[] Bytes)> waiting = [];
@@ -25,7 +25,7 @@ public sealed class SnapshotBacklogTests
                 random.NextBytes(bytes);
                 waiting.Add((backlog.Add(new(step, 0, bytes)), [.. bytes]));
                 Array.Clear(bytes);
-                Assert.True(OperatingSystem.IsWindows() || Directory.GetFiles(folder.File("")) is []);
+                Assert.True(OperatingSystem.IsWindows() || Directory.GetFiles(folder.FullPath) is []);
                 continue;
             }
 

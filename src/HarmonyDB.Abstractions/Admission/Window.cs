@@ -1,7 +1,7 @@
 namespace HarmonyDB.Client;
 
 /// <summary>
-/// Decides how much may be in flight: what the cluster completes in three unloaded round trips and 50 ms. More would
+/// Decides how much may be in flight: what the cluster completes in five unloaded round trips and 50 ms. More would
 /// not finish sooner. It would wait in sockets and mailboxes, where a timeout leaves its outcome unknown.
 /// </summary>
 /// <remarks>
@@ -32,8 +32,8 @@ internal sealed class Window(long minSize, long maxSize)
 
     private TimeSpan BaseRoundTrip => _baseline.GetValueOrDefault().RoundTrip;
 
-    // A write may wait for the flush in progress, on the leader and again on a follower.
-    private TimeSpan Queueing => (2 * BaseRoundTrip) + MinQueueing;
+    // Whatever the load, a write may wait for the flush in progress and for those that begin a new log segment.
+    private TimeSpan Queueing => (4 * BaseRoundTrip) + MinQueueing;
 
     private TimeSpan Horizon => BaseRoundTrip + Queueing;
 

@@ -6,6 +6,9 @@ namespace HarmonyDB.Requests;
 /// </summary>
 internal static class Batching
 {
+    /// <summary>After this time without a batch, one is due. On a slow disk, those in flight take seconds.</summary>
+    public static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(50);
+
     // A batch of this size has amortized those costs, and need not wait for the one in flight.
     private const int MinPipelinedCommands = 64;
 

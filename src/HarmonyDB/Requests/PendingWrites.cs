@@ -61,6 +61,7 @@ internal sealed class PendingWrites
     /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
     public bool IsBatchDue(LeaderKnown leader, TimeSpan now) =>
         WaitingCount >= _limits.BatchCommandsMaximum || WaitingBytes >= _limits.BatchBytesMaximum
+        || now - _lastBatchAt >= Batching.MaxPause
         || Batching.IsWorthBatch(WaitingCount, _inflightCommands, _roundTrip)
         || (!leader.IsSelf && Batching.IsForwardingDue(_inflight.Count, now - _lastBatchAt));
 

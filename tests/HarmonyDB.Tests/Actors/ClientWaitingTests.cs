@@ -185,6 +185,20 @@ public sealed class ClientWaitingTests : ClientScenario
     }
 
     [Fact]
+    public void LoneWrite_BehindManyInFlight_DoesNotWaitForTheirEnd()
+    {
+        Lead();
+        Submit("a");
+        Raft.ExpectMsg<ProposeBatch>();
+        for (int inFlight = 1; inFlight < 12; inFlight++)
+        {
+            Submit("b");
+            Pass(Batching.MaxPause);
+            Assert.Equal(["b"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
+        }
+    }
+
+    [Fact]
     public void Stop_WhatWaitsAndWhatIsHandedOver_IsAnswered()
     {
         Follow(term: 2);
