@@ -33,19 +33,30 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
 
     /// <inheritdoc/>
     public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default) =>
-        WriteAsync(request, put => _etcd.PutAsync(put.ToWire(), cancellationToken), static done => done.ToResult());
+        StartAsync(request, put => WriteAsync<Wire.PutResponse, PutResult>(
+            new(EtcdMethods.Put, put.ToWire(), Wire.PutResponse.Parser), done => done.ToResult(), cancellationToken));
 
     /// <inheritdoc/>
     public Task<DeleteRangeResult> DeleteRangeAsync(
-        DeleteRangeRequest request, CancellationToken cancellationToken = default) => WriteAsync(
-        request, delete => _etcd.DeleteRangeAsync(delete.ToWire(), cancellationToken), static done => done.ToResult());
+        DeleteRangeRequest request, CancellationToken cancellationToken = default) =>
+        StartAsync(request, delete => WriteAsync<Wire.DeleteRangeResponse, DeleteRangeResult>(
+            new(EtcdMethods.DeleteRange, delete.ToWire(), Wire.DeleteRangeResponse.Parser),
+            done => done.ToResult(),
+            cancellationToken));
 
     /// <inheritdoc/>
-    public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
-        WriteAsync(
-            request,
-            txn => _etcd.TxnAsync(txn.ToWire(), txn.Ticket, cancellationToken),
-            static done => done.ToResult());
+    public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default)
+    {
+        return StartAsync(request, txn => txn.ToWire() is var wire && EtcdClient.Writes(wire)
+            ? WriteAsync<Wire.TxnResponse, TxnResult>(
+                new(EtcdMethods.Txn, wire, Wire.TxnResponse.Parser, ticket: txn.Ticket),
+                done => done.ToResult(),
+                cancellationToken)
+            : ReadAsync(wire));
+
+        async Task<TxnResult> ReadAsync(Wire.TxnRequest reads) =>
+            (await CallAsync(_etcd.TxnAsync(reads, cancellationToken)).ConfigureAwait(false)).ToResult();
+    }
 
     /// <inheritdoc/>
     public async Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default)
@@ -352,22 +363,24 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
         }
     }
 
-    // Under overload most writes fail, and throwing their exceptions would take the threads that the others need.
-    private static Task<TResult> WriteAsync<TRequest, TResponse, TResult>(
-        TRequest request, Func<TRequest, Task<TResponse>> send, Func<TResponse, TResult> toResult)
+    // An invalid request fails the task, as in an async method. That would keep the request alive while it waits.
+    private static Task<TResult> StartAsync<TRequest, TResult>(TRequest request, Func<TRequest, Task<TResult>> start)
     {
-        return SendAsync().Unwrap();
-
-        async Task<Task<TResult>> SendAsync()
+        try
         {
             ArgumentNullException.ThrowIfNull(request);
-            Task<TResponse> call = send(request);
-            await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return call.Exception?.InnerException is EtcdException failure
-                ? Task.FromException<TResult>(RemoteFailures.Of(failure))
-                : Task.FromResult(toResult(await call.ConfigureAwait(false)));
+            return start(request);
+        }
+        catch (Exception e)
+        {
+            return Task.FromException<TResult>(e);
         }
     }
+
+    private Task<TResult> WriteAsync<TResponse, TResult>(
+        AdmittedWrite<TResponse> write, Func<TResponse, TResult> toResult, CancellationToken cancellationToken)
+        where TResponse : class, Google.Protobuf.IMessage<TResponse> =>
+        _etcd.WriteAsync(write, toResult, RemoteFailures.Of, cancellationToken).Unwrap();
 
     private async IAsyncEnumerable<WatchResponse> WatchAsync(
         Wire.WatchCreateRequest request,

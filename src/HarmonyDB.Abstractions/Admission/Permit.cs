@@ -14,6 +14,9 @@ internal sealed class Permit(int openLanes, long ahead, TimeSpan grantedAt)
 
     public TimeSpan GrantedAt => grantedAt;
 
+    /// <summary><see cref="Window.CompletedWeight"/> when it began.</summary>
+    public long CompletedBefore { get; init; }
+
     /// <summary>The weight of its requests, also after its release.</summary>
     public long Weight { get; set; }
 

@@ -92,5 +92,9 @@ internal sealed class PermitGate(long minWindow, long maxWindow)
         public override long Weight => weight;
 
         public TaskCompletionSource<Pass?> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        // Unlike a node's batch, its attempt needs the thread pool and a connection, whose delays vary widely.
+        protected override TimeSpan Margin(Window window, TimeSpan whole) =>
+            base.Margin(window, whole) + (6 * window.Congestion);
     }
 }

@@ -47,17 +47,18 @@ internal abstract class PermitRequest(TimeSpan timeout)
         }
     }
 
-    /// <summary>The last start that leaves it a round trip and a tenth of its timeout.</summary>
-    /// <remarks>
-    /// The margin is bounded, because one stall says little about the next round trip. That of a large request is
-    /// longer, so that a small one behind it still starts in time.
-    /// </remarks>
-    public TimeSpan StartBy(TimeSpan roundTrip)
+    /// <summary>The last start that leaves it time to finish. It may always wait for half of its timeout.</summary>
+    /// <remarks>A large request gives up sooner, so that a small one behind it still starts in time.</remarks>
+    public TimeSpan StartBy(Window window)
     {
         TimeSpan whole = Min(timeout, CallerTimeout);
-        TimeSpan margin = Min(roundTrip + (whole / 10), MaxMargin) * (Weight < Budgets.LargeBytes ? 1 : 1.5);
+        TimeSpan lead = Weight < Budgets.LargeBytes ? default : Min(whole / 16, MaxMargin / 2);
+        TimeSpan margin = Margin(window, whole) + lead;
         return ArrivedAt + Min(_delay + timeout, CallerTimeout) - Min(margin, whole / 2);
     }
+
+    /// <summary>A round trip and a tenth of the timeout. It is bounded: a stall says little of the next.</summary>
+    protected virtual TimeSpan Margin(Window window, TimeSpan whole) => Min(window.RoundTrip + (whole / 10), MaxMargin);
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 }

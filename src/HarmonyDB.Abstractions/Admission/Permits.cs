@@ -59,14 +59,16 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
     /// <param name="firstLane">The lanes before this one stay closed, for another reason than load.</param>
     public Permit? TryBegin(TimeSpan now, Lane firstLane = default)
     {
-        long size = _window.SizeAt(now, InFlight);
+        long size = _window.SizeAt(now);
+        bool isProbing = _window.IsProbing(now, InFlight);
         long small = InFlight - _held[(int)Lane.Bulk] - _held[(int)Lane.Uploads];
         (int open, bool hasRequest) = (0, false);
         for (Lane lane = firstLane; lane <= Lane.Upkeep; lane++)
         {
             WaitingLine<T> line = _lines[(int)lane];
             bool hasRoom = (lane < Lane.Bulk ? small : InFlight) < size;
-            if (lane == Lane.Upkeep || hasRoom || _held[(int)lane] < size / LaneShare)
+            bool pauses = isProbing && line.HeldSince is not null;
+            if (lane == Lane.Upkeep || (!pauses && (hasRoom || _held[(int)lane] < size / LaneShare)))
             {
                 open |= 1 << (int)lane;
                 hasRequest |= line.Count > 0;
@@ -77,7 +79,7 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
             }
         }
 
-        return hasRequest ? new Permit(open, InFlight, now) : null;
+        return hasRequest ? new Permit(open, InFlight, now) { CompletedBefore = _window.CompletedWeight } : null;
     }
 
     /// <summary>The next request that a permit may take; null if there is none.</summary>
@@ -115,7 +117,6 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
             permit.Weight += weight;
             _held[lane] += weight;
             InFlight += weight;
-            _window.Granted(permit);
         }
     }
 
@@ -168,7 +169,7 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
     private bool MustLeave(T request, bool isHeld, TimeSpan now)
     {
         request.Extend(_window.LastCompletion);
-        return request.IsWithdrawn || (isHeld && !request.HasStarted && request.StartBy(_window.RoundTrip) <= now);
+        return request.IsWithdrawn || (isHeld && !request.HasStarted && request.StartBy(_window) <= now);
     }
 
     private T? Next(Permit permit)

@@ -19,7 +19,7 @@ internal sealed class Window(long minSize, long maxSize)
 
     private (long Load, TimeSpan RoundTrip)? _baseline;
     private (long Size, TimeSpan At) _best;
-    private TimeSpan _confirmedAt;
+    private TimeSpan _nextProbe;
     private TimeSpan _probeUntil;
 
     /// <summary>How long the last completion took.</summary>
@@ -27,6 +27,12 @@ internal sealed class Window(long minSize, long maxSize)
 
     /// <summary>When that was.</summary>
     public TimeSpan LastCompletion { get; private set; }
+
+    /// <summary>The weight of all completions so far.</summary>
+    public long CompletedWeight { get; private set; }
+
+    /// <summary>By how much the last completion exceeded the time that the window aims at.</summary>
+    public TimeSpan Congestion => RoundTrip > Horizon ? RoundTrip - Horizon : default;
 
     private long LightLoad => minSize / 32;
 
@@ -37,18 +43,11 @@ internal sealed class Window(long minSize, long maxSize)
 
     private TimeSpan Horizon => BaseRoundTrip + Queueing;
 
-    public long SizeAt(TimeSpan now, long inFlight) => now < _probeUntil && inFlight >= LightLoad ? 0
-        : now - LastCompletion > Horizon ? minSize
-        : Math.Clamp(_best.Size, minSize, maxSize);
+    public long SizeAt(TimeSpan now) =>
+        now - LastCompletion > Horizon ? minSize : Math.Clamp(_best.Size, minSize, maxSize);
 
-    /// <summary>Notes that a permit is granted. One that has little ahead of it measures the baseline.</summary>
-    public void Granted(Permit permit)
-    {
-        if (permit.Ahead < LightLoad)
-        {
-            (_probeUntil, _confirmedAt) = (default, permit.GrantedAt);
-        }
-    }
+    /// <summary>Whether backlogs pause, so that a permit measures the baseline almost alone.</summary>
+    public bool IsProbing(TimeSpan now, long inFlight) => now < _probeUntil && inFlight >= LightLoad;
 
     /// <summary>Learns from a permit whose requests have completed.</summary>
     /// <param name="permit">The permit.</param>
@@ -56,10 +55,13 @@ internal sealed class Window(long minSize, long maxSize)
     /// <param name="now">The time.</param>
     public void Completed(Permit permit, long inFlight, TimeSpan now)
     {
-        long load = permit.Ahead + permit.Weight;
+        // What it has overtaken says nothing of the rate.
+        long load = Math.Min(permit.Ahead, CompletedWeight - permit.CompletedBefore) + permit.Weight;
+        CompletedWeight += permit.Weight;
         (RoundTrip, LastCompletion) = (now - permit.GrantedAt, now);
-        bool isSlow = RoundTrip > Horizon;
-        if (_baseline is not { } baseline || (permit.Ahead < LightLoad && (isSlow || inFlight < LightLoad)))
+        bool wasAlone = permit.Ahead < LightLoad && inFlight - permit.Weight < LightLoad;
+        _probeUntil = wasAlone ? default : _probeUntil;
+        if (_baseline is not { } baseline || (wasAlone && (load < LightLoad || RoundTrip > Horizon)))
         {
             _baseline = baseline = (load, RoundTrip);
         }
@@ -75,11 +77,11 @@ internal sealed class Window(long minSize, long maxSize)
             _best = (size, now);
         }
 
-        // If even the smallest window stays slow, the path may have changed. Only an almost empty window can tell.
-        _confirmedAt = isSlow && _best.Size < minSize ? _confirmedAt : now;
-        if (minSize < maxSize && now - _confirmedAt > RoundTripsPerProbe * RoundTrip)
+        // A slow round trip may be due to the load, or to a path that has changed. Only the baseline can tell.
+        if (minSize < maxSize && Congestion > MinQueueing && now >= _nextProbe)
         {
-            (_probeUntil, _confirmedAt) = (now + (2 * RoundTrip), now);
+            _nextProbe = now + (RoundTripsPerProbe * RoundTrip);
+            _probeUntil = now + (4 * RoundTrip);
         }
     }
 }

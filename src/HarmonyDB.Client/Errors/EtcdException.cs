@@ -42,4 +42,10 @@ public sealed class EtcdException : Exception
         StatusCode == GrpcStatusCode.Unavailable
         && (Detail == EtcdErrors.NoLeader.Message || Detail == EtcdErrors.WatchInterrupted.Message);
 
+    /// <summary>The failure of a write that waited in the client for too long.</summary>
+    internal static EtcdException NotSent(Uri endpoint) => new(
+        GrpcStatusCode.DeadlineExceeded,
+        "the write was not sent, because earlier ones are not complete: write less at once, or wait longer",
+        endpoint,
+        mayHaveHappened: false);
 }

@@ -9,7 +9,6 @@ using HarmonyDB.Server.Grpc;
 using Budgets = HarmonyDB.Client.Budgets;
 using MemoryBudget = HarmonyDB.Client.MemoryBudget;
 using PermitGate = HarmonyDB.Client.PermitGate;
-using Ticket = HarmonyDB.Client.Ticket;
 
 namespace HarmonyDB.Server.Client;
 
@@ -193,11 +192,7 @@ public sealed partial class EtcdClient : IDisposable
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether it may have taken effect.
     /// </exception>
-    public Task<TxnResponse> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
-        TxnAsync(request, ticket: null, cancellationToken);
-
-    /// <summary>The same, for a request that may have a ticket.</summary>
-    internal Task<TxnResponse> TxnAsync(TxnRequest request, Ticket? ticket, CancellationToken cancellationToken)
+    public Task<TxnResponse> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
 
@@ -210,8 +205,7 @@ public sealed partial class EtcdClient : IDisposable
             TxnResponse.Parser,
             isWrite: Writes(request),
             needsLeader: !isLocal,
-            cancellationToken,
-            ticket);
+            cancellationToken);
     }
 
     /// <summary>Compacts the history before a revision. Cancelling leaves the outcome unknown.</summary>
@@ -469,7 +463,7 @@ public sealed partial class EtcdClient : IDisposable
         UseProxy = false,
     };
 
-    private static bool Writes(TxnRequest request) =>
+    internal static bool Writes(TxnRequest request) =>
         request.Success.Concat(request.Failure).Any(o => o.RequestPut is not null || o.RequestDeleteRange is not null
             || (o.RequestTxn is { } inner && Writes(inner)));
 
@@ -484,51 +478,68 @@ public sealed partial class EtcdClient : IDisposable
         MessageParser<TResponse> parser,
         bool isWrite,
         bool needsLeader,
-        CancellationToken cancellationToken,
-        Ticket? ticket = null)
+        CancellationToken cancellationToken)
         where TResponse : class, IMessage<TResponse>
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (!isWrite)
-        {
-            return OnAnyNodeAsync(CallNodeAsync, cancellationToken);
-        }
-
-        // The caller may reuse its message while the write waits.
-        request = AdmittedWrite.Copy(request);
-        return WriteOnAnyNodeAsync(new(_writes, request, ticket), CallNodeAsync, cancellationToken).Unwrap();
+        return isWrite
+            ? WriteAsync<TResponse, TResponse>(
+                new(path, Copy(request), parser, needsLeader), done => done, failure => failure, cancellationToken)
+                .Unwrap()
+            : OnAnyNodeAsync(CallNodeAsync, cancellationToken);
 
         Task<TResponse> CallNodeAsync(Uri endpoint, CallDeadline deadline) =>
             _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader);
+
+        // The caller may reuse its message while the write waits. A clone shares the bytes, which are immutable.
+        static IMessage Copy(IMessage message) => message switch
+        {
+            PutRequest put => put.Clone(),
+            TxnRequest txn => txn.Clone(),
+            Journal.WriteRequest write => write.Clone(),
+            _ => message.Descriptor.Parser.ParseFrom(message.ToByteArray()),
+        };
     }
 
     internal Task<TResponse> OnAnyNodeAsync<TResponse>(
         Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken) =>
         OnAnyNodeAsync(call, _timeout, cancellationToken);
 
-    // It returns the failure of a write that was not sent: under overload there are too many to throw.
-    private async Task<Task<TResponse>> WriteOnAnyNodeAsync<TResponse>(
-        AdmittedWrite write, Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
+    /// <summary>Makes a write. It returns a failure, because under overload there are too many to throw.</summary>
+    internal async Task<Task<TResult>> WriteAsync<TResponse, TResult>(
+        AdmittedWrite<TResponse> write,
+        Func<TResponse, TResult> toResult,
+        Func<EtcdException, Exception> toFailure,
+        CancellationToken cancellationToken)
+        where TResponse : class, IMessage<TResponse>
     {
         ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, this);
         if (Budgets.Backlog.TryEnter(write.MemoryBytes) is { } refusal)
         {
-            return Task.FromException<TResponse>(
-                new EtcdException(GrpcStatusCode.ResourceExhausted, refusal.Message, Current, mayHaveHappened: false));
+            return Fail(new(GrpcStatusCode.ResourceExhausted, refusal.Message, Current, mayHaveHappened: false));
         }
 
         using var memory = new MemoryBudget.Share(Budgets.Backlog, write.MemoryBytes);
-        using PermitGate.Pass? first = await write.EnterAsync(_timeout, cancellationToken).ConfigureAwait(false);
+        using PermitGate.Pass? first =
+            await write.EnterAsync(_writes, _timeout, cancellationToken).ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         if (_disposed.IsCancellationRequested)
         {
-            throw CallFailure.Disposed(new ObjectDisposedException(nameof(EtcdClient))).ToException(Current);
+            return Fail(CallFailure.Disposed(new ObjectDisposedException(nameof(EtcdClient))).ToException(Current));
         }
 
-        return first?.TimeLeft is { Ticks: > 0 } left
-            ? Task.FromResult(
-                await OnAnyNodeAsync(write.Attempts(first, call), left, cancellationToken).ConfigureAwait(false))
-            : Task.FromException<TResponse>(AdmittedWrite.NotSent(Current));
+        if (first?.TimeLeft is not { Ticks: > 0 } left)
+        {
+            return Fail(EtcdException.NotSent(Current));
+        }
+
+        Task<TResponse> call = OnAnyNodeAsync(write.Attempts(_writes, first, _transport), left, cancellationToken);
+        await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return call.Exception?.InnerException is EtcdException failed
+            ? Fail(failed)
+            : Task.FromResult(toResult(await call.ConfigureAwait(false)));
+
+        Task<TResult> Fail(EtcdException failure) => Task.FromException<TResult>(toFailure(failure));
     }
 
     private async Task<TResponse> OnAnyNodeAsync<TResponse>(

@@ -93,7 +93,10 @@ public sealed class AdmissionRulesTests
         Call[] calls = node.Submit(total / bytes, () => node.Put(bytes) with { Timeout = timeout });
         node.RunUntilIdle();
 
-        Assert.Equal(0, calls.Count(call => call.Failure is not null));
+        Assert.True(
+            calls.All(call => call.Failure is null),
+            $"{calls.Length} writes of {bytes} bytes in {timeout}, at {node.BytesPerSecond:F0} B/s, round trip "
+            + $"{node.RoundTrip}, flush {node.Flush}: refused after {calls[^1].Took}, idle at {node.Now}");
     });
 
     [Fact]

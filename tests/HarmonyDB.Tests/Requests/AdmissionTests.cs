@@ -67,10 +67,12 @@ public sealed class AdmissionTests
     public void Window_OnALongAndNarrowLink_StaysSmall()
     {
         (_node.BytesPerSecond, _node.RoundTrip) = (1.5e6, TimeSpan.FromMilliseconds(100));
+        _node.Submit(_node.Put(1));
+        _node.RunUntilIdle();
         _node.Submit(200, () => _node.Put(Large) with { Timeout = Minute });
         _node.RunUntilIdle();
 
-        Assert.Equal(200, _node.Applied.Count);
+        Assert.Equal(201, _node.Applied.Count);
         Assert.InRange(_node.LongestLinkQueue.TotalSeconds, 0, 1);
     }
 
@@ -84,6 +86,18 @@ public sealed class AdmissionTests
         _node.RunUntilIdle();
 
         Assert.Equal(1000, _node.Applied.Count);
+    }
+
+    [Fact]
+    public void Window_ARequestOvertakesTheOthers_DoesNotGrow()
+    {
+        var window = new Window(1000, 100_000);
+        var step = TimeSpan.FromMilliseconds(1);
+        window.Completed(new Permit(0, ahead: 0, default) { Weight = 1 }, 1, step);
+
+        window.Completed(new Permit(0, ahead: 999, step) { Weight = 1, CompletedBefore = 1 }, 1000, 2 * step);
+
+        Assert.Equal(1000, window.SizeAt(2 * step));
     }
 
     [Fact]
