@@ -1,18 +1,23 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using HarmonyDB.Archive;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Fixtures;
 using HarmonyDB.Hosting;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
+using static HarmonyDB.Fixtures.ReleasedOffice;
 
 namespace HarmonyDB.Persistence.Tests;
 
@@ -189,7 +194,89 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
 
     public sealed class Release040() : ReleasedSiteTests("0.4.0");
 
-    public sealed class Release050() : ReleasedSiteTests("0.5.0")
+    public sealed class Release050() : WithJobs("0.5.0");
+
+    public sealed class Release060() : WithJobs("0.6.0")
+    {
+        [Fact]
+        public void Store_HasFragmentsOfEveryKind_ItsHistoryAndItsHash()
+        {
+            using Store store = Store.Open(PathOf("history.hdb"), new StoreOptions());
+            using ReadTransaction read = store.BeginRead();
+
+            Assert.All(
+                ["latest", "history", "stream-events", "stream-snapshots"],
+                name => Assert.True(
+                    read.TryOpenTree(Encoding.UTF8.GetBytes($"{name}-fragments"), out var tree) && tree.Count > 0));
+            Assert.Equal(KeyspaceReader.Hash(read).Value, KeyspaceReader.ComputeHash(read).Value);
+            Assert.Empty(store.Check().Problems);
+            Assert.All(
+                Sizes, size => Assert.Equal(Document(size, 1), At(size, At(size, 0).CreateRevision).Value.ToArray()));
+
+            KeyValue At(int size, long revision) => Assert.Single(
+                KeyspaceReader.Range(read, new RangeRequest(KeyOf(size)) { Revision = revision }, default).KeyValues);
+        }
+
+        [Theory]
+        [InlineData("data")]
+        [InlineData("snapshot")]
+        [InlineData("archive")]
+        public async Task PackedValuesJobsAndDeadLetters_AreWholeAndContinue(string source)
+        {
+            string directory = source == "archive" ? await RestoreAsync(new()) : PathOf(source);
+            if (source == "snapshot")
+            {
+                SnapshotFile.Restore(PathOf("snapshot.db"), directory);
+            }
+
+            ActorSystem system = await _nodes.StartAsync(
+                akka => akka.WithSite(directory), added => added.AddOfficeJobs());
+            IServiceProvider services = _nodes.HostOf(system).Services;
+
+            await Task.WhenAll(Sizes.Select(size => AssertDocumentsAsync(system, size)));
+            await AssertJobsAsync(services.GetRequiredService<HarmonyJobs>()).WaitAsync(Timeout);
+            await AssertDeadLetterAsync(services.GetRequiredService<HarmonyCollections>().Open(Prints));
+        }
+
+        // The put comes first: its fragments must not overwrite those of the release.
+        private static async Task AssertDocumentsAsync(ActorSystem system, int size)
+        {
+            IHarmonyDb db = HarmonyDb.Connect(system);
+            await db.PutAsync(KeyOf(size + Sizes.Length), Document(size, 5));
+
+            KeyValue latest = Assert.Single((await db.RangeAsync(new RangeRequest(KeyOf(size)))).KeyValues);
+            Assert.Equal(Document(size, 2), latest.Value.ToArray());
+            Assert.Equal(
+                [Document(size, 3), Document(size, 4)],
+                await system.ActorOf(Props.Create<Binder>(size)).Ask<byte[][]>("read", Timeout));
+        }
+
+        private static async Task AssertJobsAsync(HarmonyJobs jobs)
+        {
+            IReadOnlyList<RecordedRun> runs = await jobs.HistoryAsync("requested");
+            Assert.Equal(
+                [(2, JobOutcome.Succeeded), (1, JobOutcome.Failed)], runs.Select(run => (run.Attempt, run.Outcome)));
+            Assert.All(runs, run => Assert.True(run is { Started.Year: 2024, Duration: not null, Node: not "" }));
+            Assert.Contains(Error, runs[1].Error, StringComparison.Ordinal);
+            Assert.Contains("Printer.RunAsync", runs[1].StackTrace, StringComparison.Ordinal);
+
+            Assert.True(await jobs.WaitAsync("paused") is { IsPaused: true, LastRun: null });
+            await jobs.ResumeAsync("paused");
+            RecordedRun? missed = (await jobs.WaitAsync("paused")).LastRun;
+            Assert.Equal(new DateTimeOffset(2024, 2, 29, 2, 30, 0, TimeSpan.Zero), missed?.Due);
+        }
+
+        private static async Task AssertDeadLetterAsync(HarmonyQueue<string> prints)
+        {
+            QueueItem<string> dead = await prints.DeadLettersAsync().SingleAsync();
+            Assert.True(dead is { Item: "invoice", LastAttempt: { Duration: not null, Node: not "" } });
+            Assert.EndsWith(Error, dead.LastError, StringComparison.Ordinal);
+            Assert.Contains("Printer.HandleAsync", dead.LastAttempt.StackTrace, StringComparison.Ordinal);
+            Assert.Equal(1, await prints.RequeueAllAsync());
+        }
+    }
+
+    public abstract class WithJobs(string release) : ReleasedSiteTests(release)
     {
         [Theory]
         [InlineData(false)]
