@@ -1,9 +1,26 @@
-# Runs and counts the steps of .ci/run, which sets $logs and $strict.
+# Runs and counts the steps of .ci/run, which sets $logs, $strict and $deadline.
 
 passed=0 failed=0 skipped=0
 failures=() # repeated at the end, where they are looked for
 
 say() { printf '\n== %s (%d s)\n' "$*" "$SECONDS"; }
+
+is_overdue() { [ -n "$deadline" ] && [ "$SECONDS" -ge "$deadline" ]; }
+
+# time_left LIMIT: that many seconds, or those until the deadline. Never 0, which timeout takes for no limit.
+time_left() {
+  local left=$((deadline ? deadline - SECONDS : $1))
+  echo $((left < 1 ? 1 : left < $1 ? left : $1))
+}
+
+# outcome_of EXIT_CODE: of a command under timeout that has just ended.
+outcome_of() {
+  if [[ $1 == 124 || $1 == 137 ]] && is_overdue; then
+    echo "still running at the deadline of $deadline s"
+  else
+    echo "exit $1"
+  fi
+}
 
 # reason_of FILE: what a step that failed said about it: from its first complaint on, or else its end.
 reason_of() {
@@ -27,13 +44,12 @@ count_skip() {
 #   timed, beside  mostly wait for elections and timeouts. Steps that fail if a node is slow belong in timed, where they
 #                  never overlap, and the other lane yields to them.
 #   idle           only computes, without a port, a disk or a timeout. It gets the CPU time that the others leave.
-#   late           is like idle, but starts after the tests. With both, the end of a run uses two CPUs.
 #   long           runs alone, after the others.
 step_lanes=() step_names=() step_commands=()
 declare -A waiting=() # the steps that are not counted yet
 
 # The seconds after which a step counts as hung. How long a step takes depends on the lanes that its own yields to.
-declare -A lane_limits=([timed]=1500 [beside]=1800 [idle]=5000 [late]=5000 [long]=18000)
+declare -A lane_limits=([timed]=1500 [beside]=1800 [idle]=5000 [long]=18000)
 
 # step LANE NAME COMMAND...: adds a step that passes or fails as a whole. Exit code 77 is a skip.
 step() {
@@ -47,21 +63,28 @@ start_lane() {
   local priority=() i
   case $1 in
     beside) priority=(nice -n 5) ;;
-    idle | late) chrt --idle 0 true 2>/dev/null && priority=(chrt --idle 0) || priority=(nice -n 19) ;;
+    idle) chrt --idle 0 true 2>/dev/null && priority=(chrt --idle 0) || priority=(nice -n 19) ;;
   esac
   (
     trap 'kill $! 2>/dev/null; exit' TERM
+
+    # A compiler server inherits the priority, so the other lanes must not use this one. It exits after 10 idle minutes.
+    [ "$1" != idle ] || export SharedCompilationId=harmony-idle
     TIMEFORMAT='%0R s, with %0U s of user and %0S s of system CPU time'
     for i in "${!step_names[@]}"; do
       [ "${step_lanes[i]}" = "$1" ] && [ -n "${waiting[$i]:-}" ] || continue
+      if is_overdue; then
+        touch "$logs/$i.unstarted"
+        continue
+      fi
 
       # Into a file: a pipe would stay open for as long as a build server that the step has started.
       { time {
-        timeout --kill-after=20 "${lane_limits[$1]}" "${priority[@]}" bash -c "exec ${step_commands[i]}" \
-          </dev/null >"$logs/$i" 2>&1 &
+        timeout --kill-after=20 "$(time_left "${lane_limits[$1]}")" "${priority[@]}" \
+          bash -c "exec ${step_commands[i]}" </dev/null >"$logs/$i" 2>&1 &
         wait $!
       }; } 2>"$logs/$i.time"
-      echo $? >"$logs/$i.ending"
+      outcome_of $? >"$logs/$i.ending"
       mv "$logs/$i.ending" "$logs/$i.status"
     done
   ) &
@@ -76,14 +99,21 @@ count_step() {
   cat "$logs/$1"
   echo "took $(tail -n 1 "$logs/$1.time"), in the lane ${step_lanes[$1]}"
   case $status in
-    0) passed=$((passed + 1)) ;;
-    77) count_skip "$name" "$(reason_of "$logs/$1")" ;;
+    'exit 0') passed=$((passed + 1)) ;;
+    'exit 77') count_skip "$name" "$(reason_of "$logs/$1")" ;;
     *)
-      echo "FAILED: $name (exit $status)"
+      echo "FAILED: $name ($status)"
       failed=$((failed + 1))
-      failures+=("$name (exit $status)"$'\n'"$(reason_of "$logs/$1")")
+      failures+=("$name ($status)"$'\n'"$(reason_of "$logs/$1")")
       ;;
   esac
+}
+
+# count_unstarted INDEX
+count_unstarted() {
+  unset "waiting[$1]"
+  failed=$((failed + 1))
+  failures+=("${step_names[$1]} (not started before the deadline)")
 }
 
 # Counts each step when it ends, until none is left.
@@ -91,15 +121,19 @@ wait_for_steps() {
   local i
   while [ ${#waiting[@]} -gt 0 ]; do
     sleep 1
-    for i in "${!waiting[@]}"; do [ ! -e "$logs/$i.status" ] || count_step "$i"; done
+    for i in "${!waiting[@]}"; do
+      [ ! -e "$logs/$i.status" ] || count_step "$i"
+      [ ! -e "$logs/$i.unstarted" ] || count_unstarted "$i"
+    done
   done
 }
 
 # require NAME COMMAND...: runs a step at once, and ends the run if it fails.
+# It uses the lane idle, so that the builds of the releases find that compiler server warmed up.
 require() {
   echo "Starting: $1"
-  step timed "$@"
-  start_lane timed
+  step idle "$@"
+  start_lane idle
   wait_for_steps
   [ "$failed" -eq 0 ] || finish
 }
@@ -109,11 +143,12 @@ run_tests() {
   local name=$1 limit=$2
   shift 2
   say "$name"
-  local status=0 test_passed test_failed test_skipped unexpected=0
-  timeout --kill-after=20 "$limit" bash tests/run.sh --no-build --logger "console;verbosity=normal" "$@" \
-    </dev/null >"$logs/test" 2>&1 || status=$?
-  grep -E '^(Test Run|Total tests|     Passed|     Failed|     Skipped| *Failed )|: error |\[FAIL\]' "$logs/test" |
-    head -n 200
+  local status=0 outcome test_passed test_failed test_skipped unexpected=0
+  timeout --kill-after=20 "$(time_left "$limit")" \
+    bash tests/run.sh --no-build --logger "console;verbosity=normal" "$@" </dev/null >"$logs/test" 2>&1 || status=$?
+  outcome=$(outcome_of $status)
+  grep -E '^(Test Run|Total tests|[A-Za-z.]+ took |     Passed|     Failed|     Skipped| *Failed )|: error |\[FAIL\]' \
+    "$logs/test" | head -n 200
   test_passed=$(count Passed) test_failed=$(count Failed)
   mapfile -t -O "${#failures[@]}" failures < <(awk '
     /^ *Failed [^:]/ { name = $2; message = "" }
@@ -126,11 +161,11 @@ run_tests() {
     test_failed=$((test_failed + unexpected)) test_skipped=$((test_skipped - unexpected))
   fi
   passed=$((passed + test_passed)) failed=$((failed + test_failed)) skipped=$((skipped + test_skipped))
-  if [ "$test_passed" -eq 0 ] || { [ "$status" -ne 0 ] && [ "$test_failed" -eq 0 ]; }; then
-    echo "FAILED: $name (exit $status)"
+  if [ "$test_passed" -eq 0 ] || [ "$status" -ge 124 ] || { [ "$status" -ne 0 ] && [ "$test_failed" -eq 0 ]; }; then
+    echo "FAILED: $name ($outcome)"
     tail -n 60 "$logs/test"
     failed=$((failed + 1))
-    failures+=("$name (exit $status)")
+    failures+=("$name ($outcome)"$'\n'"    $(grep ' done; running ' "$logs/test" | tail -n 1)")
   fi
 }
 count() { awk -v word="$1:" '$1 == word { n += $2 } END { print n + 0 }' "$logs/test"; }

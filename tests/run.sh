@@ -68,9 +68,11 @@ test_project() {
   [[ " $* " != *" -- "* ]] || separator=''
   touch "$logs/running/$name"
   exclusively echo "Starting $name"
-  dotnet test "$1/bin/$configuration/net10.0/$name.dll" --nologo --logger "trx;LogFileName=$logs/$name.trx" \
-    "${@:2}" $separator "xUnit.MaxParallelThreads=$classes_at_once" </dev/null >"$logs/$name" 2>&1 ||
-    echo "$name" >>"$logs/failed"
+  local TIMEFORMAT="$name took %0R s"
+  {
+    time dotnet test "$1/bin/$configuration/net10.0/$name.dll" --nologo --logger "trx;LogFileName=$logs/$name.trx" \
+      "${@:2}" $separator "xUnit.MaxParallelThreads=$classes_at_once"
+  } </dev/null >"$logs/$name" 2>&1 || echo "$name" >>"$logs/failed"
   rm "$logs/running/$name"
   echo "$name" >>"$logs/done"
   exclusively sed "\|$logs/$name.trx|d" "$logs/$name"

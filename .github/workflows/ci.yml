@@ -65,7 +65,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [audit, long-tests, long-simulation, long-faults, mutants, raft-mutants]
+        stage: [audit, release, long-tests, long-simulation, long-faults, mutants, raft-mutants]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5

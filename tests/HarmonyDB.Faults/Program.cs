@@ -36,7 +36,7 @@ const string Usage = """
                     no data may be wrong, and no call may fail in a planned operation (needs root, iproute2 and cc)
                     --minutes N (one short round)  --store-mib N (16; 1024 with --minutes)  --seed N (random)
                     --round-trip-ms N (2)  --flush-ms N (2)  --only NAME,NAME (all): restart, scale, volume,
-                    defragment, certificates, kill, bucket, slow-disks, freeze, cut, bursts, burst-failover, down,
+                    defragment, certificates, kill, bucket, slow-disks, freeze, cut, burst-failover, bursts, down,
                     partition
       kill-leader   kills the leader repeatedly under load; no acknowledged write may be lost
                     --rounds N (10)  --nodes N (3)  --writers N (8)  --seed N (random)

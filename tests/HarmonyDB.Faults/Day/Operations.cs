@@ -12,9 +12,12 @@ internal sealed class Operations(Site site, Fleet fleet, Timeline timeline, DayO
 {
     /// <summary>The short round. The kill is early, since claims take 30 s to come back after it.</summary>
     public static readonly string[] Short =
-        ["restart", "scale", "volume", "defragment", "certificates", "kill", "bucket", "slow-disks", "freeze", "cut"];
+    [
+        "restart", "scale", "volume", "defragment", "certificates", "kill", "bucket", "slow-disks", "freeze", "cut",
+        "burst-failover",
+    ];
 
-    public static readonly string[] All = [.. Short, "bursts", "burst-failover", "down", "partition"];
+    public static readonly string[] All = [.. Short, "bursts", "down", "partition"];
 
     private static readonly TimeSpan SlowFlush = TimeSpan.FromSeconds(1.4);
     private static readonly TimeSpan CertificateReload = TimeSpan.FromSeconds(10);

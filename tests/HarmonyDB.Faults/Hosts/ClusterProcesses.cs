@@ -13,7 +13,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
 {
     private const string Loopback = "127.0.0.1";
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private const int MinPollMilliseconds = 20;
+    private const int MaxPollMilliseconds = 200;
 
     private readonly ClusterProcessesOptions _options;
     private readonly string _folder;
@@ -177,7 +178,9 @@ public sealed class ClusterProcesses : IAsyncDisposable
                     $"Waited {waited.Elapsed.TotalSeconds:F0} s in vain until {what}.\n{string.Join('\n', outputs)}");
             }
 
-            await Task.Delay(PollInterval, cancellationToken);
+            // Polls take CPU time from a node that starts, so they slow down. That adds at most 5% to a long wait.
+            int pause = (int)Math.Clamp(waited.ElapsedMilliseconds / 20, MinPollMilliseconds, MaxPollMilliseconds);
+            await Task.Delay(pause, cancellationToken);
         }
     }
 

@@ -6,6 +6,7 @@
 #   platforms.sh publish              the tool is published for osx-arm64, linux-arm64 and linux-musl-x64
 #
 # NO_PUBLISH=1 uses what an earlier run has published in artifacts/platforms.
+# NO_BUILD=1 takes the libraries from a Release build of the solution, and compiles only the programs.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 out=$PWD/artifacts/platforms
@@ -45,10 +46,18 @@ fail() { check_failed=1; died "$@"; }
 # publish PROJECT RUNTIME: with its runtime, to artifacts/platforms/RUNTIME/NAME.
 # All runtimes share one build of the libraries, so two runs of this script take turns.
 publish() {
+  local project build=$out/build options=()
   mkdir -p "$out"
+  if [ -n "${NO_BUILD:-}" ]; then
+    build=$work/build options=(-p:BuildProjectReferences=false -p:ProduceReferenceAssembly=false)
+    for project in src/*/*.csproj tests/HarmonyDB.Storage.Tests/*.csproj; do
+      mkdir -p "$build/bin/$(basename "$project" .csproj)"
+      ln -sfn "$PWD/${project%/*}/bin/Release/net10.0" "$_/release"
+    done
+  fi
   [ -n "${NO_PUBLISH:-}" ] || flock --close "$out/lock" \
     dotnet publish "$1" -c Release -r "$2" --self-contained -o "$out/$2/$(basename "$1")" \
-    --artifacts-path "$out/build" -p:PublishReadyToRun=false -p:QuickBuild=true -m:1 -v q --nologo
+    --artifacts-path "$build" -p:PublishReadyToRun=false -p:QuickBuild=true -m:1 -v q --nologo "${options[@]}"
 }
 
 start_wine() {
@@ -203,5 +212,5 @@ case ${1:-} in
       say "published for $runtime"
     done
     ;;
-  *) sed -n '2,8s/^# \?//p' "$0"; exit 2 ;;
+  *) sed -n '2,9s/^# \?//p' "$0"; exit 2 ;;
 esac

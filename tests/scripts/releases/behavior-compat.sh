@@ -41,6 +41,7 @@ compile() {
 
   # Every build has the same assembly name, which stored events and reminders contain.
   dotnet "$sdk/Roslyn/bincore/csc.dll" -nologo -noconfig -warn:0 -nullable -define:EARLIER_RELEASE \
+    ${SharedCompilationId:+"-shared:$SharedCompilationId"} \
     -out:"$build/$name.dll" "${libraries[@]/#/-reference:}" "${@:2}"
   cp "$today/$name.runtimeconfig.json" "$build/"
   echo "$stamp" >"$build/stamp"

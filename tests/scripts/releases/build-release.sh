@@ -50,8 +50,9 @@ if [ ! -d "$build" ]; then
   dotnet build "$sources/Release.slnx" -o "$build.partial" --nologo -v q -clp:ErrorsOnly -m:1 \
     -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
     -p:GenerateDocumentationFile=false -p:ProduceReferenceAssembly=false -p:NuGetAudit=false \
-    -p:ShouldUnsetParentConfigurationAndPlatform=false \
+    -p:ShouldUnsetParentConfigurationAndPlatform=false -p:Optimize=true \
     -p:CopyLocalLockFileAssemblies=true >"$sources/log" 2>&1 || { cat "$sources/log" >&2 && exit 1; }
+  bash tests/scripts/compile-ahead.sh reuse "$build.partial"
   mv "$build.partial" "$build"
 fi
 echo "$build"
