@@ -67,7 +67,9 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
         {
             WaitingLine<T> line = _lines[(int)lane];
             bool hasRoom = (lane < Lane.Bulk ? small : InFlight) < size;
-            bool pauses = isProbing && line.HeldSince is not null;
+
+            // The last window of a backlog gains nothing from a probe, and could miss its deadline for it.
+            bool pauses = isProbing && line.HeldSince is not null && line.Weight > size;
             if (lane == Lane.Upkeep || (!pauses && (hasRoom || _held[(int)lane] < size / LaneShare)))
             {
                 open |= 1 << (int)lane;

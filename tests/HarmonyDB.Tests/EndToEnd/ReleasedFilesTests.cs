@@ -29,7 +29,7 @@ public sealed class ReleasedFilesTests : IDisposable
         await RunAsync("data", "", async database =>
         {
             Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.LastRevision), await KeysAsync(database));
-            await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 5);
+            await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 6);
         });
 
         Assert.Equal(KeyspaceLayout.NewestFormat, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
