@@ -88,7 +88,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(database);
         ArgumentNullException.ThrowIfNull(options);
         var methods = EtcdApi.CreateMethods(
-            database, new AnswerBudget(options.MaxAnswerBytes) { CountedIn = Budgets.Process.Part() },
+            database, new AnswerBudget(options.MaxAnswerBytes) { CountedIn = Budgets.Buffers.Part() },
             options.SendTimeout, options.MaxWatches, options.Auth,
             options.Tls);
         return StartAsync(database, methods, options, cancellationToken);

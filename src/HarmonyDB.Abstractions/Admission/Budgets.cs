@@ -53,18 +53,33 @@ internal static class Budgets
     private const string Remedy = $"the runtime option {Option}, by default half of the heap's limit";
 
     /// <summary>All that waits in this process. Every other memory budget is a part of it.</summary>
-    public static MemoryBudget Process { get; } = new(SizeFrom(AppContext.GetData(Option)), Remedy);
+    public static MemoryBudget Process { get; } =
+        new(Parse(AppContext.GetData(Option)) ?? (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2), Remedy);
 
     /// <summary>The writes that wait beyond a node's own limits: those with a ticket, and a network client's.</summary>
     public static MemoryBudget Backlog { get; } = Process.Part(Process.MaxBytes / 3 * 2, $"two thirds of {Remedy}");
 
     /// <summary>The pages of queries that wait for their readers.</summary>
-    public static MemoryBudget QueryPages { get; } = Process.Part(Process.MaxBytes / 4, $"a quarter of {Remedy}");
+    public static MemoryBudget QueryPages { get; } = Quarter();
 
-    /// <summary>The size of <see cref="Process"/> for a value of <see cref="Option"/>.</summary>
-    public static long SizeFrom(object? option) =>
-        option is null ? GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2
-        : long.TryParse($"{option}", CultureInfo.InvariantCulture, out long bytes) && bytes >= 1 << 20 ? bytes
-        : throw new InvalidOperationException(
-            $"The runtime option {Option} is \"{option}\". Set it to a number of bytes, at least 1048576.");
+    /// <summary>Watches' events, responses and unfinished requests. Each kind is bounded by its own setting.</summary>
+    public static MemoryBudget Buffers { get; } = Quarter();
+
+    /// <summary>What is wrong with <see cref="Option"/>, which is ignored then; null if nothing is.</summary>
+    public static string? OptionProblem { get; } = AppContext.GetData(Option) is { } option && Parse(option) is null
+        ? $"The runtime option {Option} is \"{option}\". Set it to a number of bytes, at least 1048576."
+        : null;
+
+    // Outside the process's budget.
+    private static MemoryBudget Reserve { get; } = new(Process.MaxBytes / 16, Remedy);
+
+    /// <summary>A new part of the process's budget, of at most a quarter.</summary>
+    public static MemoryBudget Quarter(long maxBytes = long.MaxValue) =>
+        Process.Part(Math.Min(maxBytes, Process.MaxBytes / 4), $"a quarter of {Remedy}");
+
+    /// <summary>The budget for a read or a delete, which a full backlog must not keep out.</summary>
+    public static MemoryBudget BacklogOrReserve(long bytes) => Backlog.Check(bytes) is null ? Backlog : Reserve;
+
+    private static long? Parse(object? option) =>
+        long.TryParse($"{option}", CultureInfo.InvariantCulture, out long bytes) && bytes >= 1 << 20 ? bytes : null;
 }

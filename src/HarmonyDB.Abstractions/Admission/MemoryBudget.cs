@@ -3,7 +3,7 @@ namespace HarmonyDB.Client;
 /// <summary>Counts the memory of what waits. Nothing waits for it: a call that does not fit is refused.</summary>
 /// <remarks>
 /// Thread-safe. One call always fits, or a large one could never run. Small calls may exceed the size by a sixteenth,
-/// so that large ones cannot lock them out.
+/// so that large ones cannot lock them out. A part takes at most its own size of the whole, so it starves no other.
 /// </remarks>
 /// <param name="maxBytes">Its size.</param>
 /// <param name="setting">What sets its size, for the message of a refusal.</param>
@@ -18,7 +18,7 @@ internal sealed class MemoryBudget(
     /// <summary>The process outlives a node that stops with buffers in use.</summary>
     ~MemoryBudget()
     {
-        whole?.Add(-_bytes);
+        Add(-_bytes);
     }
 
     public long MaxBytes => maxBytes;
@@ -63,8 +63,9 @@ internal sealed class MemoryBudget(
     /// <summary>Counts more or fewer bytes without a check, and returns the sum.</summary>
     public long Add(long bytes)
     {
-        whole?.Add(bytes);
-        return Interlocked.Add(ref _bytes, bytes);
+        long sum = Interlocked.Add(ref _bytes, bytes);
+        whole?.Add(Math.Min(sum, maxBytes) - Math.Min(sum - bytes, maxBytes));
+        return sum;
     }
 
     /// <summary>Replaces the counts. No other thread may enter or leave meanwhile.</summary>
@@ -83,7 +84,7 @@ internal sealed class MemoryBudget(
 
         long reserve = bytes < Budgets.LargeBytes ? maxBytes / 16 : 0;
         return bytes > 0 && held > 0 && held + bytes - reserve > maxBytes
-            ? new($"{held} bytes of requests are waiting on this node already ({setting}).")
+            ? new($"{held} bytes of requests are waiting in this process already ({setting}).")
             : null;
     }
 

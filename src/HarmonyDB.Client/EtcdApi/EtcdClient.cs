@@ -513,12 +513,13 @@ public sealed partial class EtcdClient : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, this);
-        if (Budgets.Backlog.TryEnter(write.MemoryBytes) is { } refusal)
+        MemoryBudget budget = write.ChooseBudget();
+        if (budget.TryEnter(write.MemoryBytes) is { } refusal)
         {
             return Fail(new(GrpcStatusCode.ResourceExhausted, refusal.Message, Current, mayHaveHappened: false));
         }
 
-        using var memory = new MemoryBudget.Share(Budgets.Backlog, write.MemoryBytes);
+        using var memory = new MemoryBudget.Share(budget, write.MemoryBytes);
         using PermitGate.Pass? first =
             await write.EnterAsync(_writes, _timeout, cancellationToken).ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();

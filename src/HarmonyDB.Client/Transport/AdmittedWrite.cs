@@ -22,6 +22,13 @@ internal sealed class AdmittedWrite<T>(
     /// <summary>What it takes of the memory budget.</summary>
     public long MemoryBytes => _bytes + Budgets.CallBytes;
 
+    /// <summary>The budget that it should ask now.</summary>
+    /// <exception cref="InvalidOperationException">The option that sets its size is invalid.</exception>
+    public MemoryBudget ChooseBudget() =>
+        Budgets.OptionProblem is { } problem ? throw new InvalidOperationException(problem)
+        : request is Etcd.DeleteRangeRequest or Etcd.LeaseRevokeRequest ? Budgets.BacklogOrReserve(MemoryBytes)
+        : Budgets.Backlog;
+
     /// <inheritdoc cref="PermitGate.EnterAsync"/>
     public Task<PermitGate.Pass?> EnterAsync(PermitGate gate, TimeSpan timeout, CancellationToken token) =>
         gate.EnterAsync(_ticket.LaneFor(_bytes), Math.Max(_bytes, Budgets.ClientCallWeight), timeout, _ticket, token);

@@ -26,7 +26,7 @@ internal sealed class TransactionAdmission(PermitGate reads, TimeSpan patience)
     /// <exception cref="HarmonyException">It could not start in time, or there is no memory for its wait.</exception>
     public async Task<T> ReadAsync<T>(Func<Task<T>> read, CancellationToken token)
     {
-        using MemoryBudget.Share memory = Budgets.Backlog.Enter(Budgets.CallBytes);
+        using MemoryBudget.Share memory = Budgets.BacklogOrReserve(Budgets.CallBytes).Enter(Budgets.CallBytes);
         _reads ??= new Ticket(Lane.Transactions, default);
         using PermitGate.Pass? pass =
             await reads.EnterAsync(Lane.Transactions, 1, patience, _reads, token).ConfigureAwait(false);

@@ -12,7 +12,7 @@ namespace HarmonyDB.Server.Rpc;
 internal sealed class PartialMessageBudget
 {
     private readonly long _bytesMax;
-    private readonly MemoryBudget _memory = Budgets.Process.Part();
+    private readonly MemoryBudget _memory = Budgets.Buffers.Part();
 
     /// <param name="bytesMax">The total limit in bytes. A single message may exceed it while there is no other.</param>
     /// <param name="timeout">

@@ -24,7 +24,7 @@ internal sealed class LargeResponses
     private readonly Dictionary<StreamCaller, HashSet<List<(object Part, long Bytes)>>> _responses = [];
     private readonly long _bytesMax;
     private readonly TimeSpan _idle;
-    private readonly Db.MemoryBudget _memory = Db.Budgets.Process.Part();
+    private readonly Db.MemoryBudget _memory = Db.Budgets.Buffers.Part();
 
     /// <param name="bytesMax">Most bytes at a time.</param>
     /// <param name="idle">A caller that has read nothing for this long counts as idle; null for one second.</param>

@@ -36,6 +36,11 @@ internal static class NodeRequirements
             throw new ConfigurationProblemException(problems);
         }
 
+        if (Client.Budgets.OptionProblem is { } option)
+        {
+            throw new ConfigurationProblemException(option);
+        }
+
         // Not in code: Akka.NET forgets serializers that were added there when another extension brings its defaults.
         system.Settings.InjectTopLevelFallback(Dispatchers);
         system.Settings.InjectTopLevelFallback(HarmonyConfig.Akka);

@@ -43,7 +43,7 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
     /// <inheritdoc/>
     /// <remarks>The part of an upload is a slice of content that counts as a whole.</remarks>
     public override long MemoryBytes =>
-        Ticket is null ? Bytes : Budgets.CallBytes + (Command.Stream is { Upload: not 0 } ? 0 : Bytes);
+        Ticket is null ? Bytes : Command.Stream is { Upload: not 0 } ? 0 : Budgets.CallBytes + Bytes;
 
     /// <summary>The lane that it waits in.</summary>
     public Lane Lane => this switch

@@ -236,7 +236,10 @@ internal sealed class RequestGateway
     }
 
     private MemoryBudget BudgetOf(SubmitCommand write) =>
-        write.Ticket is not null ? _backlog : CommandSpace.AddsData(write.Command) ? _writes : _removals;
+        write.Ticket is not null && _backlog.Check(write.MemoryBytes) is null ? _backlog
+        : !CommandSpace.AddsData(write.Command) ? _removals
+        : write.Ticket is null ? _writes
+        : _backlog;
 
     private ValueTask<object?> SendInTurn(Task allowed, SubmitCommand request, CancellationToken token) =>
         _versionQueue.SendAsync(allowed, () => Send(request, BudgetOf(request), token), request.Timeout, token);

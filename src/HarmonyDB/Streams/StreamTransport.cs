@@ -54,8 +54,9 @@ internal sealed record StreamTransport(
         int rounds = 1 + ((chunks - 1) / MaxChunksInFlight);
         var ticket = new Ticket(rounds == 1 ? Lane.Bulk : Lane.Uploads, rounds * Timeout);
 
-        // A snapshot's content is its caller's memory.
-        using MemoryBudget.Share memory = Budgets.Backlog.Enter(command.SaveSnapshot is null ? content.Length : 0);
+        // A snapshot's content is its caller's memory. One huge event must leave room for other writes.
+        long counted = command.SaveSnapshot is null ? Math.Min(content.Length, Budgets.Backlog.MaxBytes / 4) : 0;
+        using MemoryBudget.Share memory = Budgets.Backlog.Enter(counted);
         for (int attempt = 1; attempt <= MaxUploadAttempts; attempt++)
         {
             command = new StreamCommand(command) { Upload = Random.Shared.NextInt64(1, long.MaxValue) };

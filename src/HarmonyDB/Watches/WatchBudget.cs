@@ -6,7 +6,7 @@ namespace HarmonyDB.Watches;
 internal sealed class WatchBudget
 {
     private readonly long _bytesMax;
-    private readonly MemoryBudget _used = Budgets.Process.Part();
+    private readonly MemoryBudget _used = Budgets.Buffers.Part();
 
     public WatchBudget(long bytesMax)
     {

@@ -82,6 +82,20 @@ public sealed class AdmissionRulesTests
     });
 
     [Fact]
+    public void Rule5_APartBeyondItsSize_LeavesTheRestToOthers()
+    {
+        var process = new MemoryBudget(4 << 20);
+        MemoryBudget watchers = process.Part(1 << 20);
+        watchers.Add(3 << 20);
+        watchers.Add(3 << 20);
+
+        Assert.Null(process.Check(3 << 20));
+        Assert.NotNull(process.Check((3 << 20) + 1));
+        watchers.Add(-6 << 20);
+        Assert.Equal(0, process.Bytes);
+    }
+
+    [Fact]
     public void Rule6_ABurstThatFitsItsTimeout_Finishes() => ForEachSeed((node, random) =>
     {
         int bytes = (int)Between(random, 5000, Large).TotalMilliseconds;

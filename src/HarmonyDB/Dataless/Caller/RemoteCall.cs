@@ -56,6 +56,16 @@ internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILo
         }
     }
 
+    /// <summary>Releases the unread frames, once the caller has left.</summary>
+    public void Close()
+    {
+        _frames.Writer.TryComplete();
+        while (_frames.Reader.TryRead(out (MemberFrame Frame, int CountedBytes) unread))
+        {
+            _memory?.Add(-unread.CountedBytes);
+        }
+    }
+
     /// <summary>Fails the call, after the frames that it has already.</summary>
     public void Fail(HarmonyException failure) => _frames.Writer.TryComplete(failure);
 

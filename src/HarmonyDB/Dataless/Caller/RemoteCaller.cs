@@ -139,6 +139,7 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
             progress?.Requested -= RequestProgress;
             if (!frame.EndsCall)
             {
+                call.Close();
                 actor.Tell(new ContinueCall(new ClientFrame { Call = id, Cancels = true }));
             }
         }
