@@ -67,7 +67,7 @@ public sealed class BurstTests(SharedCluster shared)
             await numbers.SetAsync(0, value + 1);
         })));
 
-        Assert.Equal(Contenders, (await numbers.TryGetAsync(0)).Value);
+        Assert.Equal(Contenders, await collections.TransactAsync(async _ => (await numbers.TryGetAsync(0)).Value));
         Assert.InRange(tickets.Max(), 1, 3 * Budgets.TurnsPerLine);
     }
 }

@@ -9,6 +9,7 @@ namespace HarmonyDB.Server.Client;
 /// <summary>Makes the calls of the journal service on any node, and throws the database's exceptions.</summary>
 internal sealed class JournalCaller(EtcdClient etcd)
 {
+    private const int Http2InternalError = 2;
     private const double SlowestBytesPerSecond = 1 << 20;
 
     /// <summary>Makes a read with one response.</summary>
@@ -74,6 +75,8 @@ internal sealed class JournalCaller(EtcdClient etcd)
                 }
                 catch (EtcdException e)
                 {
+                    // The reset with which a node disconnects a slow reader can overtake the first response.
+                    hasBegun |= e.InnerException is HttpProtocolException { ErrorCode: Http2InternalError };
                     if (!hasBegun || !e.IsTransient || !patience.HasTime)
                     {
                         throw RemoteFailures.Of(e);
