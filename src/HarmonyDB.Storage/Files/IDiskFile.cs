@@ -66,6 +66,30 @@ public interface IDiskFile : IDisposable
     }
 
     /// <summary>
+    /// Forgets what the page cache has of a file that is not mapped, after writing what is dirty. A failed flush leaves
+    /// cached pages that the device never got, and ext4 can lose every later write to them too (W8).
+    /// </summary>
+    /// <exception cref="DeviceFailedException">The disk is latched, or the device rejected the data.</exception>
+    internal void ResetCache() => DropCache();
+
+    /// <summary>Reads whole 4 KiB blocks, at most 64 KiB, past the page cache where the OS allows it.</summary>
+    internal int ReadFromDevice(long offset, Span<byte> destination) => Read(offset, destination);
+
+    /// <summary>Checks that no write-back has failed. It writes nothing, and does not wait.</summary>
+    /// <exception cref="DeviceFailedException">One has failed. The disk is latched.</exception>
+    internal void CheckWriteBack()
+    {
+    }
+
+    /// <summary>Notes outside the content that no write has failed. The mark need not survive a reboot.</summary>
+    internal void MarkClean()
+    {
+    }
+
+    /// <summary>Removes that mark, and returns whether there was one.</summary>
+    internal bool TakeCleanMark() => false;
+
+    /// <summary>
     /// Starts the writeback of a range of the file where the OS supports it, and waits only for a slot in the device's
     /// queue. That leaves less for <see cref="Flush"/>, which alone makes it durable, and for flushes of other files on
     /// the same device, which may have to wait for this file's dirty data.

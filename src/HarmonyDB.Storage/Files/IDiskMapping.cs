@@ -36,4 +36,9 @@ public unsafe interface IDiskMapping : IDisposable
     void Request(long offset, long lengthBytes)
     {
     }
+
+    /// <summary>Makes <see cref="TryFetch"/> ask the OS again about the first bytes, which may be evicted.</summary>
+    internal void ForgetResidency(long lengthBytes)
+    {
+    }
 }

@@ -162,6 +162,20 @@ internal static partial class SystemCalls
         return IsRefusalToWriteOut(error) ? 0 : error;
     }
 
+    /// <summary>The error of a failed write-back that this descriptor has not seen yet. It does not wait.</summary>
+    public static int TakeWriteBackError(SafeFileHandle file)
+    {
+        // The error is that of the whole file, and this range has no page to wait for.
+        var error = SyncRange(file, long.MaxValue / 2, 1, SyncRangeWaitBefore);
+        return IsRefusalToWriteOut(error) ? 0 : error;
+    }
+
+    /// <summary>Opens a file again for reading, whatever its name is now; null if that fails.</summary>
+    public static SafeFileHandle? Reopen(SafeFileHandle file, int flags) => OperatingSystem.IsLinux()
+        && OpenDescriptor($"/proc/self/fd/{file.DangerousGetHandle()}", flags | LinuxCloseOnExec) is >= 0 and var opened
+            ? new SafeFileHandle(opened, ownsHandle: true)
+            : null;
+
     /// <summary>
     /// Whether an error of <see cref="WriteOut"/> means that the call is unsupported here or for this file. Any other
     /// error may be the device's report of lost data, for which there are many codes, such as ENODATA for a bad medium

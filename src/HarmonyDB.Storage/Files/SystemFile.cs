@@ -10,6 +10,7 @@ internal sealed class SystemFile : IDiskFile
 
     private readonly SystemDisk _disk;
     private readonly SafeFileHandle _handle;
+    private readonly DirectHandle _direct;
     private readonly bool _isWritable;
 
     public SystemFile(SystemDisk disk, string path, SafeFileHandle handle, bool isWritable)
@@ -17,6 +18,7 @@ internal sealed class SystemFile : IDiskFile
         _isWritable = isWritable;
         _disk = disk;
         _handle = handle;
+        _direct = new DirectHandle(handle);
         Path = path;
     }
 
@@ -127,6 +129,33 @@ internal sealed class SystemFile : IDiskFile
         SystemCalls.DropCache(_handle);
     }
 
+    void IDiskFile.ResetCache()
+    {
+        ((IDiskFile)this).WriteOut(0, LengthBytes);
+        SystemCalls.DropCache(_handle);
+    }
+
+    int IDiskFile.ReadFromDevice(long offset, Span<byte> destination) =>
+        _direct.TryRead(offset, destination) == destination.Length ? destination.Length : Read(offset, destination);
+
+    void IDiskFile.CheckWriteBack()
+    {
+        if (_direct.TakeWriteBackError() is not 0 and var error)
+        {
+            _disk.Fail("write-back", Path, error);
+        }
+    }
+
+    void IDiskFile.MarkClean()
+    {
+        if (_disk.Failure is null)
+        {
+            CleanMark.Set(_handle);
+        }
+    }
+
+    bool IDiskFile.TakeCleanMark() => CleanMark.Take(_handle);
+
     void IDiskFile.StartWriting(long offset, long lengthBytes)
     {
         _disk.ThrowIfFailed();
@@ -152,6 +181,7 @@ internal sealed class SystemFile : IDiskFile
 
     public void Dispose()
     {
+        _direct.Dispose();
         _handle.Dispose();
     }
 

@@ -77,6 +77,14 @@ internal sealed unsafe class UnixMapping : IDiskMapping
         return SystemCalls.TryReadAhead((nint)Pointer + (nint)offset, lengthBytes);
     }
 
+    void IDiskMapping.ForgetResidency(long lengthBytes)
+    {
+        if (_inMemory != null)
+        {
+            NativeMemory.Clear(_inMemory, ((nuint)(lengthBytes / SystemPageBytes / PagesPerWord) + 1) * sizeof(ulong));
+        }
+    }
+
     public void Dispose()
     {
         var address = Interlocked.Exchange(ref _address, 0);

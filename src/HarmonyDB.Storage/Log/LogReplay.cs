@@ -131,6 +131,12 @@ internal sealed class LogReplay : IDisposable
         var file = _disk.Open(path, DiskFileMode.Open);
         try
         {
+            // This is the newest segment. Each older one was flushed before its successor was created.
+            if (Index.Segments.Count == 0)
+            {
+                file.ResetCache();
+            }
+
             var block = new byte[SegmentHeader.Bytes];
             var (header, checksum, finding) = SegmentHeader.Parse(block.AsSpan(0, SegmentFile.Read(file, 0, block)));
             if (header is null)
@@ -266,8 +272,8 @@ internal sealed class LogReplay : IDisposable
     {
         segment.Clear(_tailEnd);
 
-        // Data that no mark confirms may be only in the page cache, and marked clean by a flush that failed before the
-        // restart (W8). Writing the same bytes again makes the flush below effective.
+        // Where the OS has kept its cache, data that no mark confirms may be only there, and marked clean by a flush
+        // that failed before the restart (W8). Writing the same bytes again makes the flush below effective.
         var start = _durable.Segment == segment.Header.Sequence ? _durable.Offset : SegmentHeader.Bytes;
         using var reader = new SegmentReader(segment, segment.End);
         for (var offset = start; offset < segment.End; offset += ScanBytes)

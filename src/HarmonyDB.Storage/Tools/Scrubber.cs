@@ -9,8 +9,8 @@ namespace HarmonyDB.Storage.Tools;
 /// <remarks>
 /// Each step is a read transaction of its own and continues at the key where the last one ended, so a slow pass pins no
 /// old pages. A pass verifies all that was in the store from its beginning to its end; what was written meanwhile may
-/// or may not be met. Pages come through the page cache: what is cached is verified in the cache. Use one scrubber from
-/// one thread at a time.
+/// or may not be met. On Linux it reads the device, a page at a time, and only branches enter the page cache. Use one
+/// scrubber from one thread at a time.
 /// </remarks>
 public sealed class Scrubber
 {
@@ -20,7 +20,7 @@ public sealed class Scrubber
     private const int StepBytesMinimum = 64 * 1024;
 
     private readonly Store _store;
-    private readonly MappedPages _verifying;
+    private readonly DevicePages _device;
     private readonly HashSet<ulong> _seen = [];
     private readonly HashSet<ulong> _damagedPages = [];
     private readonly List<ScrubDamage> _damage = [];
@@ -35,11 +35,21 @@ public sealed class Scrubber
     {
         ArgumentNullException.ThrowIfNull(store);
         _store = store;
-        _verifying = new MappedPages(store.File) { AlwaysVerify = true, VerifiedFile = store.File };
+        _device = new DevicePages(store.File);
     }
 
     /// <summary>What was verified and found so far.</summary>
     public ScrubReport Report => new() { VerifiedBytes = _bytes, PassCount = _passes, Damage = [.. _damage] };
+
+    /// <summary>
+    /// The tree and the key at which the next step continues; both are empty at the start of a pass. Keep them to
+    /// resume a pass in another process. Any value is valid.
+    /// </summary>
+    public (ReadOnlyMemory<byte> Tree, ReadOnlyMemory<byte> Key) Position
+    {
+        get => (_tree, _from);
+        set => (_tree, _from) = (value.Tree.IsEmpty ? null : value.Tree.ToArray(), value.Key.ToArray());
+    }
 
     /// <summary>Verifies some more.</summary>
     /// <param name="bytes">How much, in bytes; a page or a large value that was begun is finished.</param>
@@ -50,28 +60,19 @@ public sealed class Scrubber
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(bytes);
         long until = _bytes + bytes;
         using ReadTransaction reader = _store.BeginRead(nameof(Scrubber));
-        Snapshot state = reader.Snapshot;
-        _verifying.Attach(state.Mapping, state.PageCount);
         _seen.Clear();
-        try
+        while (_bytes < until)
         {
-            while (_bytes < until)
+            if (!TryFindTree(reader, out ulong root))
             {
-                if (!TryFindTree(reader, out ulong root))
-                {
-                    _passes++;
-                    return false;
-                }
-
-                VerifyLeaf(reader, root);
+                _passes++;
+                return false;
             }
 
-            return true;
+            VerifyLeaf(reader, root, until);
         }
-        finally
-        {
-            _verifying.Detach();
-        }
+
+        return true;
     }
 
     /// <summary>Scrubs the whole store once at a bounded rate.</summary>
@@ -146,7 +147,7 @@ public sealed class Scrubber
     /// Verifies the leaf of the key at which to continue, its values, and the branches above it; then moves on to where
     /// the next one begins.
     /// </summary>
-    private void VerifyLeaf(ReadTransaction reader, ulong root)
+    private void VerifyLeaf(ReadTransaction reader, ulong root, long until)
     {
         byte[]? next = null;
         if (root != 0)
@@ -159,18 +160,14 @@ public sealed class Scrubber
                     int child = _from.Length == 0 ? 0 : reader.Pages.ChildIndex(node, _from);
                     if (child + 1 < node.Count)
                     {
-                        next = _verifying.KeyToArray(node, child + 1);
-                    }
-
-                    if (level == 1)
-                    {
-                        reader.Pages.ReadAheadAt(node, child);
+                        VerifyRuns(node, child + 1);
+                        next = reader.Pages.KeyToArray(node, child + 1);
                     }
 
                     node = GetNode(reader, node.Child(child), level - 1);
                 }
 
-                VerifyRuns(node);
+                next = VerifyValues(reader, node, until) ?? next;
             }
             catch (StoreDamagedException damage)
             {
@@ -197,24 +194,47 @@ public sealed class Scrubber
             return reader.Pages.GetNode(pageId, level);
         }
 
-        NodePage node = _verifying.GetNode(pageId, level);
-        _bytes += _verifying.PageSizeBytes;
+        NodePage node = _device.GetNode(reader, pageId, level);
+        _bytes += _store.PageSizeBytes;
         return node;
     }
 
-    private void VerifyRuns(NodePage leaf)
+    /// <returns>The key to continue at, if a large value has ended the step within the leaf.</returns>
+    private byte[]? VerifyValues(ReadTransaction reader, NodePage leaf, long until)
     {
-        for (int i = 0; i < leaf.Count; i++)
+        long before = _bytes;
+        for (int i = _from.Length == 0 ? 0 : reader.Pages.LowerBound(leaf, _from, 0, out _); i < leaf.Count; i++)
         {
-            try
+            if (_bytes > before && _bytes >= until)
             {
-                _bytes += leaf.TryGetLongKey(i, out _, out _) ? _verifying.KeyToArray(leaf, i).Length : 0;
-                _bytes += leaf.TryGetOverflow(i, out _, out _) ? _verifying.GetValue(leaf, i).Length : 0;
+                return reader.Pages.KeyToArray(leaf, i);
             }
-            catch (StoreDamagedException damage)
+
+            VerifyRuns(leaf, i);
+        }
+
+        return null;
+    }
+
+    private void VerifyRuns(NodePage node, int index)
+    {
+        try
+        {
+            if (node.TryGetLongKey(index, out OverflowReference run, out int lengthBytes))
             {
-                Add(damage);
+                _device.VerifyRun(run, lengthBytes);
+                _bytes += lengthBytes;
             }
+
+            if (node.IsLeaf && node.TryGetOverflow(index, out run, out lengthBytes))
+            {
+                _device.VerifyRun(run, lengthBytes);
+                _bytes += lengthBytes;
+            }
+        }
+        catch (StoreDamagedException damage)
+        {
+            Add(damage);
         }
     }
 

@@ -37,6 +37,7 @@ public static class StoreCopy
 
         using var target = Store.Open(
             targetPath, new StoreOptions { Disk = disk, PageSizeBytes = store.PageSizeBytes, StoreId = store.StoreId });
+        transaction.ExpireVerified();
         long records = 0;
         foreach (byte[] name in transaction.ListStoredTrees())
         {

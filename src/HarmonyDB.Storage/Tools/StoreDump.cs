@@ -44,6 +44,7 @@ public static class StoreDump
         ArgumentNullException.ThrowIfNull(output);
         var writer = new DumpWriter(output);
         writer.WriteText($"harmony-dump {FormatVersion}\npage-size {store.PageSizeBytes}\nmark {transaction.Mark}\n");
+        transaction.ExpireVerified();
         long trees = 0;
         long records = 0;
         foreach (byte[] name in transaction.ListStoredTrees())

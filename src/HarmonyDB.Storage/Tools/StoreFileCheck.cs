@@ -48,6 +48,7 @@ public static class StoreFileCheck
     {
         ArgumentNullException.ThrowIfNull(disk);
         using IDiskFile file = disk.Open(path, DiskFileMode.ReadOnly);
+        file.DropCache();
         byte[] bytes = new byte[SalvageSource.FindPageSize(file)];
         return bytes.Length > 0
             && SectorReader.TryRead(file, (long)page.Value * bytes.Length, bytes, out int count, out _)

@@ -59,6 +59,7 @@ public sealed class BackupReceiver
     /// <inheritdoc cref="Append" path="/exception"/>
     public void Resume(CancellationToken cancellationToken = default)
     {
+        _file.ResetCache();
         byte[] buffer = new byte[ReadBytes];
         _reader.Append(buffer.AsSpan(0, _file.Read(0, buffer.AsSpan(0, BackupFormat.HeaderBytes))));
         if (_reader.Header.Length == 0)
@@ -125,6 +126,7 @@ public sealed class BackupReceiver
         }
 
         _file.Flush();
+        _file.MarkClean();
         return summary;
     }
 

@@ -84,6 +84,16 @@ public sealed class ReadTransaction : IDisposable
         return pages;
     }
 
+    /// <summary>Has all readers verify each page again, if the oldest marks have reached this age.</summary>
+    internal void ExpireVerified(TimeSpan lifetime = default)
+    {
+        if (_pages.Mapping is { } mapping
+            && (lifetime == default || _time.GetElapsedTime(mapping.VerifiedSince, _startedAt) >= lifetime))
+        {
+            mapping.ExpireVerified(_store.File.PageCapacity, _startedAt);
+        }
+    }
+
     internal Snapshot Snapshot
     {
         get

@@ -121,6 +121,16 @@ public sealed partial class Store : IDisposable
     /// </summary>
     public TxId? DiscardedTxId { get; }
 
+    /// <summary>
+    /// Whether the last process that could write the file may have crashed, or had a write fail. Opening has then
+    /// dropped the file's cached pages. Always true for an existing file outside Linux or without extended attributes,
+    /// unless it was opened read-only.
+    /// </summary>
+    public bool WasInterrupted { get; internal init; }
+
+    /// <summary>Whether a read, a write or a scrub has found a corrupt page since the store was opened.</summary>
+    public bool HasFoundDamage => _file.HasFoundDamage;
+
     /// <summary>The store's current statistics.</summary>
     public StoreStatistics Statistics
     {
@@ -187,7 +197,24 @@ public sealed partial class Store : IDisposable
             throw new ObjectDisposedException(nameof(Store));
         }
 
+        if (_options.ReverifyAfter != TimeSpan.MaxValue)
+        {
+            reader.ExpireVerified(_options.ReverifyAfter);
+        }
+
         return reader;
+    }
+
+    /// <summary>
+    /// Asks Linux whether it has failed to write pages of deferred commits in the background. Reads could return older
+    /// pages from then on, and otherwise only the next flush tells. It costs one system call, and does not wait.
+    /// </summary>
+    /// <exception cref="DeviceFailedException">It has failed. Stop reading, and reopen the store.</exception>
+    /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
+    public void CheckWriteBack()
+    {
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed), this);
+        _file.CheckWriteBack();
     }
 
     /// <summary>Begins the one write transaction.</summary>
@@ -502,6 +529,8 @@ public sealed partial class Store : IDisposable
         try
         {
             _durable.Confirm();
+            _file.CheckWriteBack();
+            _file.MarkClean();
         }
         catch (IOException exception)
         {

@@ -92,7 +92,14 @@ public sealed class StoreOptions
     /// </summary>
     public int MaxKeyBytes { get; init; } = StoreLimits.DefaultMaxKeyBytes;
 
-    /// <summary>The clock for the age of readers; the system clock by default.</summary>
+    /// <summary>
+    /// How long read transactions trust a page after verifying its checksum, as of when they begin. The OS may evict
+    /// the page meanwhile, and read it again from a disk that has corrupted it. Unless set, a page is trusted until the
+    /// store is closed. Verifying 4 KiB takes about a microsecond. Writes and copies always verify.
+    /// </summary>
+    public TimeSpan ReverifyAfter { get; init; } = TimeSpan.MaxValue;
+
+    /// <summary>The clock for that and for the age of readers; the system clock by default.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
     internal void ThrowIfInvalid()
@@ -107,6 +114,7 @@ public sealed class StoreOptions
         ArgumentOutOfRangeException.ThrowIfNegative(ReserveBytes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(ReserveBytes, MaximumBytes);
         ArgumentOutOfRangeException.ThrowIfLessThan(MaximumReaderAge, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThan(ReverifyAfter, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfNegative(MaximumPinnedBytes);
         ArgumentOutOfRangeException.ThrowIfNegative(MaximumUnwrittenBytes);
         ArgumentOutOfRangeException.ThrowIfNegative(MaxDirtyBytes);

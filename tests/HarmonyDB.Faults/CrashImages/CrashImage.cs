@@ -52,7 +52,8 @@ internal sealed class CrashImage(IReadOnlyList<(string Path, byte[] Bytes)> file
     /// <summary>A disk with these files on it.</summary>
     public SimulatedDisk ToDisk(ulong seed, bool hasWindowsRules = false)
     {
-        var disk = new SimulatedDisk(seed, FileBytesMaximum) { HasWindowsRules = hasWindowsRules };
+        var disk =
+            new SimulatedDisk(seed, FileBytesMaximum) { HasWindowsRules = hasWindowsRules, LosesRewrites = true };
         disk.CreateDirectory(LogFolder);
         foreach (var (path, bytes) in files)
         {

@@ -17,10 +17,10 @@ internal static class LogFixture
 
     public static SimulatedDisk CreateDisk()
     {
-        return new SimulatedDisk(seed: 7, maximumFileBytes: 256 << 10);
+        return new SimulatedDisk(seed: 7, maximumFileBytes: 256 << 10) { LosesRewrites = true };
     }
 
-    public static SegmentedLog Open(SimulatedDisk disk, LogOptions? options = null)
+    public static SegmentedLog Open(Disk disk, LogOptions? options = null)
     {
         return SegmentedLog.Open(disk, Folder, options ?? Options);
     }

@@ -15,7 +15,7 @@ internal static class StoreFixture
 
     internal static SimulatedDisk CreateDisk(ulong seed = 1, long maximumFileBytes = 64L << 20)
     {
-        var disk = new SimulatedDisk(seed, maximumFileBytes);
+        var disk = new SimulatedDisk(seed, maximumFileBytes) { LosesRewrites = true };
         disk.CreateDirectory("/data");
         return disk;
     }

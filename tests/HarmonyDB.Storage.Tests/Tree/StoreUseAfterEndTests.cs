@@ -39,7 +39,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
         string[] facts =
         [
             "Path", "StoreId", "PageSizeBytes", "KeyBytesMaximum", "DurableMark", "OlderDurableMark", "DiscardedTxId",
-            "Dispose", "HasRecentCacheMisses",
+            "Dispose", "HasRecentCacheMisses", "WasInterrupted", "HasFoundDamage",
         ];
         AssertThrow(typeof(Store), facts, new Dictionary<string, Action>
         {
@@ -48,6 +48,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
             ["BeginWrite"] = () => _store.BeginWrite(),
             ["Checkpoint"] = _store.Checkpoint,
             ["CheckpointSteadily"] = () => _store.CheckpointSteadily(static _ => { }, TimeSpan.Zero),
+            ["CheckWriteBack"] = _store.CheckWriteBack,
             ["MakeRoom"] = _store.MakeRoom,
             ["Check"] = () => _store.Check(),
             ["OustReader"] = () => _store.OustReader(1),

@@ -6,6 +6,12 @@ public sealed partial class SimulatedDisk
     private readonly List<InjectedFault> _faults = [];
     private (int Countdown, DiskReadFault Fault) _readFault;
 
+    /// <summary>
+    /// Whether a failed flush of sectors that the device never had also loses all later writes to them, until they are
+    /// evicted from the cache. Their flushes report success. ext4 can do that with preallocated space.
+    /// </summary>
+    public bool LosesRewrites { get; init; }
+
     /// <summary>Makes a coming operation fail, once.</summary>
     /// <param name="kind">Which operations to count, or null for all of them.</param>
     /// <param name="countdown">1 for the next one of these, 2 for the one after, and so on.</param>
@@ -100,6 +106,16 @@ public sealed partial class SimulatedDisk
         lock (Gate)
         {
             _names.DropCaches();
+        }
+    }
+
+    /// <summary>Fails the OS's own write-back of all that a file has not flushed.</summary>
+    internal void FailWriteBack(string path)
+    {
+        lock (Gate)
+        {
+            Find(path).DropUnflushed(LosesRewrites);
+            Find(path).HasWriteBackError = true;
         }
     }
 

@@ -437,6 +437,7 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         {
             CapacityBytes = CapacityBytes,
             CopiesOnWrite = CopiesOnWrite,
+            LosesRewrites = LosesRewrites,
             HasWindowsRules = HasWindowsRules,
         };
         copy._directories.UnionWith(_directories);

@@ -106,13 +106,45 @@ internal sealed class SimulatedFile : IDiskFile
             ThrowIfNotWritable();
             var fault = _disk.Begin(new DiskOperation(DiskOperationKind.Flush, Path, 0, 0));
             _disk.CutPowerIf(fault);
-            if (fault is not null)
+            if (fault is not null || _inode.HasWriteBackError)
             {
-                _inode.DropUnflushed();
+                _inode.HasWriteBackError = false;
+                _inode.DropUnflushed(_disk.LosesRewrites);
                 _disk.Fail("fdatasync", Path);
             }
 
             _inode.Flush();
+        }
+    }
+
+    void IDiskFile.DropCache()
+    {
+        lock (_disk.Gate)
+        {
+            ThrowIfUnusable();
+            _inode.DropCaches();
+        }
+    }
+
+    int IDiskFile.ReadFromDevice(long offset, Span<byte> destination)
+    {
+        lock (_disk.Gate)
+        {
+            var count = Read(offset, destination);
+            _inode.BypassCache(offset, destination[..count]);
+            return count;
+        }
+    }
+
+    void IDiskFile.CheckWriteBack()
+    {
+        lock (_disk.Gate)
+        {
+            if (_inode.HasWriteBackError)
+            {
+                _inode.HasWriteBackError = false;
+                _disk.Fail("write-back", Path);
+            }
         }
     }
 

@@ -11,6 +11,9 @@ internal sealed class SimulatedInode
     private const int ChunkBytes = 1 << 20;
 
     private readonly UnflushedSectors _unflushed = new();
+
+    // Writes to these sectors do not reach the device until they are evicted.
+    private readonly HashSet<long> _detached = [];
     private readonly string _kind;
     private bool _anyDropped;
     private long _durableLengthBytes;
@@ -34,6 +37,9 @@ internal sealed class SimulatedInode
 
     public long LengthBytes { get; private set; }
 
+    /// <summary>Whether a write-back has failed, which the next flush reports.</summary>
+    public bool HasWriteBackError { get; set; }
+
     public int Read(long offset, Span<byte> destination)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -44,6 +50,19 @@ internal sealed class SimulatedInode
         }
 
         return count;
+    }
+
+    /// <summary>Turns whole sectors that were read from the cache into what a direct read returns.</summary>
+    public void BypassCache(long offset, Span<byte> sectors)
+    {
+        for (var at = 0; _anyDropped && at + SectorBytes <= sectors.Length; at += SectorBytes)
+        {
+            var sector = (offset + at) / SectorBytes;
+            if (_unflushed.Contains(sector) && _unflushed.IsDropped(sector))
+            {
+                _unflushed.DurableOf(sector).CopyTo(sectors[at..]);
+            }
+        }
     }
 
     /// <summary>Whether the device can read all of a range.</summary>
@@ -76,6 +95,7 @@ internal sealed class SimulatedInode
     public void SetLength(long lengthBytes)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(lengthBytes, Memory.LengthBytes);
+        _detached.RemoveWhere(sector => sector * SectorBytes >= lengthBytes);
         if (lengthBytes < _writtenEnd)
         {
             KeepDurable(lengthBytes, _writtenEnd);
@@ -88,6 +108,12 @@ internal sealed class SimulatedInode
 
     public void Flush()
     {
+        foreach (var sector in _detached)
+        {
+            _unflushed.Drop(sector);
+            _anyDropped = true;
+        }
+
         if (_anyDropped)
         {
             _anyDropped = _unflushed.ForgetAllButDropped();
@@ -104,8 +130,17 @@ internal sealed class SimulatedInode
     /// What a kernel does when a flush fails: the data counts as clean from now on, although the device never got it
     /// (W8).
     /// </summary>
-    public void DropUnflushed()
+    /// <param name="losesRewrites">As <see cref="SimulatedDisk.LosesRewrites"/>.</param>
+    public void DropUnflushed(bool losesRewrites)
     {
+        foreach (var sector in losesRewrites ? _unflushed.Sectors : [])
+        {
+            if (!_unflushed.DurableOf(sector).ContainsAnyExcept((byte)0))
+            {
+                _detached.Add(sector);
+            }
+        }
+
         _anyDropped = true;
         _unflushed.DropAll();
     }
@@ -141,6 +176,8 @@ internal sealed class SimulatedInode
         {
             if (_unflushed.IsDropped(sector))
             {
+                _detached.Remove(sector);
+
                 // In a sector at or beyond a truncation, the remaining bytes are undefined.
                 var start = sector * SectorBytes;
                 var count = (int)Math.Clamp(LengthBytes - start, 0, SectorBytes);
@@ -184,7 +221,8 @@ internal sealed class SimulatedInode
         }
 
         _unflushed.Clear();
-        _anyDropped = false;
+        _detached.Clear();
+        _anyDropped = HasWriteBackError = false;
         LengthBytes = lengthBytes;
         _durableLengthBytes = lengthBytes;
         if (lengthBytes < _writtenEnd)
@@ -242,6 +280,7 @@ internal sealed class SimulatedInode
         CopyTo(copy.Memory);
         copy.Unreadable.UnionWith(Unreadable);
         copy._unflushed.CopyFrom(_unflushed);
+        copy._detached.UnionWith(_detached);
         copy._anyDropped = _anyDropped;
         return copy;
     }

@@ -82,10 +82,8 @@ internal static unsafe class NodeBalancer
     private static void Collect(
         UncommittedPages pages, NodePage left, NodePage right, int addedIndex, in NodeEntry added)
     {
-        Buffer.MemoryCopy(left.Pointer, pages.LeftScratch, pages.PageSizeBytes, pages.PageSizeBytes);
-        Buffer.MemoryCopy(right.Pointer, pages.RightScratch, pages.PageSizeBytes, pages.PageSizeBytes);
-        left = new NodePage(pages.LeftScratch, pages.PageSizeBytes);
-        right = new NodePage(pages.RightScratch, pages.PageSizeBytes);
+        left = pages.Copy(left, pages.LeftScratch);
+        right = pages.Copy(right, pages.RightScratch);
         NodeEntries entries = pages.Entries;
         entries.Clear(level: 0);
         int leftCount = left.Count;

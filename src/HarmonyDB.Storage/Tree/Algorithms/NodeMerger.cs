@@ -108,12 +108,11 @@ internal static unsafe class NodeMerger
     /// </summary>
     private static void Collect(UncommittedPages pages, NodePage left, NodePage right, NodeEntry separator)
     {
-        Buffer.MemoryCopy(left.Pointer, pages.LeftScratch, pages.PageSizeBytes, pages.PageSizeBytes);
-        Buffer.MemoryCopy(right.Pointer, pages.RightScratch, pages.PageSizeBytes, pages.PageSizeBytes);
+        left = pages.Copy(left, pages.LeftScratch);
+        right = pages.Copy(right, pages.RightScratch);
         NodeEntries entries = pages.Entries;
         entries.Clear(left.Level);
-        entries.AddAll(new NodePage(pages.LeftScratch, pages.PageSizeBytes));
-        right = new NodePage(pages.RightScratch, pages.PageSizeBytes);
+        entries.AddAll(left);
         if (left.IsLeaf)
         {
             entries.AddAll(right);

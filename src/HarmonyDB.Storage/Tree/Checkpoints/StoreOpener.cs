@@ -44,9 +44,15 @@ internal static class StoreOpener
         StoreFile? file = null;
         try
         {
+            bool isClean = isNew || options.ReadOnly || diskFile.TakeCleanMark();
+            if (!isClean)
+            {
+                diskFile.ResetCache();
+            }
+
             RecoveredMetas metas = RecoveredMetas.Read(diskFile) with { IsFlushed = isNew };
             file = new StoreFile(diskFile, metas.Newest.PageSizeBytes, options.MaximumBytes, options.ReadOnly);
-            return new Store(file, metas, fileLock, options);
+            return new Store(file, metas, fileLock, options) { WasInterrupted = !isClean };
         }
         catch (Exception)
         {

@@ -2,7 +2,7 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
 /// Writes one state to a stream, children before what points to them, so that each page's new number is known when it
-/// is needed and nothing has to be written twice. It writes no byte of a deleted entry. Memory: a page per level.
+/// is needed and nothing has to be written twice. It writes no byte of a deleted entry. Memory: two pages per level.
 /// </summary>
 internal sealed unsafe class BackupWriter
 {
@@ -65,10 +65,14 @@ internal sealed unsafe class BackupWriter
         firstLeaf = source;
 
         // While a page of the tree of trees waits, whole trees are copied; so those pages have buffers of their own.
-        byte[] buffer = isTreeOfTrees ? new byte[_pageSizeBytes] : _buffers[source.Level] ??= new byte[_pageSizeBytes];
-        new ReadOnlySpan<byte>(source.Pointer, _pageSizeBytes).CopyTo(buffer);
+        byte[] buffer = isTreeOfTrees
+            ? new byte[2 * _pageSizeBytes]
+            : _buffers[source.Level] ??= new byte[2 * _pageSizeBytes];
         fixed (byte* page = buffer, scratch = _scratch)
         {
+            // The OS may read a mapped page again while the destination waits, so only verified copies are used.
+            source = _pages.Copy(source, page + _pageSizeBytes);
+            source.CopyTo(page);
             var editor = new NodeEditor(page, _pageSizeBytes);
             editor.EraseResidue(scratch);
             for (int i = 0; i < source.Count; i++)
@@ -86,7 +90,7 @@ internal sealed unsafe class BackupWriter
                 {
                     firstLeaf = leaf;
                 }
-                else if (Separators.Renew(_pages, source, i, leaf) is { } separator)
+                else if (Separators.Renew(_pages, source, i, _pages.Copy(leaf, scratch)) is { } separator)
                 {
                     editor.ReplaceSeparator(i, StoreKey(source.Transaction, separator), scratch);
                 }
@@ -99,7 +103,7 @@ internal sealed unsafe class BackupWriter
             ulong copyId = _next++;
             PageHeader.Write(page, (PageType)page[PageHeader.TypeOffset], source.Level, copyId, source.Transaction);
             PageHeader.Seal(page, _pageSizeBytes);
-            Write(buffer);
+            Write(buffer.AsSpan(0, _pageSizeBytes));
             return copyId;
         }
     }
@@ -111,7 +115,7 @@ internal sealed unsafe class BackupWriter
     {
         if (node.TryGetLongKey(index, out OverflowReference run, out int keyBytes))
         {
-            OverflowReference copy = CopyRun(run.Transaction, _pages.GetOverflow(run, keyBytes));
+            OverflowReference copy = CopyRun(run.Transaction, _pages.GetOverflow(run, keyBytes), isCopy: true);
             copy.Write(new Span<byte>(node.KeyReference(index), OverflowReference.SizeBytes));
         }
     }
@@ -141,15 +145,15 @@ internal sealed unsafe class BackupWriter
             }
         }
 
-        CopyRun(OverflowReference.Read(leaf.Payload(index)).Transaction, value).Write(payload);
+        CopyRun(OverflowReference.Read(leaf.Payload(index)).Transaction, value, isCopy: !isTreeOfTrees).Write(payload);
     }
 
-    private OverflowReference CopyRun(ulong txId, ReadOnlySpan<byte> value)
+    private OverflowReference CopyRun(ulong txId, ReadOnlySpan<byte> value, bool isCopy = false)
     {
         ulong first = _next;
         int pageCount = OverflowRun.PageCount(value.Length, _pageSizeBytes);
         byte[] header = new byte[OverflowRun.ValueOffset(value.Length)];
-        OverflowRun.WriteHeader(header, first, txId, value);
+        OverflowRun.WriteHeader(header, first, txId, value, isCopy);
         Write(header);
         Write(value);
         Write(_padding.AsSpan(0, OverflowRun.TailBytes(value.Length, _pageSizeBytes)));

@@ -27,13 +27,13 @@ internal static unsafe class OverflowRun
         -(ValueOffset(valueBytes) + valueBytes) & (pageSizeBytes - 1);
 
     /// <summary>Writes a value into pages that were allocated for it and that have no reader yet.</summary>
-    internal static void Write(StoreFile file, ulong firstPageId, ulong txId, ReadOnlySpan<byte> value)
+    internal static void Write(StoreFile file, ulong firstPageId, ulong txId, ReadOnlySpan<byte> value, bool isCopy)
     {
         int headerBytes = ValueOffset(value.Length);
         long offset = (long)firstPageId * file.PageSizeBytes;
         int copiedBytes = value.Length <= CopiedBytesMaximum ? value.Length : 0;
         byte[] buffer = ArrayPool<byte>.Shared.Rent(headerBytes + copiedBytes);
-        WriteHeader(buffer.AsSpan(0, headerBytes), firstPageId, txId, value);
+        WriteHeader(buffer.AsSpan(0, headerBytes), firstPageId, txId, value, isCopy);
         value[..copiedBytes].CopyTo(buffer.AsSpan(headerBytes));
         file.WriteLasting(offset, buffer.AsSpan(0, headerBytes + copiedBytes));
         if (copiedBytes < value.Length)
@@ -64,34 +64,46 @@ internal static unsafe class OverflowRun
     /// <param name="firstPageId">The run's first page.</param>
     /// <param name="txId">The transaction that writes it.</param>
     /// <param name="value">The value.</param>
-    internal static void WriteHeader(Span<byte> header, ulong firstPageId, ulong txId, ReadOnlySpan<byte> value)
+    /// <param name="isCopy">Whether the span is the value of a mapped run. It then keeps that run's checksums.</param>
+    internal static void WriteHeader(
+        Span<byte> header, ulong firstPageId, ulong txId, ReadOnlySpan<byte> value, bool isCopy = false)
     {
         header.Clear();
-        fixed (byte* page = header)
+        fixed (byte* page = header, bytes = value)
         {
             PageHeader.Write(page, PageType.Overflow, 0, firstPageId, txId);
             *(ulong*)(page + PageHeader.TailOffset) = (ulong)value.Length;
             uint* checksums = (uint*)(page + PageHeader.SizeBytes);
             for (int i = 0; i < ChunkCount(value.Length); i++)
             {
-                checksums[i] = Crc32C.Compute(Chunk(value, i));
+                checksums[i] = isCopy
+                    ? ((uint*)(bytes - header.Length + PageHeader.SizeBytes))[i]
+                    : Crc32C.Compute(Chunk(value, i));
             }
 
             PageHeader.Seal(page, header.Length);
         }
     }
 
-    /// <summary>What is wrong with a run, or null. The whole value is verified.</summary>
-    internal static string? FindFault(byte* run, OverflowReference reference, int valueBytes)
+    /// <summary>Why a page is not the first of the run that a leaf points to; null if it says that it is.</summary>
+    internal static string? FindMismatch(byte* run, OverflowReference reference, int valueBytes)
     {
         if (PageHeader.Kind(run) != (ushort)PageType.Overflow || PageHeader.Id(run) != reference.FirstPageId)
         {
             return "it is not the overflow run that a leaf points to";
         }
 
-        if (PageHeader.Transaction(run) != reference.Transaction || PageHeader.Tail(run) != (ulong)valueBytes)
+        return PageHeader.Transaction(run) != reference.Transaction || PageHeader.Tail(run) != (ulong)valueBytes
+            ? "the overflow run is not the version that a leaf points to"
+            : null;
+    }
+
+    /// <summary>What is wrong with a run, or null. The whole value is verified.</summary>
+    internal static string? FindFault(byte* run, OverflowReference reference, int valueBytes)
+    {
+        if (FindMismatch(run, reference, valueBytes) is { } mismatch)
         {
-            return "the overflow run is not the version that a leaf points to";
+            return mismatch;
         }
 
         if (PageHeader.ComputeChecksum(run, ValueOffset(valueBytes)) != PageHeader.Checksum(run))

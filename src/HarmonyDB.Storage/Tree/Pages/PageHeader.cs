@@ -62,6 +62,12 @@ internal static unsafe class PageHeader
     internal static uint ComputeChecksum(byte* page, int coveredBytes) =>
         Crc32C.Compute(new ReadOnlySpan<byte>(page + TypeOffset, coveredBytes - TypeOffset));
 
+    /// <summary>Why these are not the sealed bytes of a page; null if they are.</summary>
+    internal static string? FindFault(byte* page, int coveredBytes, ulong pageId) =>
+        ComputeChecksum(page, coveredBytes) != Checksum(page) ? "its checksum does not match"
+        : Id(page) != pageId ? $"it says that it is page {Id(page)}"
+        : null;
+
     internal static void Seal(byte* page, int coveredBytes) =>
         *(uint*)(page + ChecksumOffset) = ComputeChecksum(page, coveredBytes);
 }

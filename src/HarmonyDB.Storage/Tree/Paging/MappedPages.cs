@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Intrinsics.X86;
 
@@ -6,10 +5,13 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
 /// The pages of one state: those in the file, and those that this process made and has not written yet. A page of the
-/// file is verified the first time it is touched after opening.
+/// file is verified when it is touched, unless it is marked as verified.
 /// </summary>
 internal sealed unsafe class MappedPages : PageSource
 {
+    /// <summary>The length of <see cref="WriterVerified"/>.</summary>
+    internal const int WriterVerifiedPages = 128;
+
     // A shorter run that was evicted is read a page at a time.
     private const ulong MinRequestedRunPages = 4;
 
@@ -25,14 +27,14 @@ internal sealed unsafe class MappedPages : PageSource
 
     internal Mapping? Mapping => Volatile.Read(ref _mapping);
 
-    /// <summary>Whether to verify every page, even one that was verified before: for the checker.</summary>
+    /// <summary>Whether to verify every page, even one that was verified before: for checks and copies.</summary>
     internal bool AlwaysVerify { get; init; }
 
     /// <summary>
-    /// Where to read each page once more when it is verified, for the mapping may show this process's own copy of it:
-    /// for the scrubber.
+    /// With <see cref="AlwaysVerify"/>, the last pages that the write transaction has verified itself, each at its
+    /// number modulo the length. It trusts only those, since whatever it reads may get a new checksum.
     /// </summary>
-    internal StoreFile? VerifiedFile { get; init; }
+    internal ulong[]? WriterVerified { get; init; }
 
     internal void Attach(Mapping mapping, ulong pageCount)
     {
@@ -151,6 +153,25 @@ internal sealed unsafe class MappedPages : PageSource
     /// <summary>A node that <see cref="GetNode"/> has returned before.</summary>
     internal NodePage GetTrustedNode(ulong pageId) => new(_mapping!.Node(pageId), PageSizeBytes);
 
+    /// <summary>Copies a node whose bytes get a new checksum, with zeros in its gap.</summary>
+    /// <remarks>The copy itself is verified, since the OS may read a mapped page again at any moment.</remarks>
+    internal NodePage Copy(NodePage source, byte* target)
+    {
+        var copy = new NodePage(target, PageSizeBytes);
+        if (_mapping!.Contains(source.Pointer, out ulong pageId))
+        {
+            Buffer.MemoryCopy(source.Pointer, target, PageSizeBytes, PageSizeBytes);
+            VerifyIdentity(target, pageId);
+            new Span<byte>(target + copy.CellsStart - copy.FreeBytes, copy.FreeBytes).Clear();
+        }
+        else
+        {
+            source.CopyTo(target);
+        }
+
+        return copy;
+    }
+
     /// <summary>A page's presumed address. Never read from it, since the number is unverified.</summary>
     internal byte* AddressForPrefetch(ulong pageId) => _mapping!.Ahead(pageId);
 
@@ -164,7 +185,7 @@ internal sealed unsafe class MappedPages : PageSource
         }
 
         Mapping mapping = _mapping!;
-        bool isVerified = !AlwaysVerify && mapping.IsVerified(first);
+        bool isVerified = (!AlwaysVerify || HasWriterVerified(first)) && mapping.IsVerified(first);
         if (!isVerified)
         {
             Fetch(mapping, first, runPages);
@@ -178,12 +199,9 @@ internal sealed unsafe class MappedPages : PageSource
         if (!isVerified || PageHeader.Transaction(run) != reference.Transaction
             || PageHeader.Tail(run) != (ulong)valueBytes || PageHeader.Kind(run) != (ushort)PageType.Overflow)
         {
-            if (OverflowRun.FindFault(run, reference, valueBytes) is { } fault)
-            {
-                ThrowDamaged(first, fault);
-            }
-
+            ThrowIfFaulty(first, OverflowRun.FindFault(run, reference, valueBytes));
             mapping.SetVerified(first);
+            NoteWriterVerified(first);
         }
 
         return new ReadOnlySpan<byte>(run + OverflowRun.ValueOffset(valueBytes), valueBytes);
@@ -193,45 +211,42 @@ internal sealed unsafe class MappedPages : PageSource
     private void ThrowWrongLevel(ulong pageId, int level) => ThrowDamaged(pageId, $"it is not a node of level {level}");
 
     [DoesNotReturn]
-    private void ThrowDamaged(ulong pageId, string reason) =>
-        throw new StoreDamagedException(_file.Path, new PageId(pageId), reason);
+    private void ThrowDamaged(ulong pageId, string reason) => throw _file.Damaged(pageId, reason);
 
-    /// <summary>
-    /// A page that this process made and has not written yet, or one of the file that was not verified since the store
-    /// was opened.
-    /// </summary>
+    /// <summary>A page that this process made and has not written yet, or one of the file, verified.</summary>
     private byte* FindOrVerify(Mapping mapping, ulong pageId)
     {
         byte* page = mapping.Made(pageId);
-        bool isMade = page != null;
-        if (isMade && !AlwaysVerify)
+        if (page != null)
         {
+            if (AlwaysVerify && WriterVerified is null)
+            {
+                VerifyLayout(page, pageId);
+            }
+
             return page;
         }
 
-        if (!isMade)
+        page = mapping.Page(pageId);
+        if (WriterVerified is null || !mapping.IsVerified(pageId))
         {
             Fetch(mapping, pageId, 1);
-            page = mapping.Page(pageId);
             VerifyIdentity(page, pageId);
-            if (VerifiedFile is not null)
-            {
-                VerifyInFile(VerifiedFile, pageId);
-            }
-        }
-
-        if (new NodePage(page, PageSizeBytes).FindFault() is { } fault)
-        {
-            ThrowDamaged(pageId, fault);
-        }
-
-        if (!isMade)
-        {
+            VerifyLayout(page, pageId);
             mapping.SetVerified(pageId);
         }
+        else if (!HasWriterVerified(pageId))
+        {
+            VerifyIdentity(page, pageId);
+        }
 
+        NoteWriterVerified(pageId);
         return page;
     }
+
+    private bool HasWriterVerified(ulong pageId) => WriterVerified?[(uint)pageId % WriterVerifiedPages] == pageId;
+
+    private void NoteWriterVerified(ulong pageId) => WriterVerified?[(uint)pageId % WriterVerifiedPages] = pageId;
 
     private void Fetch(Mapping mapping, ulong first, ulong count)
     {
@@ -241,37 +256,19 @@ internal sealed unsafe class MappedPages : PageSource
         }
     }
 
-    private void VerifyIdentity(byte* page, ulong pageId)
+    private void VerifyIdentity(byte* page, ulong pageId) =>
+        ThrowIfFaulty(pageId, PageHeader.FindFault(page, PageSizeBytes, pageId));
+
+    private void VerifyLayout(byte* page, ulong pageId) =>
+        ThrowIfFaulty(pageId, new NodePage(page, PageSizeBytes).FindFault());
+
+    private void ThrowIfFaulty(ulong pageId, string? fault)
     {
-        if (PageHeader.ComputeChecksum(page, PageSizeBytes) != PageHeader.Checksum(page))
+        if (fault is not null)
         {
-            ThrowDamaged(pageId, "its checksum does not match");
-        }
-
-        if (PageHeader.Id(page) != pageId)
-        {
-            ThrowDamaged(pageId, $"it says that it is page {PageHeader.Id(page)}");
-        }
-    }
-
-    private void VerifyInFile(StoreFile file, ulong pageId)
-    {
-        byte[] copy = ArrayPool<byte>.Shared.Rent(PageSizeBytes);
-        try
-        {
-            if (file.Read((long)pageId * PageSizeBytes, copy.AsSpan(0, PageSizeBytes)) < PageSizeBytes)
-            {
-                ThrowDamaged(pageId, "the file ends before it");
-            }
-
-            fixed (byte* page = copy)
-            {
-                VerifyIdentity(page, pageId);
-            }
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(copy);
+            // Other readers must stop trusting it too.
+            _mapping!.ClearVerified(pageId);
+            ThrowDamaged(pageId, fault);
         }
     }
 }

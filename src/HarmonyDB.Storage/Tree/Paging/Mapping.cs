@@ -18,8 +18,8 @@ internal sealed unsafe class Mapping : IDisposable
     private readonly int _pageSizeBytes;
 
     /// <summary>
-    /// Pages of the file that were verified, or made by this process, since the store was opened. Never one that is not
-    /// in the file yet.
+    /// Pages of the file that were verified, or made by this process, since <see cref="VerifiedSince"/>. Never one
+    /// that is not in the file yet.
     /// </summary>
     private ulong* _verified;
 
@@ -59,6 +59,13 @@ internal sealed unsafe class Mapping : IDisposable
     /// <inheritdoc cref="IDiskMapping.HasRecentCacheMisses"/>
     internal bool HasRecentCacheMisses => _mapping.HasRecentCacheMisses;
 
+    /// <summary>The timestamp at which all marks of verified pages were last cleared.</summary>
+    internal long VerifiedSince
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
     private ulong BlockCount => (PageCount / PagesPerBlock) + 1;
 
     /// <summary>The address of a page in the file.</summary>
@@ -97,6 +104,22 @@ internal sealed unsafe class Mapping : IDisposable
     internal void SetVerified(ulong pageId) => Interlocked.Or(ref _verified[pageId >> 6], Bit(pageId));
 
     internal void ClearVerified(ulong pageId) => Interlocked.And(ref _verified[pageId >> 6], ~Bit(pageId));
+
+    /// <summary>Clears the marks of the first pages. Safe on any thread: a lost mark costs one verification.</summary>
+    internal void ExpireVerified(ulong pageCount, long timestamp)
+    {
+        pageCount = Math.Min(pageCount, PageCount);
+        _mapping.ForgetResidency((long)pageCount * _pageSizeBytes);
+        NativeMemory.Clear(_verified, (nuint)WordCount(pageCount) * sizeof(ulong));
+        VerifiedSince = timestamp;
+    }
+
+    /// <summary>Whether an address is in the file, and not in this process's memory; and of which page.</summary>
+    internal bool Contains(byte* page, out ulong pageId)
+    {
+        pageId = (ulong)(page - Pointer) / (ulong)_pageSizeBytes;
+        return pageId < PageCount;
+    }
 
     /// <summary>Registers a new page in memory, at a page number that no reader and no durable state needs.</summary>
     internal void SetMade(ulong pageId, byte* page)

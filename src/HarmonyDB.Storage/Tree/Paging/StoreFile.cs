@@ -69,6 +69,9 @@ internal sealed class StoreFile : IDisposable
     /// <summary>Set during a compaction: a new overflow run must not keep old bytes in its last page.</summary>
     internal bool ErasesTails { get; set; }
 
+    /// <inheritdoc cref="Store.HasFoundDamage"/>
+    internal bool HasFoundDamage { get; private set; }
+
     internal string Path => _file.Path;
 
     internal long LengthBytes => _file.LengthBytes;
@@ -122,6 +125,13 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
+    /// <summary>Notes a corrupt page, and returns the exception for it.</summary>
+    internal StoreDamagedException Damaged(ulong pageId, string reason)
+    {
+        HasFoundDamage = true;
+        return new StoreDamagedException(Path, new PageId(pageId), reason);
+    }
+
     internal int Read(long offset, Span<byte> destination) => _file.Read(offset, destination);
 
     /// <summary>
@@ -152,7 +162,26 @@ internal sealed class StoreFile : IDisposable
         return true;
     }
 
+    /// <summary>Reads a page past the page cache; false if the device cannot, or the file ends before it.</summary>
+    internal bool TryReadFromDevice(ulong pageId, byte[] page) => TryWithRetries(() =>
+    {
+        try
+        {
+            return _file.ReadFromDevice((long)pageId * PageSizeBytes, page) == page.Length;
+        }
+        catch (IOException exception) when (SystemCalls.IsUnreadable(exception.HResult))
+        {
+            return false;
+        }
+    });
+
     internal void Flush() => _file.Flush();
+
+    /// <inheritdoc cref="IDiskFile.CheckWriteBack"/>
+    internal void CheckWriteBack() => _file.CheckWriteBack();
+
+    /// <inheritdoc cref="IDiskFile.MarkClean"/>
+    internal void MarkClean() => _file.MarkClean();
 
     /// <summary>
     /// Writes the dirty data to the device in steps, and leaves the device idle for most of the time, so that no other
@@ -401,15 +430,18 @@ internal sealed class StoreFile : IDisposable
         _stableFrom = _stableTo;
     }
 
+    private bool TryFetchWithRetries(Mapping mapping, ulong pageId) =>
+        TryWithRetries(() => mapping.TryFetch(pageId, 1));
+
     // A transient failure is not corruption. But a device may have lost many pages, so after a few permanent failures
     // the rest are accepted without retries.
-    private bool TryFetchWithRetries(Mapping mapping, ulong pageId)
+    private bool TryWithRetries(Func<bool> read)
     {
         if (Volatile.Read(ref _unreadablePages) < UnreadablePagesAwaited)
         {
             foreach (TimeSpan pause in SectorReader.Pauses)
             {
-                if (mapping.TryFetch(pageId, 1))
+                if (read())
                 {
                     return true;
                 }
@@ -418,7 +450,7 @@ internal sealed class StoreFile : IDisposable
             }
         }
 
-        if (mapping.TryFetch(pageId, 1))
+        if (read())
         {
             return true;
         }

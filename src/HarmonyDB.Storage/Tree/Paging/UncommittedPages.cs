@@ -60,7 +60,8 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         _nodes = memory.Nodes;
         _setAside = memory.SetAside;
         _setAsideForRoots = memory.ReservedForRoots;
-        _pages = new MappedPages(file);
+        Array.Clear(memory.Verified);
+        _pages = new MappedPages(file) { AlwaysVerify = true, WriterVerified = memory.Verified };
         _pageCountBefore = freelist.PageCount;
         _reservePages = options.ReserveBytes / file.PageSizeBytes;
         _maxDirtyPages = options.MaxDirtyBytes / file.PageSizeBytes;
@@ -112,6 +113,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     internal override bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index) =>
         _pages.TryFind(root, key, out leaf, out index);
+
+    /// <inheritdoc cref="MappedPages.Copy"/>
+    internal NodePage Copy(NodePage source, byte* target) => _pages.Copy(source, target);
 
     /// <summary>Begins to fetch a node that is about to be descended to.</summary>
     internal void Prefetch(ulong pageId) => _pages.Prefetch(pageId);
@@ -197,14 +201,15 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         if (source.Transaction == Transaction)
         {
             byte* reloaded = Make(pageId);
-            source.CopyTo(reloaded);
+            Copy(source, reloaded);
             return new NodeEditor(reloaded, PageSizeBytes);
         }
 
         ulong copyId = Take(places, out byte* copy);
-        source.CopyTo(copy);
+        source = Copy(source, copy);
+        ulong birth = source.Transaction;
         PageHeader.Write(copy, (PageType)copy[PageHeader.TypeOffset], source.Level, copyId, Transaction);
-        Retire(pageId, 1, source.Transaction);
+        Retire(pageId, 1, birth);
         return new NodeEditor(copy, PageSizeBytes);
     }
 
@@ -264,7 +269,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         moved = default;
         if (isMoved)
         {
-            moved = WriteOverflow(_pages.GetOverflow(reference, valueBytes), first, count);
+            moved = WriteOverflow(_pages.GetOverflow(reference, valueBytes), first, count, isCopy: true);
             Retire(reference.FirstPageId, count, reference.Transaction);
         }
 
@@ -416,11 +421,11 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <summary>Returns the working memory.</summary>
     public void Dispose() => _memory.Clear();
 
-    private OverflowReference WriteOverflow(ReadOnlySpan<byte> value, ulong first, int count)
+    private OverflowReference WriteOverflow(ReadOnlySpan<byte> value, ulong first, int count, bool isCopy = false)
     {
         HasWrittenToFile = true;
         Mapping mapping = _pages.Mapping!;
-        OverflowRun.Write(_file, first, Transaction, value);
+        OverflowRun.Write(_file, first, Transaction, value, isCopy);
         mapping.SetVerified(first);
         for (ulong i = first + 1; i < first + (ulong)count; i++)
         {

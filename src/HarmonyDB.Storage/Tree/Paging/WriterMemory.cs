@@ -20,6 +20,9 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     private byte* _leftScratch;
     private byte* _rightScratch;
 
+    /// <inheritdoc cref="MappedPages.WriterVerified"/>
+    internal ulong[] Verified { get; } = new ulong[MappedPages.WriterVerifiedPages];
+
     /// <summary>Room for a copy of a page that is being changed.</summary>
     internal byte* LeftScratch => _leftScratch == null ? _leftScratch = AllocatePage() : _leftScratch;
 
