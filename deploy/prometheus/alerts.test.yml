@@ -15,6 +15,8 @@ tests:
       - { series: 'harmonydb_disk_full_total{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_alarm_nospace{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 0x30 }
+      - { series: 'harmonydb_store_scrub_age_seconds{job="harmony"}', values: 100000+60x30 }
+      - { series: 'harmonydb_store_scrub_interval_seconds{job="harmony"}', values: 86400x30 }
       - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 500000000x30 }
       - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
       - { series: 'harmonydb_store_size_in_use_bytes{job="harmony"}', values: 10x30 }
@@ -50,6 +52,8 @@ tests:
       - { series: 'harmonydb_disk_full_total{job="harmony"}', values: _x25 1x4 }
       - { series: 'harmonydb_alarm_nospace{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_store_scrub_age_seconds{job="harmony"}', values: 200000+60x30 }
+      - { series: 'harmonydb_store_scrub_interval_seconds{job="harmony"}', values: 86400x30 }
       - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 100000000x30 }
       - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
       - { series: 'harmonydb_store_size_in_use_bytes{job="harmony"}', values: 90x30 }
@@ -78,6 +82,7 @@ tests:
           - { labels: '{alertname="HarmonyDBDiskFull"}', value: 1 }
           - { labels: '{alertname="HarmonyDBNoSpace"}', value: 1 }
           - { labels: '{alertname="HarmonyDBCorruptAlarm"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBScrubOverdue"}', value: 1 }
           - { labels: '{alertname="HarmonyDBDiskNearlyFull"}', value: 1 }
           - { labels: '{alertname="HarmonyDBQuotaNearlyReached"}', value: 1 }
           - { labels: '{alertname="HarmonyDBFilesQuarantined"}', value: 1 }

@@ -79,6 +79,14 @@ groups:
           summary: "{{ $labels.instance }} sees a CORRUPT alarm."
           description: harmony alarm list names the member; see docs/recovery.md.
 
+      - alert: HarmonyDBScrubOverdue
+        expr: harmonydb_store_scrub_age_seconds / harmonydb_store_scrub_interval_seconds > 2
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has not finished a scrub of its store in two scan intervals."
+          description: Its disk may be too slow for harmony.hash-check.scan-interval; see docs/recovery.md.
+
       - alert: HarmonyDBDiskNearlyFull
         expr: harmonydb_disk_free_bytes < 0.15 * harmonydb_store_size_bytes or harmonydb_disk_free_bytes < 32 * 2^20
         for: 10m

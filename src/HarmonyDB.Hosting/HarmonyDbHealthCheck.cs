@@ -43,6 +43,12 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         try
         {
             await _database.GetAsync(AnyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
+            if (_member is not null
+                && await _member.FindDiskProblemAsync(cancellationToken).ConfigureAwait(false) is { } problem)
+            {
+                return HealthCheckResult.Unhealthy(problem);
+            }
+
             HealthVerdict report = Readiness.IfReadable;
             if (report.Level != HealthLevel.Unhealthy
                 && await FindAlarmAsync(cancellationToken).ConfigureAwait(false) is { } alarm)

@@ -107,6 +107,10 @@ public sealed class HarmonyDb
     /// <summary>What the node's health check reports.</summary>
     internal Readiness Readiness => _node.Readiness;
 
+    /// <summary>Why the only voter's disk takes no writes. In a cluster, the other voters take them.</summary>
+    internal Task<string?> FindDiskProblemAsync(CancellationToken token) =>
+        _node.IsAlone ? _node.DiskProbe.FindProblemAsync(token) : Task.FromResult<string?>(null);
+
     /// <summary>The alarms that this node knows, without a request.</summary>
     internal IReadOnlyList<Alarm> KnownAlarms => AlarmAdministration.KnownTo(_node.Incarnation, _node.View);
 

@@ -85,8 +85,10 @@ internal sealed class HealthChecks
             await _database.RangeAsync(
                 new RangeRequest(HealthKey) { Limit = 1, KeysOnly = true, Serializable = isLocal }, deadline.Token);
 
-            // The only copy of a restored database is readable, but takes no writes.
-            return isLocal ? null : (_database as HarmonyDb)?.Serving.WhyWritesWait;
+            // The only copy of a restored database is readable, but takes no writes. So is a lone node on a bad disk.
+            return !isLocal && _database is HarmonyDb member
+                ? member.Serving.WhyWritesWait ?? await member.FindDiskProblemAsync(aborted)
+                : null;
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {

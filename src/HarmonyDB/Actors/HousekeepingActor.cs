@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Drives a node's periodic work (<see cref="LeaderUpkeep"/>, <see cref="StoreScrubber"/>), and reports the node's
+/// Drives a node's periodic work (<see cref="LeaderUpkeep"/>, <see cref="HashScanner"/>), and reports the node's
 /// health to the cluster: its alarms, and its state hash, which it compares with the other members'.
 /// </summary>
 internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
@@ -28,7 +28,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     private readonly HousekeepingSettings _settings;
     private readonly IActorRef _client;
     private readonly LeaderUpkeep _upkeep;
-    private readonly StoreScrubber _scrubber;
+    private readonly HashScanner _scanner;
     private readonly StreamUpkeep _streams;
     private readonly SpaceMonitor _space;
     private readonly SpaceRecovery _recovery = new();
@@ -46,7 +46,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _settings = settings;
         _client = client;
         _upkeep = new LeaderUpkeep(settings, client, _log);
-        _scrubber = new StoreScrubber(settings, Self, _log);
+        _scanner = new HashScanner(settings, Self, _log);
         _streams = new StreamUpkeep(settings.UploadTimeout);
         _space = new SpaceMonitor(settings.QuotaBytes, settings.Compaction.Mode != CompactionMode.Off);
 
@@ -68,9 +68,17 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         {
             // Nothing to retry: the next check brings another report, and alarms are sent again.
         });
+        Receive<ScanStore>(_ =>
+        {
+            // The others must keep a quorum if it rejoins. They may all have the same damage.
+            if (_settings.Members().Voters.Count >= 3)
+            {
+                _scanner.Start();
+            }
+        });
         Receive<ScanDone>(scan =>
         {
-            if (_scrubber.Scanned(scan) is { } mismatch)
+            if (_scanner.Scanned(scan) is { } mismatch)
             {
                 Fail(mismatch);
             }
@@ -78,7 +86,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         Receive<PartFailed>(failed => Context.Parent.Tell(failed));
         Receive<Status.Failure>(failure =>
         {
-            if (_scrubber.ScanFailed(failure.Cause.GetBaseException()) is { } failed)
+            if (_scanner.ScanFailed(failure.Cause.GetBaseException()) is { } failed)
             {
                 Context.Parent.Tell(failed);
             }
@@ -97,6 +105,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
 
     private void Tick()
     {
+        _settings.CheckDisk();
         TimeSpan now = _settings.Clock();
         ulong applied;
         KeyspaceState state;
@@ -124,7 +133,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         }
 
         _upkeep.Observe(now, applied, state, space);
-        _scrubber.ScanIfDue(now);
+        _scanner.ScanIfDue(now);
         _upkeep.ProposeDue(now, state, streamCommands);
     }
 

@@ -31,6 +31,9 @@ internal sealed record HousekeepingSettings(
     /// <summary>Shrinks the store's file, and logs a failure.</summary>
     public Func<Task> ShrinkStore { get; init; } = () => Task.CompletedTask;
 
+    /// <summary>Continues the scrub, and throws if that or the OS has found a fault of the disk.</summary>
+    public Action CheckDisk { get; init; } = () => { };
+
     /// <summary>Keeps callers from reading a state that was found corrupt.</summary>
     public Action StopServing { get; init; } = () => { };
 

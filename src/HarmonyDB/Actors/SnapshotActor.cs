@@ -22,10 +22,12 @@ internal sealed class SnapshotActor : ReceiveActor
     /// <param name="stopping">
     /// Cancelled when the actor is to stop, which it can only between two messages: ends a verification.
     /// </param>
-    public SnapshotActor(NodeFiles files, CancellationToken stopping)
+    /// <param name="checksHash">Whether an incoming snapshot must match its recorded state hash.</param>
+    public SnapshotActor(NodeFiles files, CancellationToken stopping, bool checksHash)
     {
         _files = files;
         _incoming = files.CreateIncomingSnapshot();
+        _incoming.ChecksHash = checksHash;
         Receive<OpenSnapshotEffect>(open => Sender.Tell(Open(open.TransferId)));
         Receive<ReadSnapshotEffect>(read =>
         {
@@ -40,28 +42,24 @@ internal sealed class SnapshotActor : ReceiveActor
             {
                 source.Dispose();
             }
+
+            if (close.WasRejected)
+            {
+                Context.ActorSelection("../housekeeping").Tell(new ScanStore());
+            }
         });
         Receive<WriteSnapshotEffect>(write => ReportWritten(_incoming.Write(write)));
-        Receive<ResumeSnapshotEffect>(resume =>
-        {
-            try
-            {
-                ReportWritten(_incoming.Resume(resume, stopping));
-            }
-            catch (OperationCanceledException)
-            {
-                // The node stops. Its next start resumes the snapshot.
-            }
-        });
-        Receive<CheckSnapshotEffect>(check => ReportChecked(_incoming.Check(check)));
+        Receive<ResumeSnapshotEffect>(resume => Verify(() => ReportWritten(_incoming.Resume(resume, stopping))));
+        Receive<CheckSnapshotEffect>(check => Verify(() => ReportChecked(_incoming.Check(check, stopping))));
         Receive<DiscardSnapshotEffect>(_ => _incoming.Discard());
         Receive<Status.Failure>(
             failure => throw new InvalidOperationException("Reading the store for a snapshot failed.", failure.Cause));
     }
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
-    public static Props Props(NodeFiles files, CancellationToken stopping = default) =>
-        Akka.Actor.Props.Create(() => new SnapshotActor(files, stopping)).WithDispatcher(NodeDispatchers.Snapshots);
+    public static Props Props(NodeFiles files, CancellationToken stopping = default, bool checksHash = true) =>
+        Akka.Actor.Props.Create(() => new SnapshotActor(files, stopping, checksHash))
+            .WithDispatcher(NodeDispatchers.Snapshots);
 
     /// <inheritdoc/>
     protected override void PostStop()
@@ -70,6 +68,18 @@ internal sealed class SnapshotActor : ReceiveActor
         foreach (SnapshotSource source in _sources.Values)
         {
             source.Dispose();
+        }
+    }
+
+    private static void Verify(Action verification)
+    {
+        try
+        {
+            verification();
+        }
+        catch (OperationCanceledException)
+        {
+            // The node stops. Its next start resumes or deletes the snapshot.
         }
     }
 

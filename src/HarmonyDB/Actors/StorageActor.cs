@@ -309,6 +309,12 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
 
     private static StoreRepacked Repack(Store store, RepackPosition from)
     {
+        // A backup pins the pages that repacking frees, so the file would only grow.
+        if (store.Statistics.Readers.Any(reader => reader.Name == SnapshotSource.ReaderName))
+        {
+            return new(Next: null, GrownBytes: 0);
+        }
+
         try
         {
             long pages = store.Statistics.PageCount;

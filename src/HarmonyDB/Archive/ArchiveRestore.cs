@@ -82,7 +82,19 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
         using (Store store = Store.Open(path, storeOptions))
         using (SegmentedLog log = NewCluster.OpenLog(_disk, directory, identity.BirthId))
         {
+            if (!options.SkipHashCheck && ContentCheck.FindMismatch(store, token) is { } mismatch)
+            {
+                throw ArchiveException.Damaged(
+                    ObjectNames.Base(_stages[0].Timeline.Number, _stages[0].Base),
+                    $"was saved from a damaged store. {mismatch} {ContentCheck.Override.TrimEnd('.')}");
+            }
+
             Array.ForEach(_stages, stage => Replay(stage, store, token));
+            if (options.SkipHashCheck)
+            {
+                ContentCheck.Accept(store, token);
+            }
+
             source.Founding = cluster.Found(store, log, ClusterVersion.Newest);
             content = SnapshotFile.Describe(store, store.Statistics.FileBytes);
         }
@@ -116,7 +128,7 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
         {
             ApplyThrough(chunk, stage.Check?.Index ?? 0);
             if (stage.Check is { } check && keyspace.AppliedIndex == check.Index
-                && keyspace.StateHash.Value != check.Hash)
+                && keyspace.StateHash.Value != check.Hash && !options.SkipHashCheck)
             {
                 _reached = null;
                 throw ArchiveException.Damaged(

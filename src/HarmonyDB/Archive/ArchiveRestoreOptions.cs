@@ -36,6 +36,12 @@ public sealed record ArchiveRestoreOptions
     /// </summary>
     public bool Force { get; init; }
 
+    /// <summary>
+    /// Whether content that does not match its recorded state hash is restored anyway, with some wrong data. Checksums
+    /// are always verified.
+    /// </summary>
+    public bool SkipHashCheck { get; init; }
+
     /// <summary>The member's <c>harmony.name</c>. The default suits a local node and Akka.Cluster.</summary>
     public string Name { get; init; } = "local";
 

@@ -24,6 +24,9 @@ public sealed class ConfigurationProblemException : Exception
     /// <summary>Each problem in a sentence.</summary>
     public IReadOnlyList<string> Problems { get; }
 
+    /// <summary>Whether the same settings may work later, as when a name does not resolve yet.</summary>
+    internal bool IsTransient { get; init; }
+
     /// <summary>Escapes control and invisible characters: messages quote values, and are shown in terminals.</summary>
     internal static string Printable(string text) => string.Concat(text.Select(c => c switch
     {

@@ -12,15 +12,23 @@ public sealed record HashCheckSettings
     /// <summary>The time between two scans of the whole store.</summary>
     public required TimeSpan ScanInterval { get; init; }
 
-    /// <summary>A store with more bytes in use than this is not read through periodically.</summary>
+    /// <summary>The hash of a store with more bytes in use than this is not recomputed periodically.</summary>
     public long ScanMaxBytes { get; init; } = long.MaxValue;
 
-    internal static HashCheckSettings From(SettingsReader reader) => new()
+    /// <summary>A store with more bytes in use than this is not scrubbed.</summary>
+    internal long ScrubMaxBytes { get; init; } = long.MaxValue;
+
+    internal static HashCheckSettings From(SettingsReader reader)
     {
-        Enabled = reader.Switch("harmony.hash-check.enabled"),
-        Interval = reader.Duration("harmony.hash-check.interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
-        ScanInterval = reader.Duration(
-            "harmony.hash-check.scan-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
-        ScanMaxBytes = reader.Bytes("harmony.hash-check.scan-max-bytes", 1, long.MaxValue),
-    };
+        long? maxBytes = reader.BytesOrAuto("harmony.hash-check.scan-max-bytes", 1, long.MaxValue);
+        return new HashCheckSettings
+        {
+            Enabled = reader.Switch("harmony.hash-check.enabled"),
+            Interval = reader.Duration("harmony.hash-check.interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
+            ScanInterval = reader.Duration(
+                "harmony.hash-check.scan-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
+            ScanMaxBytes = maxBytes ?? (4L << 30),
+            ScrubMaxBytes = maxBytes ?? long.MaxValue,
+        };
+    }
 }

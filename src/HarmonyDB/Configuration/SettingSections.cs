@@ -151,6 +151,9 @@ public sealed record StoreSettings
     /// </summary>
     public long QuotaBytes { get; init; }
 
+    /// <summary>How long reads trust a verified page; null for as long as the store is open.</summary>
+    internal TimeSpan? ReverifyAfter { get; init; }
+
     internal static StoreSettings From(SettingsReader reader)
     {
         var settings = new StoreSettings
@@ -162,6 +165,8 @@ public sealed record StoreSettings
             UnwrittenBytesMaximum = reader.Bytes("harmony.store.max-unwritten-bytes", 1 << 20, 16L << 30),
             ReadersMaximum = reader.Number("harmony.store.max-readers", 16, 65536),
             QuotaBytes = reader.Bytes("harmony.store.quota-bytes", 0, 1L << 50),
+            ReverifyAfter = reader.DurationOrOff(
+                "harmony.store.reverify-after", TimeSpan.FromMilliseconds(10), TimeSpan.FromHours(24)),
         };
         if (!int.IsPow2(settings.PageSizeBytes))
         {

@@ -15,7 +15,7 @@ internal static class IdentityFile
     internal const int LengthBytes = 128;
     internal const int NameBytesMaximum = 64;
     internal const uint FormatVersion = 1;
-    private const string FileName = "identity";
+    internal const string FileName = "identity";
     private const int VersionEnd = 12;
     private const int StateOffset = 112;
     private const uint StateRemoved = 1;

@@ -66,7 +66,9 @@ public sealed record NewClusterOptions
 
     /// <summary>
     /// In a restore of a file that etcd wrote, does not require the SHA-256 at its end. <c>member/snap/db</c> of an
-    /// etcd data directory has none. Corrupt values then go unnoticed. HarmonyDB's own snapshots are always checked.
+    /// etcd data directory has none. Corrupt values then go unnoticed. HarmonyDB's own snapshots and data
+    /// directories are accepted even if their content does not match its recorded state hash, so with some wrong data.
+    /// Their checksums are always verified.
     /// </summary>
     public bool SkipHashCheck { get; init; }
 

@@ -233,6 +233,20 @@ internal sealed class NodeFiles : IDisposable
         return new StoreSpace(store.FileBytes, store.UsedPageCount * store.PageSizeBytes, MeasureFreeBytes());
     }
 
+    /// <summary>Checks that the OS has not failed to write the store's pages.</summary>
+    /// <exception cref="DeviceFailedException">It has.</exception>
+    public void CheckWriteBack()
+    {
+        try
+        {
+            Store.CheckWriteBack();
+        }
+        catch (ObjectDisposedException)
+        {
+            // A snapshot has replaced it, or the node has stopped.
+        }
+    }
+
     /// <summary>Measures the volume's free space.</summary>
     public long MeasureFreeBytes() => Math.Min(_disk.FreeBytesOf(_directory), long.MaxValue / 2);
 
@@ -413,10 +427,12 @@ internal sealed class NodeFiles : IDisposable
 
         for (Exception? cause = failure; cause is not null; cause = cause.InnerException)
         {
-            // After a snapshot has replaced the store, a corrupt page may belong to the old store. Corruption in the
-            // new one will be found again.
-            if (cause is StateDivergedException || (cause is StoreDamagedException && !Volatile.Read(ref _wasSwapped)))
+            // After a snapshot has replaced the store, a corrupt page may belong to the old store.
+            if (cause is StateDivergedException
+                || (cause is StoreDamagedException && (Store.HasFoundDamage || !Volatile.Read(ref _wasSwapped))))
             {
+                // After a failed write-back, only pages that no checkpoint needs are wrong.
+                CheckWriteBack();
                 Quarantine.MarkStore(
                     _disk,
                     _directory,

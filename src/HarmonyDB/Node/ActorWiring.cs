@@ -37,7 +37,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         return new NodeParts(
             Log: () => LogActor.Props(_files, Settings.LogStallThreshold, () => node.Archive?.Hold),
             Storage: () => StorageActor.Props(_files, Settings.Store, Settings.LogStallThreshold),
-            Snapshots: () => SnapshotActor.Props(_files, incarnation.Stopping),
+            Snapshots: () => SnapshotActor.Props(_files, incarnation.Stopping, Settings.HashCheck.Enabled),
             Members: () => MembershipActor.Props(ClusterId, node.Clock, node.Paths.Part("members")),
             Client: () => ClientActor.Props(Settings, this),
             Leases: LeaseProps,
@@ -85,6 +85,8 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
 
     private Props HousekeepingProps(IActorRef client)
     {
+        StoreScrub scrub = incarnation.Scrub =
+            new(_files, Settings.DataDirectory, Settings.HashCheck, TimeProvider.System, incarnation.Stopping);
         var settings = new HousekeepingSettings(
             Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, node.Clock, _files.BeginRead, Voters)
         {
@@ -93,6 +95,11 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             QuotaBytes = Settings.Store.QuotaBytes,
             ShrinkStore = new Defragmentation(node).ShrinkAsync,
             UploadTimeout = Settings.UploadTimeout,
+            CheckDisk = () =>
+            {
+                _files.CheckWriteBack();
+                scrub.Tick();
+            },
             StopServing = () =>
             {
                 node.Gateway.Suspend();

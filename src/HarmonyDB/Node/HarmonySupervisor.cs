@@ -8,7 +8,7 @@ namespace HarmonyDB.Node;
 /// <summary>
 /// Starts a node's actors, and stops the node, never the host process, when one of them fails. No actor is restarted in
 /// place: a Raft actor with fresh memory could vote twice, and a log actor could acknowledge what it did not flush
-/// (A17). If only the node's state has diverged, it is rebuilt: all actors stop, the data directory is reopened, and
+/// (A17). After corruption or a diverged state it is rebuilt: all actors stop, the data directory is reopened, and
 /// new actors start, as after a restart of the process.
 /// </summary>
 internal sealed class HarmonySupervisor : ReceiveActor
@@ -99,7 +99,16 @@ internal sealed class HarmonySupervisor : ReceiveActor
     /// <inheritdoc/>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(exception =>
     {
-        _failure ??= exception;
+        if (RepairPolicy.IsDamage(exception) && !_isStopping)
+        {
+            // It arrives before the child's Terminated.
+            Self.Tell(new PartFailed("A file is corrupt", exception));
+        }
+        else
+        {
+            _failure ??= exception;
+        }
+
         return Directive.Stop;
     });
 

@@ -8,6 +8,7 @@ using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
+using HarmonyDB.Storage.Files;
 using HarmonyDB.Telemetry;
 using Microsoft.Extensions.Logging;
 
@@ -44,6 +45,7 @@ internal sealed class LocalNode
         Barrier = new ReadBarrier(this);
         LeaseReads = new LeaseReads(this);
         Freshness = new StoreFreshness(this, TimeProvider.System);
+        DiskProbe = new DiskProbe(() => new SystemDisk(), settings.DataDirectory, TimeProvider.System);
         _leave = new GracefulLeave(this);
         _lifecycle = new NodeLifecycle(this, files, restore, log);
     }
@@ -146,6 +148,13 @@ internal sealed class LocalNode
             return Serving.Judge(Archive?.Judge(view) ?? view.Readiness, knowsLeader: !view.Leader.IsNone);
         }
     }
+
+    /// <summary>Whether it is the only voter of its cluster.</summary>
+    public bool IsAlone => View is { Configuration: { } configuration } view
+        && configuration.Members.All(member => member.IsLearner || member.Id.Value == view.Identity.MemberId);
+
+    /// <summary>Tests its disk for the health checks.</summary>
+    public DiskProbe DiskProbe { get; }
 
     /// <summary>Whether the node has begun to leave its cluster.</summary>
     public bool IsLeaving => _leave.IsLeaving;

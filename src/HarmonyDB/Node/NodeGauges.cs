@@ -103,6 +103,17 @@ internal sealed class NodeGauges : IDisposable
         }
     }
 
+    /// <summary>Reports the scrub. A store that is not scrubbed has no age.</summary>
+    public void ReportScrub(TimeSpan interval, Func<long?> ageSeconds)
+    {
+        Gauge("harmonydb.store.scrub.interval", () => (long)interval.TotalSeconds, "s", "The time between scrubs.");
+        _meter.CreateObservableGauge(
+            "harmonydb.store.scrub.age",
+            IEnumerable<Measurement<long>> () => ageSeconds() is { } age ? [new(age, _tags)] : [],
+            "s",
+            "Time since every page of the store was last verified on the disk.");
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _meter.Dispose();
 

@@ -74,6 +74,9 @@ internal sealed class NodeIncarnation
     /// <summary>The counts of ranges that are being paged through. A rebuilt store starts without any.</summary>
     public RangeCounter RangeCounter { get; } = new();
 
+    /// <summary>The scrub of its store, once its actors are made.</summary>
+    public StoreScrub? Scrub { get; set; }
+
     /// <summary>Its actors, once they are made.</summary>
     public Task<NodeActors> Actors => _actors.Task;
 

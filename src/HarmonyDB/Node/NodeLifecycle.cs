@@ -1,7 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
-using HarmonyDB.Keyspace;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
@@ -20,13 +19,13 @@ internal sealed class NodeLifecycle
     private readonly LocalNode _node;
     private readonly NodeLog _log;
     private readonly NodeGauges _gauges;
+    private readonly RepairPolicy _repairs;
     private NodeIncarnation _incarnation;
     private ReplicaView _view;
 
     // During a rebuild: the previous incarnation, until its files are closed.
     private NodeIncarnation? _ending;
-    private Exception? _divergence;
-    private TimeSpan? _lastRebuildAt;
+    private Exception? _rebuildCause;
     private Task _reopening = Task.CompletedTask;
 
     /// <summary>Begins the first incarnation with the result of <see cref="Open"/>.</summary>
@@ -34,12 +33,14 @@ internal sealed class NodeLifecycle
     {
         _node = node;
         _log = log;
+        _repairs = new RepairPolicy(Settings.RefetchInterval);
         _incarnation = NewIncarnation();
         _view = ViewOf(restore);
         _incarnation.Opened(files, LacksData(files, restore), _view);
         _gauges = new NodeGauges(
             Settings.Name, () => View, () => Incarnation.OpenFiles, () => node.Gateway.FailedWrites, log.Metrics);
         _gauges.ReportQuota(Settings.Store.QuotaBytes);
+        _gauges.ReportScrub(Settings.HashCheck.ScanInterval, () => Incarnation.Scrub?.AgeSeconds);
     }
 
     /// <inheritdoc cref="LocalNode.LeaderChanged"/>
@@ -111,29 +112,16 @@ internal sealed class NodeLifecycle
     }
 
     /// <inheritdoc cref="NodeParts.RebuildBlocker"/>
-    /// <remarks>
-    /// A diverged state is rebuilt from the log or from the other members. A second divergence soon after points to
-    /// the machine, and stops the node.
-    /// </remarks>
     public string? RebuildBlocker(Exception failure)
     {
         if (failure is not (RejoinException or StoreEvictionException or RestoredException))
         {
-            if (Settings.RefetchInterval is not { } interval || !StateDivergedException.IsCauseOf(failure))
+            if (_repairs.TryBegin(failure, _node.IsAlone, _node.Clock()) is { } obstacle)
             {
-                return "";
+                return obstacle;
             }
 
-            TimeSpan now = _node.Clock();
-            if (_lastRebuildAt is { } before && now - before < interval)
-            {
-                return $" The same happened {(now - before).TotalMinutes:F0} minutes ago, and the store was rebuilt "
-                    + "then. Check this machine's memory and disk before you restart the node "
-                    + "(harmony.recovery.refetch-interval).";
-            }
-
-            _lastRebuildAt = now;
-            _divergence = failure;
+            _rebuildCause = failure;
         }
 
         _node.Gateway.Suspend();
@@ -211,7 +199,7 @@ internal sealed class NodeLifecycle
             // holds if the node stopped before its diverged store was quarantined.
             if (_ending is not null || reason.Failed)
             {
-                files?.NoteFailure(_ending is null ? reason.Failure : _divergence);
+                files?.NoteFailure(_ending is null ? reason.Failure : _rebuildCause);
             }
             else
             {

@@ -176,7 +176,7 @@ internal sealed class NodeMaintenance
 
     private (SnapshotSource Source, ResponseHeader Header, long ExpectedBytes) OpenSource(Store store)
     {
-        ReadTransaction state = store.BeginRead("snapshot");
+        ReadTransaction state = store.BeginRead(SnapshotSource.ReaderName);
         try
         {
             ResponseHeader header = _header(KeyspaceReader.Revision(state));

@@ -75,7 +75,10 @@ public static class LocalHostName
             {
                 throw new ConfigurationProblemException(
                     $"{problem}. Correct the name or its DNS record, or give the addresses to listen at in "
-                    + "harmony.peer.listen and harmony.server.listen.");
+                    + "harmony.peer.listen and harmony.server.listen.")
+                {
+                    IsTransient = true,
+                };
             }
 
             if (problem != reported)

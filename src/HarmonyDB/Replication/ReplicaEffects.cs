@@ -82,7 +82,11 @@ internal sealed record OpenSnapshotEffect(ulong TransferId) : ReplicaEffect;
 internal sealed record ReadSnapshotEffect(ulong TransferId, int Chunks) : ReplicaEffect;
 
 /// <summary>Release a pinned state.</summary>
-internal sealed record CloseSnapshotEffect(ulong TransferId) : ReplicaEffect;
+internal sealed record CloseSnapshotEffect(ulong TransferId) : ReplicaEffect
+{
+    /// <summary>Whether the receiver refused it at its end, so that this member's store may be damaged.</summary>
+    public bool WasRejected { get; init; }
+}
 
 /// <summary>
 /// Stage a chunk of an incoming snapshot. At offset 0, first discard what is staged. Report

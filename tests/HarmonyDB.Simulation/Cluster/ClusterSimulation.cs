@@ -137,8 +137,11 @@ internal sealed class ClusterSimulation : IDisposable
     public Stack<MemoryStream> SpareStreams { get; private set; } = new();
 
     /// <summary>An empty disk. In every third seed the nodes run on Windows.</summary>
-    public SimulatedDisk NewDisk(SimulatedRandom random) =>
-        new(random.NextUInt64(), DiskFileBytesMaximum) { HasWindowsRules = Settings.Seed % 3 == 2 };
+    public SimulatedDisk NewDisk(SimulatedRandom random) => new(random.NextUInt64(), DiskFileBytesMaximum)
+    {
+        HasWindowsRules = Settings.Seed % 3 == 2,
+        LosesRewrites = true,
+    };
 
     /// <summary>Keeps the disk of an image until the run ends.</summary>
     public SimulatedDisk Keep(SimulatedDisk image)

@@ -62,6 +62,14 @@ internal sealed class NodeDisk : IDisposable
         _storeIsExposed = _storeIsDamaged;
     }
 
+    /// <summary>The OS evicts its cache under a running node, and the marks of verified pages expire.</summary>
+    public void Evict(Store store)
+    {
+        Device.DropCaches();
+        using ReadTransaction read = store.BeginRead();
+        read.ExpireVerified();
+    }
+
     /// <summary>Leaves so much space on it.</summary>
     public void Fill(long freeBytes) => Device.CapacityBytes = Device.UsedBytes + freeBytes;
 

@@ -48,6 +48,7 @@ internal static class NodeSettings
     public static string AddressOf(int number) => Addresses[number];
 
     private static HarmonySettings Read(string clusterId) => HarmonySettings.From(ConfigurationFactory.ParseString($$"""
+        harmony.store.reverify-after = off # It reads the real clock. NodeDisk.Evict takes its place.
         harmony {
           name = {{NameOf(0)}}
           data-dir = {{HoconPath.Quote(DataDirectory)}}

@@ -100,9 +100,13 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
             simulation.Faults.Count(kind);
             if (random.Chance(600))
             {
-                // Otherwise the corruption stays latent until it is read.
                 node.Crash(random.Chance(500) ? CrashKind.PowerLost : CrashKind.ProcessKilled);
                 node.StartIn(random.Ticks(5, 300));
+            }
+            else if (simulation.Settings.Seed % 2 == 0)
+            {
+                // Otherwise the corruption stays latent until the next start.
+                node.Disk.Evict(node.Files!.Store);
             }
         }
     }

@@ -69,6 +69,13 @@ public sealed class ReleasedFilesTests : IDisposable
 
             // The archive's first backup would keep the old pages.
             await database.MarkArchiveAsync("upgraded");
+            await using (IAsyncEnumerator<SnapshotPart> backup = database.SnapshotAsync().GetAsyncEnumerator())
+            {
+                Assert.True(await backup.MoveNextAsync());
+                Assert.InRange((await database.DefragmentAsync()).StoreBytes, 0, before + (1 << 20));
+            }
+
+            await Poll.UntilAsync("it has ended", async () => (await database.DefragmentAsync()).Warning is null);
             long after = (await database.DefragmentAsync()).StoreBytes;
             Assert.InRange(before - after, 2 * Count * 2_000, before);
 

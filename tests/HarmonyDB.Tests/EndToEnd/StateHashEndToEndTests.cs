@@ -1,8 +1,8 @@
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
-using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
+using HarmonyDB.Tests.Keyspace;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
@@ -31,7 +31,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         await _cluster["n1"].PutAsync("a", "right");
         await _cluster.EqualContentAsync();
         await _cluster.StopAsync("n3");
-        Alter(Path.Combine(_cluster.DataFolder("n3"), "store.hdb"));
+        SealedDamage.Add(Path.Combine(_cluster.DataFolder("n3"), "store.hdb"));
 
         EmbeddedNode altered = await _cluster.StartAsync("n3");
         string quarantine = Path.Combine(_cluster.DataFolder("n3"), "quarantine");
@@ -152,8 +152,8 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         await _cluster["n1"].PutAsync("a", "right");
         await _cluster.EqualContentAsync();
         await Task.WhenAll(wrong.Select(_cluster.StopAsync));
-        Alter(Path.Combine(_cluster.DataFolder("n2"), "store.hdb"), 1);
-        Alter(Path.Combine(_cluster.DataFolder("n3"), "store.hdb"), 2);
+        SealedDamage.Add(Path.Combine(_cluster.DataFolder("n2"), "store.hdb"), 1);
+        SealedDamage.Add(Path.Combine(_cluster.DataFolder("n3"), "store.hdb"), 2);
         foreach (string name in wrong)
         {
             await _cluster.StartAsync(name);
@@ -228,17 +228,5 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
             new StateHashReport(0, 1, own), .. status.Members.Select(
                 m => new StateHashReport(m.Id, 1, m.Id == status.Header.MemberId ? own : others))]));
         return status;
-    }
-
-    private static void Alter(string path, byte change = 1)
-    {
-        using var store = Store.Open(path, new StoreOptions());
-        using WriteTransaction write = store.BeginWrite();
-        TreeWriter latest = write.OpenTree(KeyspaceLayout.LatestTree);
-        Assert.True(latest.TryGet("a"u8, out ReadOnlySpan<byte> stored));
-        byte[] altered = stored.ToArray();
-        altered[^1] ^= change;
-        latest.Put("a"u8, altered);
-        write.Commit(Durability.Flushed);
     }
 }

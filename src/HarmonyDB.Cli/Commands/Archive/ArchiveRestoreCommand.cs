@@ -26,6 +26,8 @@ internal sealed class ArchiveRestoreCommand(CommandHost host, GlobalOptions glob
     private readonly Option<bool> _force =
         new("--force") { Description = "With --take-over: do not check that the old cluster has stopped uploading." };
 
+    private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption(SnapshotFiles.SkipsStateHash);
+
     public override string[] Examples =>
     [
         "harmony archive restore --config n1.conf --take-over",
@@ -44,7 +46,7 @@ internal sealed class ArchiveRestoreCommand(CommandHost host, GlobalOptions glob
     {
         Command command = _target.AddTo(
             new Command("restore", "Create a new cluster's data directory from an archive.") { _dataDir, _takeOver });
-        Array.ForEach<Option>([_force, .. _member.MemberOptions, _members.List], command.Add);
+        Array.ForEach<Option>([_force, _skipHashCheck, .. _member.MemberOptions, _members.List], command.Add);
         return command;
     }
 
@@ -105,6 +107,7 @@ internal sealed class ArchiveRestoreCommand(CommandHost host, GlobalOptions glob
         target with
         {
             TakeOver = arguments.GetValue(_takeOver),
+            SkipHashCheck = arguments.GetValue(_skipHashCheck),
             Force = arguments.GetValue(_force),
             Name = member.Name ?? target.Name,
             RaftAddress = member.RaftAddress ?? target.RaftAddress,

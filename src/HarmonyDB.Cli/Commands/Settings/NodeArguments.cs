@@ -58,7 +58,7 @@ internal sealed class NodeArguments(CommandHost host)
         """);
 
     public static CommandException Misconfigured(ConfigurationProblemException exception) => new(
-        ExitCode.Usage,
+        exception.IsTransient ? ExitCode.Failed : ExitCode.Usage,
         exception.Message,
         "harmony start --help; harmony config show --reference explains every setting",
         exception);

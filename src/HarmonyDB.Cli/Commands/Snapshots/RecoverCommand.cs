@@ -11,6 +11,7 @@ namespace HarmonyDB.Cli.Commands.Snapshots;
 internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
     private readonly NewClusterArguments _cluster = new(needsMember: false);
+    private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption(SnapshotFiles.SkipsStateHash);
 
     private readonly Option<string> _dataDir = new("--data-dir")
     {
@@ -47,6 +48,7 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
     {
         var command =
             new Command("recover", "Create a new cluster from the data directory of one member.") { _dataDir, _dryRun };
+        command.Add(_skipHashCheck);
         _cluster.AddTo(command);
         globals.RefuseClusterIn(command);
         return command;
@@ -65,7 +67,8 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
         }
 
         var member = await _cluster.RunAsync(host.Terminal, "recovering", arguments, options => Guard(
-            () => DataDirectoryRecovery.Recover(directory, options, cancellationToken)));
+            () => DataDirectoryRecovery.Recover(
+                directory, options with { SkipHashCheck = arguments.GetValue(_skipHashCheck) }, cancellationToken)));
         host.Terminal.WriteLine(isJson
             ? JsonReport.Snapshot(member.Content, new RestoredMember(member.ClusterId, member.MemberId, member.Content))
             : $"{Describe(member.Before)}\n"

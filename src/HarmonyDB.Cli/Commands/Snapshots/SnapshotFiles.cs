@@ -11,11 +11,14 @@ internal static class SnapshotFiles
     private const long Percent = 100;
     private const int DefaultMaxRequestBytes = 1536 << 10;
 
-    public static Option<bool> SkipHashCheckOption() => new("--skip-hash-check")
-    {
-        Description =
-            "Reads a file of etcd without checking its SHA-256, such as member/snap/db of its data directory.",
-    };
+    public const string SkipsEtcdHash =
+        "Reads a file of etcd without checking its SHA-256, such as member/snap/db of its data directory.";
+
+    public const string SkipsStateHash =
+        "Accepts content that does not match its recorded state hash, and so has some wrong data.";
+
+    public static Option<bool> SkipHashCheckOption(params string[] effects) =>
+        new("--skip-hash-check") { Description = string.Join(' ', effects) };
 
     /// <summary>Runs work that reports its progress from 0 to 1, and shows that.</summary>
     public static Task<T> RunAsync<T>(Terminal terminal, string title, Func<Action<double>, T> work) =>

@@ -19,7 +19,8 @@ internal sealed class SnapshotRestoreCommand : ICommand
         HelpName = "DIR",
         Required = true,
     };
-    private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
+    private readonly Option<bool> _skipHashCheck =
+        SnapshotFiles.SkipHashCheckOption(SnapshotFiles.SkipsStateHash, SnapshotFiles.SkipsEtcdHash);
     private readonly NewClusterArguments _cluster = new(needsMember: true);
     private readonly InitialClusterArguments _members = new();
 

@@ -14,7 +14,7 @@ internal sealed class SnapshotStatusCommand : ICommand
     private readonly GlobalOptions _globals;
     private readonly Argument<string> _file =
         new("FILE") { Description = "A snapshot of HarmonyDB, plain or gzip; or one of etcd 3.4 to 3.6." };
-    private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
+    private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption(SnapshotFiles.SkipsEtcdHash);
 
     public SnapshotStatusCommand(CommandHost host, GlobalOptions globals)
     {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
 
@@ -17,7 +18,7 @@ internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals)
     /// <inheritdoc/>
     public override string Notes =>
         "The exit code is 0 if the file is healthy, otherwise 1. Nothing is written. The node that uses the file must "
-            + "be stopped.";
+            + "be stopped. A node's store is also compared with its recorded state hash.";
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile() => new(
@@ -28,19 +29,24 @@ internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals)
     {
         var report = await WithPagesAsync(
             "checking", path, progress => StoreFileCheck.Run(path, Disk, progress, cancellationToken));
+        var mismatch = !report.IsHealthy ? null : await WithPagesAsync(
+            "hashing", total: 0, _ => ContentCheck.FindMismatch(Disk, path, cancellationToken));
+        report = mismatch is null ? report : report with { Problems = [mismatch] };
         if (IsJson(arguments))
         {
             Terminal.WriteLine(Json(report));
         }
         else
         {
-            Print(path, report);
+            Print(path, report, mismatch is null
+                ? $"harmony store salvage {path} NEW_FILE"
+                : "replace this member, or restore an older backup (docs/recovery.md)");
         }
 
         return report.IsHealthy ? ExitCode.Success : ExitCode.Failed;
     }
 
-    private void Print(string path, CheckReport report)
+    private void Print(string path, CheckReport report, string remedy)
     {
         Terminal.WriteTable(
             ["tree", ">entries", ">levels", ">branch pages", ">leaf pages", ">large value pages"],
@@ -72,7 +78,7 @@ internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals)
             Terminal.Error.WriteLine("  and more, perhaps");
         }
 
-        Terminal.WriteRemedy($"harmony store salvage {path} NEW_FILE");
+        Terminal.WriteRemedy(remedy);
     }
 
     private static string Json(CheckReport report) => JsonReport.Write(json =>

@@ -59,7 +59,7 @@ public static class DataDirectoryRecovery
             throw new ArgumentException("A recovery makes a cluster of one member; it takes no initial cluster.");
         }
 
-        using var files = SurvivorFiles.Open(disk, dataDirectory);
+        using var files = SurvivorFiles.Open(disk, dataDirectory, options.SkipHashCheck);
         SurvivingMember before = files.Describe();
         options = options with
         {
@@ -78,6 +78,11 @@ public static class DataDirectoryRecovery
         disk.FlushDirectory(files.Directory);
 
         Store store = files.ApplyLog(done => options.Progress?.Invoke((1 + done) / 2), cancellationToken);
+        if (options.SkipHashCheck)
+        {
+            ContentCheck.Accept(store, cancellationToken);
+            Quarantine.UnmarkStore(disk, files.Directory);
+        }
 
         // At the version that it had: a rollback stays possible, and the leader raises it if its settings say so.
         cluster.Found(store, files.Log, new KeyspaceStateMachine(store).ClusterVersion);

@@ -77,6 +77,9 @@ internal static class Quarantine
         return false;
     }
 
+    /// <summary>Forgets that the store was found corrupt, because an operator has accepted it.</summary>
+    public static void UnmarkStore(Disk disk, string directory) => Unmark(disk, directory, StoreMark);
+
     /// <summary>Quarantines the store.</summary>
     /// <returns>Its new path; null if it was missing.</returns>
     public static string? TakeStore(Disk disk, string directory, string tag = "")

@@ -112,6 +112,7 @@ internal sealed class StartupRecovery
         MaximumUnwrittenBytes = _settings.Store.UnwrittenBytesMaximum,
         MaxDirtyBytes = _settings.Store.UnwrittenBytesMaximum,
         MaxKeyBytes = StoreLimits.MaxKeyBytes,
+        ReverifyAfter = _settings.Store.ReverifyAfter ?? TimeSpan.MaxValue,
         IsLockedByCaller = true,
     };
 
@@ -269,7 +270,8 @@ internal sealed class StartupRecovery
     // Why this node cannot rejoin as a new member, with the remedy; null if it can.
     private string? RebuildBlocker(StoredIdentity identity, ClusterConfiguration? configuration)
     {
-        const string Remedy = "Put an intact copy of the whole directory back; harmony store salvage recovers what is "
+        const string Remedy = "Put an intact copy of the whole directory back, or restore a backup with harmony "
+            + "snapshot restore or harmony archive restore; harmony store salvage recovers what is "
             + "readable of a store.";
 
         // Exclude the members that a joint configuration removes, since the cluster continues without them. Exclude

@@ -21,13 +21,15 @@ internal sealed class SurvivorFiles : IDisposable
         "Use another member's directory or a snapshot; harmony store salvage recovers what is readable of a store.";
 
     private readonly Disk _disk;
+    private readonly bool _skipsHash;
     private readonly Stack<IDisposable> _held = new();
 
     // Null if it is corrupt or missing.
     private Store? _store;
 
-    private SurvivorFiles(Disk disk, string directory)
+    private SurvivorFiles(Disk disk, string directory, bool skipsHash)
     {
+        _skipsHash = skipsHash;
         _disk = disk;
         Directory = directory;
         try
@@ -83,10 +85,10 @@ internal sealed class SurvivorFiles : IDisposable
 
     /// <exception cref="DataFolderException">It is no member's, or too much of it is corrupt.</exception>
     /// <exception cref="FileLockedException">A node runs on it.</exception>
-    public static SurvivorFiles Open(Disk disk, string directory)
+    public static SurvivorFiles Open(Disk disk, string directory, bool skipsHash = false)
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
-        return new SurvivorFiles(disk, Path.GetFullPath(directory));
+        return new SurvivorFiles(disk, Path.GetFullPath(directory), skipsHash);
     }
 
     /// <exception cref="DataFolderException">The member never received an entry.</exception>
@@ -119,7 +121,7 @@ internal sealed class SurvivorFiles : IDisposable
             Math.Max(Log.HardState.Commit, applied));
     }
 
-    /// <summary>Verifies every page of the store.</summary>
+    /// <summary>Verifies every page of the store, and its state hash unless that is skipped.</summary>
     /// <exception cref="DataFolderException">It is corrupt, and the log cannot rebuild it.</exception>
     public void Check(Action<double> progress, CancellationToken cancellationToken)
     {
@@ -127,6 +129,10 @@ internal sealed class SurvivorFiles : IDisposable
         if (report is { IsHealthy: false })
         {
             DiscardStore($"The store is corrupt: {report.Problems[0]}");
+        }
+        else if (!_skipsHash && _store is not null && ContentCheck.FindMismatch(_store, cancellationToken) is { } found)
+        {
+            DiscardStore($"The store is damaged. {found} {ContentCheck.Override}");
         }
     }
 
@@ -204,9 +210,10 @@ internal sealed class SurvivorFiles : IDisposable
     private void OpenStore()
     {
         string path = NodeFiles.StorePath(Directory);
-        if (Quarantine.IsStoreMarked(_disk, Directory))
+        if (Quarantine.IsStoreMarked(_disk, Directory) && !(_skipsHash && Log.FirstIndex > 1))
         {
-            DiscardStore("The store was found corrupt, or diverged from the other members, while the node ran.");
+            DiscardStore("The store was found corrupt, or diverged from the other members, while the node ran. "
+                + "If only its hash is wrong, --skip-hash-check takes it as it is.");
             return;
         }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using HarmonyDB.Keyspace;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
@@ -28,6 +29,9 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
     private readonly string _directory = DirectoryIn(dataDirectory);
     private IDiskFile? _file;
     private BackupReceiver? _receiver;
+
+    /// <summary>Whether a complete snapshot must match its recorded state hash.</summary>
+    public bool ChecksHash { get; set; } = true;
 
     /// <summary>Whether the last operation failed because the disk is full.</summary>
     public bool LackedSpace { get; private set; }
@@ -77,8 +81,11 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
     });
 
     /// <summary>Makes the complete snapshot a durable store, still in this directory.</summary>
+    /// <param name="check">The snapshot's last entry.</param>
+    /// <param name="stopping">Ends the comparison with its state hash, which can take minutes.</param>
     /// <inheritdoc cref="Write"/>
-    public string? Check(CheckSnapshotEffect check) => Attempt(() =>
+    /// <exception cref="OperationCanceledException">The node stops.</exception>
+    public string? Check(CheckSnapshotEffect check, CancellationToken stopping = default) => Attempt(() =>
     {
         ulong mark = Receiver.Finish(storeId).Mark;
         if (mark != check.Index.Value)
@@ -88,6 +95,12 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
 
         string partial = _file!.Path;
         Dispose();
+        if (ChecksHash && ContentCheck.FindMismatch(disk, partial, stopping) is { } mismatch)
+        {
+            throw new InvalidDataException($"its sender's store is damaged. {mismatch} Unless that member "
+                + "rebuilds it, replace the member, or run harmony recover --skip-hash-check (docs/recovery.md).");
+        }
+
         disk.Rename(partial, StorePath(_directory, check.Index.Value, check.Term.Value));
         disk.FlushDirectory(_directory);
     });
@@ -222,7 +235,8 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
             operation();
             return null;
         }
-        catch (Exception e) when (e is InvalidDataException or DiskFullException or NotSupportedException)
+        catch (Exception e) when (
+            e is InvalidDataException or StoreDamagedException or DiskFullException or NotSupportedException)
         {
             LackedSpace = e is DiskFullException;
             Discard();

@@ -177,6 +177,16 @@ public static class SnapshotFile
         {
             // Reading it first rejects a keyspace of an unknown format.
             Describe(store, file.Length);
+            if (etcd is null && options.SkipHashCheck)
+            {
+                ContentCheck.Accept(store, cancellationToken);
+            }
+            else if (etcd is null && ContentCheck.FindMismatch(store, cancellationToken) is { } mismatch)
+            {
+                throw new InvalidDataException($"'{file.Name}' was saved from a damaged store. {mismatch} Restore an "
+                    + $"older snapshot, or one of another member. {ContentCheck.Override}");
+            }
+
             cluster.Found(store, log, ClusterVersion.Newest);
             content = Describe(store, file.Length) with { Etcd = etcd };
         }

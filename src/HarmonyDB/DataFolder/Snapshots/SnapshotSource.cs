@@ -14,6 +14,9 @@ namespace HarmonyDB.DataFolder;
 /// </remarks>
 internal sealed class SnapshotSource : IDisposable
 {
+    /// <summary>The name of its read transaction in the store's statistics.</summary>
+    public const string ReaderName = "snapshot";
+
     private const int ChunksAhead = 8;
 
     private readonly Channel<(byte[] Data, bool IsEnd)> _chunks = Channel.CreateUnbounded<(byte[], bool)>();
@@ -23,7 +26,7 @@ internal sealed class SnapshotSource : IDisposable
     /// <summary>Pins the newest state.</summary>
     /// <exception cref="TooManyReadersException">All readers are in use.</exception>
     public SnapshotSource(Store store)
-        : this(store, store.BeginRead("snapshot"))
+        : this(store, store.BeginRead(ReaderName))
     {
     }
 

@@ -17,8 +17,20 @@ internal sealed class BaseUpload(ArchiveSource source, TimelineRecord timeline)
     /// <returns>The manifest; null if the cluster has left the timeline, or the node's store was replaced.</returns>
     public async Task<BaseObject?> RunAsync(CancellationToken token)
     {
-        TimeSpan began = source.Node.Clock();
         NodeIncarnation incarnation = source.Node.Incarnation;
+        try
+        {
+            return await RunAsync(incarnation, token).ConfigureAwait(false);
+        }
+        catch (StoreDamagedException e)
+        {
+            throw source.Node.StoppedBy(incarnation, e);
+        }
+    }
+
+    private async Task<BaseObject?> RunAsync(NodeIncarnation incarnation, CancellationToken token)
+    {
+        TimeSpan began = source.Node.Clock();
 
         // Read before the state is pinned, so that its next chunk begins no later than the base ends.
         if (source.Read().Progress is not { } progress || progress.TimelineId != timeline.Id)

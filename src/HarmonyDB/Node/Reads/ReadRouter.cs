@@ -3,6 +3,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
+using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Node;
 
@@ -42,15 +43,31 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         TState state,
         KeyReader<TState, TResult> read,
         ReadConsistency consistency,
-        CancellationToken token) => IsOpen(consistency, token)
-        ? new(Local.Read(key.Span, state, read))
-        : new(RouteAsync(
+        CancellationToken token)
+    {
+        NodeIncarnation incarnation = node.Incarnation;
+        NodeIncarnation? damaged = null;
+        try
+        {
+            if (IsOpen(consistency, token))
+            {
+                return new(Local.Read(key.Span, state, read));
+            }
+        }
+        catch (RequestTimeoutException e) when (MayRepeat(e))
+        {
+            damaged = incarnation;
+        }
+
+        return new(RouteAsync(
             consistency,
             (Key: key.ToArray(), state, read),
             static (local, call) => local.Read(call.Key, call.state, call.read),
             static (remote, call, end) => remote.RangeAsync(new RangeRequest(call.Key), end),
             static (response, call) => CopyingReads.Read(response, call.state, call.read),
-            token));
+            token,
+            damaged));
+    }
 
     /// <inheritdoc cref="IHarmonyDb.ReadRangeAsync"/>
     public ValueTask<long> ReadAsync<TState>(RangeCall<TState> call) => IsOpen(call.Consistency, call.CancellationToken)
@@ -58,16 +75,31 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         : WaitAndReadAsync(call with { Key = call.Key.ToArray(), RangeEnd = call.RangeEnd.ToArray() });
 
     /// <inheritdoc cref="IHarmonyDb.RangeAsync"/>
-    public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken token) =>
-        IsOpen(request.Consistency, token)
-            ? Task.FromResult(Local.Range(request))
-            : RouteAsync(
-                request.Consistency,
-                request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() },
-                static (local, range) => local.Range(range),
-                static (remote, range, end) => remote.RangeAsync(range with { Consistency = Linearizable }, end),
-                static (response, _) => response,
-                token);
+    public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken token)
+    {
+        NodeIncarnation incarnation = node.Incarnation;
+        NodeIncarnation? damaged = null;
+        try
+        {
+            if (IsOpen(request.Consistency, token))
+            {
+                return Task.FromResult(Local.Range(request));
+            }
+        }
+        catch (RequestTimeoutException e) when (MayRepeat(e))
+        {
+            damaged = incarnation;
+        }
+
+        return RouteAsync(
+            request.Consistency,
+            request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() },
+            static (local, range) => local.Range(range),
+            static (remote, range, end) => remote.RangeAsync(range with { Consistency = Linearizable }, end),
+            static (response, _) => response,
+            token,
+            damaged);
+    }
 
     /// <summary>Runs a transaction that only reads.</summary>
     public Task<CommandResult> TxnAsync(
@@ -213,20 +245,44 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         Func<LocalReader, TCall, TResult> readLocal,
         Func<RemoteReader, TCall, CancellationToken, Task<TResponse>> readRemote,
         Func<TResponse, TCall, TResult> convert,
-        CancellationToken token)
+        CancellationToken token,
+        NodeIncarnation? damaged = null)
     {
         TimeSpan began = node.Clock();
-        if (await node.Barrier.WaitAsync(Terms(consistency), token).ConfigureAwait(false) == ReadOutcome.Diverted)
+        while (true)
         {
-            ReadTerms rest = Remaining(Terms(consistency), began);
-            await foreach (TResponse response in DivertAsync(rest, call, readRemote, token).ConfigureAwait(false))
+            ReadTerms terms = Terms(consistency);
+            if (damaged is not null)
             {
-                return convert(response, call);
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(damaged.Ended, token);
+                await Task.Delay(terms.Timeout, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                terms = Remaining(Terms(consistency = Linearizable), began);
+            }
+
+            if (await node.Barrier.WaitAsync(terms, token).ConfigureAwait(false) == ReadOutcome.Diverted)
+            {
+                ReadTerms rest = Remaining(Terms(consistency), began);
+                await foreach (TResponse response in DivertAsync(rest, call, readRemote, token).ConfigureAwait(false))
+                {
+                    return convert(response, call);
+                }
+            }
+
+            NodeIncarnation incarnation = node.Incarnation;
+            try
+            {
+                return readLocal(Local, call);
+            }
+            catch (RequestTimeoutException e) when (MayRepeat(e) && node.Clock() - began < options.Timeout)
+            {
+                damaged = incarnation;
             }
         }
-
-        return readLocal(Local, call);
     }
+
+    // The application's read that finds a corrupt page is repeated once the node has restarted without that store.
+    // Network clients go to another member instead.
+    private bool MayRepeat(Exception failure) => _mayDivert && failure.InnerException is StoreDamagedException;
 
     // One response; none if the store has caught up first.
     private IAsyncEnumerable<TResponse> DivertAsync<TCall, TResponse>(

@@ -70,8 +70,8 @@ internal static class StoreReads
     }
 
     /// <summary>
-    /// Stops the node because a reader found a corrupt page, and returns the reader's error. The next start quarantines
-    /// the store. A store that is already being replaced does not stop the node.
+    /// Has the node rebuilt or stopped because a reader found a corrupt page, and returns the reader's error. A store
+    /// that is already being replaced does not affect the node.
     /// </summary>
     public static HarmonyException StoppedBy(
         this LocalNode node, NodeIncarnation incarnation, StoreDamagedException damage)
@@ -83,6 +83,9 @@ internal static class StoreReads
 
         string finding = damage.IsUnreadable ? "cannot be read" : "is corrupt";
         node.Fail(new PartFailed($"The store {finding}", damage));
-        return new NodeStoppedException($"The node is stopping because its store {finding}: {damage.Message}", damage);
+        return node.IsAlone || node.Settings.RefetchInterval is null
+            ? new NodeStoppedException($"The node is stopping because its store {finding}: {damage.Message}", damage)
+            : new RequestTimeoutException(
+                $"This node's store {finding}, and is being rebuilt. Retry later or use another node.", damage);
     }
 }

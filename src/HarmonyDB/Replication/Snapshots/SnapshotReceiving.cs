@@ -118,7 +118,8 @@ internal sealed class SnapshotReceiving
                 _send(chunk.From, Response(chunk, 0, SnapshotStatus.Receiving) with { IsVerifying = true });
                 break;
             case Phase.Checking when _unreported == 1:
-                Respond(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
+                SnapshotAck response = Response(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
+                _send(chunk.From, response with { IsVerifying = true });
                 break;
         }
     }

@@ -246,6 +246,7 @@ internal sealed class SnapshotSending
                 // A receiver of release 0.2.0 or earlier says this if a later chunk has overtaken the first.
                 break;
             case SnapshotStatus.Failed:
+                transfer.WasRejected = transfer.Window.HasEnded;
                 Pause(transfer, now);
                 Fail(transfer, node, "the receiver cannot use it");
                 break;
@@ -447,7 +448,7 @@ internal sealed class SnapshotSending
     private void Close(Transfer transfer)
     {
         _transfers.Remove(transfer.Id);
-        _emit(new CloseSnapshotEffect(transfer.Id));
+        _emit(new CloseSnapshotEffect(transfer.Id) { WasRejected = transfer.WasRejected });
     }
 
     /// <summary>What a member needs of the log after its snapshot.</summary>
@@ -471,6 +472,8 @@ internal sealed class SnapshotSending
         public SnapshotMetadata? Metadata { get; set; }
 
         public long TotalBytes { get; set; }
+
+        public bool WasRejected { get; set; }
 
         /// <summary>Whether the receiver accepts chunks of an earlier term, unlike one of release 0.2.0.</summary>
         public bool OutlivesTerm { get; set; }

@@ -12,7 +12,7 @@ namespace HarmonyDB.Actors;
 /// <param name="settings">The settings.</param>
 /// <param name="owner">Gets <see cref="ScanDone"/> or <see cref="Status.Failure"/> after each scan.</param>
 /// <param name="log">The node's log.</param>
-internal sealed class StoreScrubber(HousekeepingSettings settings, IActorRef owner, NodeLog log)
+internal sealed class HashScanner(HousekeepingSettings settings, IActorRef owner, NodeLog log)
 {
     private bool _isScanning;
     private bool _isSecondScan;
@@ -28,6 +28,15 @@ internal sealed class StoreScrubber(HousekeepingSettings settings, IActorRef own
 
         _scannedAt = now;
         if (settings.Space().UsedBytes <= settings.HashCheck.ScanMaxBytes)
+        {
+            Start();
+        }
+    }
+
+    /// <summary>Starts a scan, unless one is running.</summary>
+    public void Start()
+    {
+        if (settings.HashCheck.Enabled && !_isScanning)
         {
             _isScanning = true;
             Task.Run(Scan).PipeTo(owner);
@@ -56,8 +65,7 @@ internal sealed class StoreScrubber(HousekeepingSettings settings, IActorRef own
         // Corruption in the store shows again.
         _isSecondScan = true;
         log.ContentDoubted(scan.Index, computed, recorded);
-        MakeDue();
-        ScanIfDue(settings.Clock());
+        Start();
         return null;
     }
 

@@ -1,0 +1,97 @@
+using HarmonyDB.DataFolder;
+using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Testing;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+using static HarmonyDB.Tests.DataFolder.FolderFixture;
+
+namespace HarmonyDB.Tests.DataFolder;
+
+public sealed class StoreScrubTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly FakeTimeProvider _time = new();
+    private readonly SimulatedDisk _disk = new();
+    private NodeFiles _files;
+
+    public StoreScrubTests()
+    {
+        _files = Open(_disk);
+        using WriteTransaction write = _files.Store.BeginWrite();
+        TreeWriter tree = write.OpenTree("z"u8);
+        for (int i = 0; i < 4000; i++)
+        {
+            tree.Put([(byte)(i >> 8), (byte)i], Enumerable.Repeat((byte)(i / 16), 900).ToArray());
+        }
+
+        write.Commit(Durability.Flushed);
+    }
+
+    public void Dispose()
+    {
+        _files.Dispose();
+        _disk.Dispose();
+        _folder.Dispose();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Pass_ResumesAfterARestart_AndTheNextBeginsAfterAnIntervalOrACrash(bool crashes)
+    {
+        if (crashes)
+        {
+            // A simulated file never has the mark of a clean close.
+            _files.Dispose();
+            _files = Open(_disk);
+        }
+
+        await TickUntilAsync(Create(), () => !ScrubProgress.Read(_folder.FullPath).Key.IsEmpty);
+        int early = Read(_disk, StorePath).AsSpan().IndexOf(Enumerable.Repeat((byte)3, 900).ToArray());
+        Assert.True(_disk.TryChangeOnDevice(StorePath, early / 512, new byte[512]));
+
+        StoreScrub restarted = Create();
+        await TickUntilAsync(restarted, () => restarted.AgeSeconds == 0);
+        _time.Advance(TimeSpan.FromDays(crashes ? 0 : 1));
+
+        Assert.Equal(crashes ? 0 : 86_400, Create().AgeSeconds);
+        await Assert.ThrowsAsync<StoreDamagedException>(() => TickUntilAsync(restarted, () => false));
+    }
+
+    [Theory]
+    [InlineData("harmony.hash-check.scan-max-bytes = 1MiB")]
+    [InlineData("harmony.hash-check.enabled = off")]
+    public void Settings_CanExcludeAStore(string settings)
+    {
+        StoreScrub scrub = Create(settings);
+        scrub.Tick();
+
+        Assert.Null(scrub.AgeSeconds);
+        Assert.Equal((4L << 30, long.MaxValue), (Settings.HashCheck.ScanMaxBytes, Settings.HashCheck.ScrubMaxBytes));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("\0\0\0")]
+    [InlineData("12:zz:")]
+    [InlineData("99999999999999999999::")]
+    public async Task UnreadableProgress_BeginsAPass(string text)
+    {
+        await File.WriteAllTextAsync(_folder.File("store.hdb.scrub"), text);
+        StoreScrub scrub = Create();
+
+        await TickUntilAsync(scrub, () => scrub.AgeSeconds == 0);
+
+        Assert.Equal(_time.GetUtcNow().ToUnixTimeSeconds(), ScrubProgress.Read(_folder.FullPath).FinishedAt);
+    }
+
+    private static Task TickUntilAsync(StoreScrub scrub, Func<bool> condition) => Poll.UntilAsync("it is done", () =>
+    {
+        scrub.Tick();
+        return condition();
+    });
+
+    private StoreScrub Create(string settings = "") =>
+        new(_files, _folder.FullPath, SettingsWith(settings).HashCheck, _time, CancellationToken.None);
+}

@@ -1,0 +1,221 @@
+using System.Collections.Concurrent;
+using HarmonyDB.Client;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Files;
+using HarmonyDB.Testing;
+using HarmonyDB.Tests.Keyspace;
+using Xunit;
+using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
+
+namespace HarmonyDB.Tests.EndToEnd;
+
+/// <summary>The files of n3, a member of three, are damaged while it runs.</summary>
+public sealed class BadDiskEndToEndTests : IAsyncLifetime
+{
+    private const int TestTimeoutMilliseconds = 240_000;
+    private const int PageBytes = 4096;
+
+    private static readonly string Value = new('v', 300);
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly EmbeddedCluster _cluster =
+        new("harmony.store { checkpoint-interval = 1s, reverify-after = 10ms }");
+
+    private string StorePath => NodeFiles.StorePath(_cluster.DataFolder("n3"));
+
+    private int QuarantinedStores =>
+        Directory.GetFiles(_cluster.DataFolder("n3"), "*-store.hdb", SearchOption.AllDirectories).Length;
+
+    public Task InitializeAsync() => _cluster.InitializeAsync();
+
+    public async Task DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task RandomPagesAreDamagedAgainAndAgain_TheMemberHeals_AndNothingIsLostOrSpread()
+    {
+        var random = new Random(1);
+        ConcurrentBag<string> acknowledged = [.. await FillAsync()];
+        await _cluster.StopAsync("n3");
+        EmbeddedNode victim = await _cluster.StartAsync("n3", settings: "harmony.hash-check.scan-interval = 1s");
+        using var end = new CancellationTokenSource(TestTimeoutMilliseconds);
+        Task load = Task.WhenAll(_cluster.Nodes.Select(node => WriteAsync(node, acknowledged, end.Token)));
+
+        for (int round = 0; round < 4; round++)
+        {
+            await VotesAsync(victim);
+            await _cluster.MoveLeaderAsync(await IdOfAsync(round % 2 == 0 ? victim : _cluster["n1"]));
+            if (round == 2)
+            {
+                using FileStream log = Open(Directory.GetFiles(NodeFiles.LogPath(_cluster.DataFolder("n3")), "*.log")
+                    .Min(StringComparer.Ordinal)!);
+                Damage(log, page: 1);
+            }
+
+            using FileStream store = Open(StorePath);
+            int before = QuarantinedStores;
+            await Poll.UntilAsync("n3 has set its store aside", async () =>
+            {
+                Damage(store, random.NextInt64(2, store.Length / PageBytes));
+                await BackupIsSoundOrFailsAsync(victim, isTried: round % 2 == 1);
+                return QuarantinedStores > before;
+            });
+        }
+
+        await VotesAsync(victim);
+        await end.CancelAsync();
+        await load;
+        foreach (EmbeddedNode node in _cluster.Nodes)
+        {
+            IReadOnlyList<KeyValue> stored = (await node.PrefixAsync("k")).KeyValues;
+            Assert.Empty(acknowledged.Except(stored.Select(entry => Text(entry.Key))));
+            Assert.All(stored, entry => Assert.Equal(Value, Text(entry.Value)));
+            Assert.Equal(node.Name == "n3", Directory.Exists(Quarantine.PathIn(_cluster.DataFolder(node.Name))));
+        }
+    }
+
+    [Theory(Timeout = TestTimeoutMilliseconds)]
+    [InlineData(ReadConsistency.Linearizable)]
+    [InlineData(ReadConsistency.Serializable)]
+    public async Task ReadThatFindsTheDamage_ReturnsTheRightValue(ReadConsistency consistency)
+    {
+        await FillAsync();
+        await _cluster.StopAsync("n3");
+        EmbeddedNode victim = await _cluster.StartAsync("n3");
+        await VotesAsync(victim);
+        using (FileStream store = Open(StorePath))
+        {
+            for (long page = 2; page < store.Length / PageBytes; page++)
+            {
+                Damage(store, page, onlyValues: true);
+            }
+        }
+
+        IHarmonyDb patient = victim.Database.WithTimeout(TimeSpan.FromMinutes(1));
+        KeyValue? read = await patient.GetAsync(Bytes("k500"), consistency);
+
+        Assert.Equal((Value, 1), (Text(read!.Value), QuarantinedStores));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task SealedDamage_IsRestoredOnlyOnRequest_AndReachesNoNewMember()
+    {
+        await FillAsync();
+        await _cluster["n3"].Database.DefragmentAsync();
+        await _cluster.StopAsync("n3");
+        SealedDamage.Add(StorePath);
+        Assert.NotNull(ContentCheck.FindMismatch(new SystemDisk(), StorePath, default));
+        EmbeddedNode victim = await _cluster.StartAsync("n3");
+        await VotesAsync(victim);
+        await _cluster.MoveLeaderAsync(await IdOfAsync(victim));
+
+        string backup = _folder.File("backup");
+        await victim.SaveAsync(backup);
+        var refusal = Assert.Throws<InvalidDataException>(() => SnapshotFile.Restore(backup, _folder.File("data")));
+        Assert.Contains("--skip-hash-check", refusal.Message, StringComparison.Ordinal);
+        var anyway = new NewClusterOptions { Name = "n1", RaftAddress = "localhost:4053", SkipHashCheck = true };
+        SnapshotFile.Restore(backup, _folder.File("data"), anyway);
+        Assert.Null(ContentCheck.FindMismatch(new SystemDisk(), NodeFiles.StorePath(_folder.File("data")), default));
+
+        await victim.Database.AddMemberAsync(new AddMemberRequest(_cluster.JoiningAddress));
+        await _cluster.JoinAsync();
+        await Poll.UntilAsync("the leader has set its store aside", () => QuarantinedStores > 0);
+        foreach (EmbeddedNode node in _cluster.Nodes)
+        {
+            await VotesAsync(node);
+            Assert.Equal(Value, await node.GetAsync("k0"));
+        }
+    }
+
+    [Theory(Timeout = TestTimeoutMilliseconds)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task LastSurvivorWithSealedDamage_IsRecoveredOnlyOnRequest(bool hasNoticedIt)
+    {
+        string directory = _folder.File("data");
+        await FillAsync();
+        await _cluster["n1"].SaveAsync(_folder.File("backup"));
+        SnapshotFile.Restore(_folder.File("backup"), directory);
+        SealedDamage.Add(NodeFiles.StorePath(directory));
+        if (hasNoticedIt)
+        {
+            Quarantine.MarkStore(new SystemDisk(), directory);
+        }
+
+        var refusal = Assert.Throws<DataFolderException>(() => DataDirectoryRecovery.Recover(directory));
+        Assert.Contains("--skip-hash-check", refusal.Message, StringComparison.Ordinal);
+        DataDirectoryRecovery.Recover(directory, new NewClusterOptions { SkipHashCheck = true });
+        Assert.Equal(1000, DataDirectoryRecovery.Recover(directory).Content.Keys);
+    }
+
+    private static FileStream Open(string path) =>
+        new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+
+    // Changes a value if the page has one, and otherwise its checksum.
+    private static void Damage(FileStream file, long page, bool onlyValues = false)
+    {
+        byte[] bytes = new byte[PageBytes];
+        RandomAccess.Read(file.SafeFileHandle, bytes, page * PageBytes);
+        int at = bytes.AsSpan().IndexOf(Bytes(Value)) is >= 0 and int found ? found + 100 : 0;
+        if (at > 0 || !onlyValues)
+        {
+            RandomAccess.Write(file.SafeFileHandle, [(byte)(bytes[at] + 1)], (page * PageBytes) + at);
+        }
+    }
+
+    private static async Task<ulong> IdOfAsync(EmbeddedNode node) =>
+        (await node.Database.StatusAsync()).Header.MemberId;
+
+    private static Task VotesAsync(EmbeddedNode node) => Poll.UntilAsync($"{node.Name} votes", async () =>
+        await SucceedsAsync(node.CatchUpAsync) && await node.Database.StatusAsync() is var status
+        && status.Members.Any(member => member.Id == status.Header.MemberId && !member.IsLearner));
+
+    private static async Task<bool> SucceedsAsync(Func<Task> call)
+    {
+        try
+        {
+            await call();
+            return true;
+        }
+        catch (HarmonyException e) when (e is RequestTimeoutException or OutcomeUnknownException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task WriteAsync(EmbeddedNode node, ConcurrentBag<string> acknowledged, CancellationToken end)
+    {
+        for (int i = 0; !end.IsCancellationRequested; i++)
+        {
+            string key = $"k{i * 37 % 1000}-{node.Name}-{i}";
+            if (await SucceedsAsync(() => node.PutAsync(key, Value)))
+            {
+                acknowledged.Add(key);
+            }
+
+            await Task.Delay(20, CancellationToken.None);
+        }
+    }
+
+    private async Task<string[]> FillAsync()
+    {
+        string[] keys = [.. Enumerable.Range(0, 1000).Select(i => $"k{i}")];
+        await Task.WhenAll(keys.Select(key => _cluster["n1"].PutAsync(key, Value)));
+        await _cluster.EqualContentAsync();
+        return keys;
+    }
+
+    private async Task BackupIsSoundOrFailsAsync(EmbeddedNode node, bool isTried)
+    {
+        string path = _folder.File($"{Guid.NewGuid():n}");
+        if (isTried && await SucceedsAsync(() => node.SaveAsync(path)))
+        {
+            // The restore compares the content with its state hash.
+            Assert.InRange(SnapshotFile.Restore(path, path + ".data").Content.Keys, 1000, long.MaxValue);
+        }
+    }
+}
