@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Messages;
+using HarmonyDB.Storage.Files;
 using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Node;
@@ -123,6 +124,13 @@ internal sealed class HarmonySupervisor : ReceiveActor
     {
         if (_isStopping || _rebuildCause is not null)
         {
+            return;
+        }
+
+        // A failed write-back makes pages look corrupt, but its remedy is a restart and no restore.
+        if (_failure is DeviceFailedException device)
+        {
+            Fail(TextOf(device));
             return;
         }
 
