@@ -9,7 +9,7 @@ namespace HarmonyDB.Persistence;
 /// <param name="maxBytes">The budget.</param>
 internal sealed class SnapshotBacklog(SpillFile file, TimeSpan timeout, long maxBytes = Budgets.SnapshotBytes)
 {
-    private readonly MemoryBudget _memory = Budgets.Quarter(maxBytes);
+    private readonly MemoryBudget _memory = Budgets.Sixth(maxBytes);
     private readonly PermitGate _readBack = new(Budgets.ReadBackBytes, Budgets.ReadBackBytes);
 
     /// <summary>Takes what the file cannot. A container may have no writable temporary directory.</summary>

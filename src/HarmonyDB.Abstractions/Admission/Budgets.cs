@@ -50,20 +50,21 @@ internal static class Budgets
     /// <summary>The large watch responses that wait for a server's callers.</summary>
     public const int WatchResponseBytes = 128 << 20;
 
-    private const string Remedy = $"the runtime option {Option}, by default half of the heap's limit";
+    private const string Remedy = $"the runtime option {Option}, by default four fifths of the heap's limit";
 
     /// <summary>All that waits in this process. Every other memory budget is a part of it.</summary>
+    /// <remarks>The default refuses only what would about exhaust the heap. A tighter bound is an option.</remarks>
     public static MemoryBudget Process { get; } =
-        new(Parse(AppContext.GetData(Option)) ?? (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2), Remedy);
+        new(Parse(AppContext.GetData(Option)) ?? (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 4), Remedy);
 
     /// <summary>The writes that wait beyond a node's own limits: those with a ticket, and a network client's.</summary>
-    public static MemoryBudget Backlog { get; } = Process.Part(Process.MaxBytes / 3 * 2, $"two thirds of {Remedy}");
+    public static MemoryBudget Backlog { get; } = Process.Part(Process.MaxBytes / 8 * 7, $"seven eighths of {Remedy}");
 
     /// <summary>The pages of queries that wait for their readers.</summary>
-    public static MemoryBudget QueryPages { get; } = Quarter();
+    public static MemoryBudget QueryPages { get; } = Sixth();
 
     /// <summary>Watches' events, responses and unfinished requests. Each kind is bounded by its own setting.</summary>
-    public static MemoryBudget Buffers { get; } = Quarter();
+    public static MemoryBudget Buffers { get; } = Sixth();
 
     /// <summary>What is wrong with <see cref="Option"/>, which is ignored then; null if nothing is.</summary>
     public static string? OptionProblem { get; } = AppContext.GetData(Option) is { } option && Parse(option) is null
@@ -73,9 +74,9 @@ internal static class Budgets
     // Outside the process's budget.
     private static MemoryBudget Reserve { get; } = new(Process.MaxBytes / 16, Remedy);
 
-    /// <summary>A new part of the process's budget, of at most a quarter.</summary>
-    public static MemoryBudget Quarter(long maxBytes = long.MaxValue) =>
-        Process.Part(Math.Min(maxBytes, Process.MaxBytes / 4), $"a quarter of {Remedy}");
+    /// <summary>A new part of the process's budget, of at most a sixth.</summary>
+    public static MemoryBudget Sixth(long maxBytes = long.MaxValue) =>
+        Process.Part(Math.Min(maxBytes, Process.MaxBytes / 6), $"a sixth of {Remedy}");
 
     /// <summary>The budget for a read or a delete, which a full backlog must not keep out.</summary>
     public static MemoryBudget BacklogOrReserve(long bytes) => Backlog.Check(bytes) is null ? Backlog : Reserve;

@@ -18,7 +18,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     // What Kestrel takes of a stream before a write waits.
     private const int StreamBufferBytes = 64 << 10;
 
-    private readonly MemoryBudget _transfers = Budgets.Quarter();
+    private readonly MemoryBudget _transfers = Budgets.Sixth();
 
     /// <summary>Bounds the pages that wait for their readers.</summary>
     public LargeResponses Pages { get; init; } = new(Budgets.QueryPages.MaxBytes);
