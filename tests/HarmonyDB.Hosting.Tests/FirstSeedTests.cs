@@ -52,14 +52,37 @@ public sealed class FirstSeedTests : IAsyncLifetime
         await Poll.UntilAsync("it has joined the others", () => SizeOf(restarted) == 3);
     }
 
+    [Fact(Timeout = 180_000)]
+    public async Task FirstSeed_RecognizesItselfUnderAnotherName()
+    {
+        IHost first = await StartAsync(0, [AddressOf(0), $"akka.tcp://shop@localhost:{_ports[0]}"], seedTimeout: "1h");
+
+        await Poll.UntilAsync("it has founded a cluster", () => SizeOf(first) == 1);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task MajorityIsInNoCluster_AFrozenNodeDelaysNothing()
+    {
+        using var frozen = new TcpListener(IPAddress.Loopback, _ports[2]);
+        frozen.Start();
+        string[] seeds = [AddressOf(0), AddressOf(1), AddressOf(2)];
+        await StartAsync(1, seeds, seedTimeout: "1s");
+        IHost first = await StartAsync(0, seeds, seedTimeout: "1s");
+
+        await Poll.UntilAsync("it has founded a cluster", () => SizeOf(first) > 0).WaitAsync(TimeSpan.FromSeconds(50));
+    }
+
     private static int SizeOf(IHost host) =>
         Cluster.Get(host.Services.GetRequiredService<ActorSystem>()).State.Members.Count;
 
     private string AddressOf(int node) => $"akka.tcp://shop@127.0.0.1:{_ports[node]}";
 
-    private Task<IHost> StartAsync(int node, int otherSeed, string seedTimeout) => _hosts.StartAsync(akka => akka
+    private Task<IHost> StartAsync(int node, int otherSeed, string seedTimeout) =>
+        StartAsync(node, [AddressOf(0), AddressOf(otherSeed)], seedTimeout);
+
+    private Task<IHost> StartAsync(int node, string[] seeds, string seedTimeout) => _hosts.StartAsync(akka => akka
         .WithRemoting("127.0.0.1", _ports[node])
-        .WithClustering(new() { SeedNodes = [AddressOf(0), AddressOf(otherSeed)], Roles = ["harmony"] })
+        .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] })
         .AddHocon("akka.cluster { gossip-interval = 100ms, leader-actions-interval = 100ms }", HoconAddMode.Append)
         .AddHocon($"akka.cluster.seed-node-timeout = {seedTimeout}", HoconAddMode.Append)
         .WithHarmonyDb(_hosts.In($"{node}")));

@@ -24,4 +24,17 @@ public sealed class FoundingRuleTests
 
         Assert.Equal(expected, FoundingRule.MayFound(states, hasOtherVoters, TimeSpan.FromSeconds(seconds)));
     }
+
+    [Theory]
+    [InlineData("Self HasNoCluster Silent", true)]
+    [InlineData("Self HasNoCluster Silent Silent", false)]
+    [InlineData("Self Self HasNoCluster Silent Silent", false)]
+    [InlineData("HasNoCluster Silent Unknown", false)]
+    [InlineData("Self", false)]
+    public void Majority_CountsAnswers_AndThisNodeOnce(string voters, bool expected)
+    {
+        ContactState[] states = [.. voters.Split(' ').Select(Enum.Parse<ContactState>)];
+
+        Assert.Equal(expected, FoundingRule.HasMajority(states, states));
+    }
 }

@@ -45,7 +45,8 @@ internal sealed class FirstSeed : IExtension
         // A directory at another address may be a copy, which must not join the original's Akka.Cluster.
         bool isInPlace = members.Except(others).Any(member => member.IsAt(self.RaftAddress));
         string[] addresses = isInPlace ? [.. others.Select(member => member.RaftAddress)] : [];
-        _actor?.Tell(new FirstSeedActor.Members(addresses, others.Any(member => !member.IsLearner)));
+        string[] voters = [.. others.Where(member => !member.IsLearner).Select(member => member.RaftAddress)];
+        _actor?.Tell(new FirstSeedActor.Members(addresses, voters, members.Except(others).Any(own => !own.IsLearner)));
     }
 
     /// <summary>Leaves the decision to <see cref="FoundingRule"/>.</summary>

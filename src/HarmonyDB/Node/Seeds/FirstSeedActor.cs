@@ -22,8 +22,9 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
     private readonly TimeSpan _connectionTimeout;
     private readonly Address[] _seeds;
     private readonly Dictionary<Address, ContactState> _contacts;
+    private readonly Dictionary<Address, AliasProbe> _aliases = [];
+    private readonly List<Members> _directories = [];
     private NodeLog? _log;
-    private bool _hasOtherVoters;
     private TimeSpan _clusterSeenAt;
     private TimeSpan _nextJoin;
     private TimeSpan _nextProbe;
@@ -78,17 +79,17 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
     private void End()
     {
         Timers.CancelAll();
+        _aliases.Values.ToList().ForEach(probe => probe.Dispose());
         _cluster.Unsubscribe(Self);
         Become(() => ReceiveAny(_ => { }));
     }
 
     private void Add(Members members)
     {
-        Address self = _cluster.SelfAddress;
-        _hasOtherVoters |= members.HasOtherVoters;
+        _directories.Add(members);
         foreach (string member in members.Addresses)
         {
-            if (Address.TryParse($"{self.Protocol}://{self.System}@{member}", out Address contact) && contact != self)
+            if (AddressOf(member) is { } contact && contact != _cluster.SelfAddress)
             {
                 _contacts.TryAdd(contact, ContactState.Unknown);
             }
@@ -99,12 +100,41 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
 
     private void AskContacts()
     {
-        foreach (Address contact in _contacts.Keys)
+        foreach (Address contact in _contacts.Keys.Where(key => _contacts[key] != ContactState.Self))
         {
+            if (!HasAnswered(contact))
+            {
+                AliasProbeOf(contact).Send(Context.System, contact);
+            }
+
             Context.ActorSelection(new RootActorPath(contact) / "system" / "cluster" / "core" / "daemon")
                 .Tell(Activator.CreateInstance(InitJoin!), Self);
         }
     }
+
+    private AliasProbe AliasProbeOf(Address contact)
+    {
+        IActorRef self = Self;
+        return _aliases.GetValueOrDefault(contact) ?? (_aliases[contact] = new AliasProbe(
+            ((ExtendedActorSystem)Context.System).Provider, () => self.Tell(new Probed(contact, ContactState.Self))));
+    }
+
+    private bool HasAnswered(Address contact) => StateOf(contact) is ContactState.HasNoCluster or ContactState.Self;
+
+    private ContactState StateOf(Address? node) => node is null ? default : _contacts.GetValueOrDefault(node);
+
+    // In each of the node's databases. Where no directory names the voters, the seed nodes stand for them.
+    private bool HasMajority() => _directories
+        .Select(members => members.OtherVoters.Select(AddressOf).Select(StateOf)
+            .Concat(members.IsVoter ? [ContactState.Self] : []).ToArray())
+        .Where(voters => voters.Length > 0)
+        .DefaultIfEmpty([ContactState.Self, .. _seeds.Select(StateOf)])
+        .All(voters => FoundingRule.HasMajority(_contacts.Values, voters));
+
+    private Address? AddressOf(string member) =>
+        Address.TryParse($"{_cluster.SelfAddress.Protocol}://{Context.System.Name}@{member}", out Address address)
+            ? address
+            : null;
 
     private void Join(Address contact)
     {
@@ -118,7 +148,7 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
 
     private void Record(Address contact, ContactState state)
     {
-        if (_contacts.GetValueOrDefault(contact) != ContactState.HasNoCluster)
+        if (!HasAnswered(contact))
         {
             _contacts[contact] = state;
             Decide();
@@ -129,13 +159,15 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
     {
         TimeSpan waited = _clock.Elapsed - _clusterSeenAt;
         bool akkaWouldFound = waited >= _cluster.Settings.SeedNodeTimeout
-            || _seeds.All(seed => _contacts[seed] == ContactState.HasNoCluster);
+            || _seeds.All(HasAnswered);
         if (_log is null || !akkaWouldFound || _clock.Elapsed < _nextJoin)
         {
             return;
         }
 
-        if (FoundingRule.MayFound(_contacts.Values, _hasOtherVoters, waited))
+        bool hasOtherVoters = _directories.Exists(members => members.OtherVoters.Length > 0);
+        if ((waited >= _cluster.Settings.SeedNodeTimeout && HasMajority())
+            || FoundingRule.MayFound(_contacts.Values, hasOtherVoters, waited))
         {
             _cluster.Join(_cluster.SelfAddress);
             End();
@@ -144,7 +176,7 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
 
         if (IsDue(ref _nextProbe, RetryInterval))
         {
-            foreach (Address contact in _contacts.Keys.Where(key => _contacts[key] != ContactState.HasNoCluster))
+            foreach (Address contact in _contacts.Keys.Where(key => !HasAnswered(key)))
             {
                 _ = PortProbe.RunAsync(contact.Host ?? "", contact.Port ?? 0, _connectionTimeout).PipeTo(
                     Self,
@@ -179,7 +211,8 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>The other members that a directory names.</summary>
-    internal sealed record Members(string[] Addresses, bool HasOtherVoters) : INoSerializationVerificationNeeded;
+    internal sealed record Members(string[] Addresses, string[] OtherVoters, bool IsVoter)
+        : INoSerializationVerificationNeeded;
 
     /// <summary>The directory has been read, so the node may found a cluster.</summary>
     internal sealed record Release(NodeLog Log) : INoSerializationVerificationNeeded;

@@ -17,6 +17,9 @@ internal enum ContactState
 
     /// <summary>Its host cannot be reached.</summary>
     Unreachable,
+
+    /// <summary>It is this node under another name.</summary>
+    Self,
 }
 
 /// <summary>Decides whether the first seed node may found an Akka.Cluster. Pure.</summary>
@@ -25,6 +28,19 @@ internal static class FoundingRule
     /// <summary>How long a silent node delays a start. Twice the time for which Kubernetes caches a name.</summary>
     public static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
+    /// <summary>Whether a majority of the voters is in no cluster. The other nodes then do not matter.</summary>
+    /// <remarks>A lone voter needs one answer too: without any, it may only be cut off.</remarks>
+    /// <param name="contacts">The states of the other seed nodes and members.</param>
+    /// <param name="voters">Those of all voters, with <see cref="ContactState.Self"/> for this node.</param>
+    public static bool HasMajority(IReadOnlyCollection<ContactState> contacts, IReadOnlyList<ContactState> voters)
+    {
+        int self = voters.Contains(ContactState.Self) ? 1 : 0;
+        int inNone = self + voters.Count(state => state == ContactState.HasNoCluster);
+        return contacts.Contains(ContactState.HasNoCluster)
+            && 2 * inNone > self + voters.Count(state => state != ContactState.Self);
+    }
+
+    /// <summary>Whether it may found one without that majority, since no other node seems to have one.</summary>
     /// <param name="contacts">The states of the other seed nodes and members.</param>
     /// <param name="hasOtherVoters">Whether the node's directory names another voter.</param>
     /// <param name="waited">The time since the start, or since a node was last known to be in a cluster.</param>
