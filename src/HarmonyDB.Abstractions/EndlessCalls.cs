@@ -10,35 +10,38 @@ internal interface IEmbeddedDatabase
 }
 
 /// <summary>
-/// The application's calls that need never return, such as watches. A host cancels them when they delay its stop.
+/// The application's calls that need never return, such as watches. A host cancels them at its stop's deadline.
 /// </summary>
 /// <remarks>Thread-safe. Calls of <see cref="BackgroundWork"/> last until the node stops.</remarks>
 internal sealed class EndlessCalls
 {
-    private CancellationTokenSource _open = new();
+    private readonly CancellationTokenSource _ended = new();
+    private int _open;
 
     /// <summary>For a database without a host. Nothing cancels these calls.</summary>
     public static EndlessCalls Unhosted { get; } = new();
 
+    /// <summary>How many are running.</summary>
+    public int Open => Volatile.Read(ref _open);
+
     /// <summary>Those of a database.</summary>
     public static EndlessCalls Of(IHarmonyDb database) => (database as IEmbeddedDatabase)?.EndlessCalls ?? Unhosted;
 
-    /// <summary>Returns the source that cancels the calls begun since the last one was taken, and no later.</summary>
-    public CancellationTokenSource TakeOpen() => Interlocked.Exchange(ref _open, new());
+    /// <summary>Cancels the running calls, and all later ones.</summary>
+    public void Cancel() => _ = _ended.CancelAsync();
 
-    /// <summary>Begins a call, which either its caller or the host can cancel.</summary>
-    public CancellationTokenSource Begin(CancellationToken caller) => CancellationTokenSource.CreateLinkedTokenSource(
-        caller, BackgroundWork.IsCurrent ? CancellationToken.None : Volatile.Read(ref _open).Token);
+    /// <summary>Begins a call, which either its caller or the host can cancel. Dispose it once.</summary>
+    public Call Begin(CancellationToken caller) => new(BackgroundWork.IsCurrent ? Unhosted : this, caller);
 
     /// <summary>Runs a wait as a call.</summary>
     public async Task RunAsync(Func<CancellationToken, Task> wait, CancellationToken caller)
     {
-        using CancellationTokenSource call = Begin(caller);
+        using Call call = Begin(caller);
         try
         {
             await wait(call.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException e) when (call.IsCancellationRequested)
+        catch (OperationCanceledException e) when (call.Token.IsCancellationRequested)
         {
             throw Cancelled(e, caller);
         }
@@ -48,7 +51,7 @@ internal sealed class EndlessCalls
     public async IAsyncEnumerable<T> RunAsync<T>(
         IAsyncEnumerable<T> source, [EnumeratorCancellation] CancellationToken caller)
     {
-        using CancellationTokenSource call = Begin(caller);
+        using Call call = Begin(caller);
         IAsyncEnumerator<T> items = source.GetAsyncEnumerator(call.Token);
         await using ConfiguredAsyncDisposable disposal = items.ConfigureAwait(false);
         while (true)
@@ -62,7 +65,8 @@ internal sealed class EndlessCalls
                     yield break;
                 }
             }
-            catch (OperationCanceledException e) when (call.IsCancellationRequested || caller.IsCancellationRequested)
+            catch (OperationCanceledException e)
+                when (call.Token.IsCancellationRequested || caller.IsCancellationRequested)
             {
                 throw Cancelled(e, caller);
             }
@@ -76,4 +80,25 @@ internal sealed class EndlessCalls
         !caller.IsCancellationRequested ? new("The host is stopping. Repeat the call on another node.", cause)
         : cause is TaskCanceledException ? new TaskCanceledException(cause.Message, cause, caller)
         : new OperationCanceledException(cause.Message, cause, caller);
+
+    /// <summary>A running call.</summary>
+    internal sealed class Call : IDisposable
+    {
+        private readonly EndlessCalls _calls;
+        private readonly CancellationTokenSource _source;
+
+        public Call(EndlessCalls calls, CancellationToken caller)
+        {
+            (_calls, _source) = (calls, CancellationTokenSource.CreateLinkedTokenSource(caller, calls._ended.Token));
+            Interlocked.Increment(ref calls._open);
+        }
+
+        public CancellationToken Token => _source.Token;
+
+        public void Dispose()
+        {
+            Interlocked.Decrement(ref _calls._open);
+            _source.Dispose();
+        }
+    }
 }

@@ -104,7 +104,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
                 .GetAwaiter().GetResult();
             if (!configuration.HasPath(ShutdownSignals.Hook))
             {
-                ShutdownSignals.StopHost(_own, services.GetService);
+                ShutdownSignals.StopHost(_own, services.GetService, options.StopDeadline);
             }
         }
         else if (!defaults.IsEmpty)

@@ -17,4 +17,12 @@ public sealed class HarmonyDbHostOptions
     /// supervisor sees the failure. Default: true.
     /// </summary>
     public bool StopsHostOnFailure { get; set; } = true;
+
+    /// <summary>
+    /// How long after SIGTERM or Ctrl+C watches end, and the database stops unless the host is stopping it: 0 to 1 day.
+    /// It never ends within a busy worker's <c>DrainTimeout</c>. Of several databases, the longest that is set applies.
+    /// Null, the default, is two thirds of the host's <c>ShutdownTimeout</c>.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
+    public TimeSpan? StopDeadline { get; set => field = SignalledStop.Valid(value); }
 }

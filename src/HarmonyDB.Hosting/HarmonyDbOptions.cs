@@ -79,6 +79,9 @@ public sealed class HarmonyDbOptions
     /// <inheritdoc cref="HarmonyDbHostOptions.StopsHostOnFailure"/>
     public bool StopsHostOnFailure { get; set; } = true;
 
+    /// <inheritdoc cref="HarmonyDbHostOptions.StopDeadline"/>
+    public TimeSpan? StopDeadline { get; set => field = SignalledStop.Valid(value); }
+
     /// <summary>The path of a database's section.</summary>
     internal static string SectionOf(string? name) => name is null ? "harmony" : $"{DatabaseSetup.Databases}.{name}";
 

@@ -8,30 +8,9 @@ namespace HarmonyDB.Hosting;
 /// </summary>
 internal sealed class HostStop : IHostedLifecycleService
 {
-    private const string WebServer = "Microsoft.AspNetCore.Hosting.GenericWebHostService";
-
     private volatile bool _hasBegun;
 
-    /// <summary>Whether the host may be stopping the application's services, which may need the database.</summary>
-    public static bool MayBeRunning(IHostedService[] services)
-    {
-        // The host calls lifecycle services in reverse order, so one that was added later can hide the stop.
-        int index = Array.FindIndex(services, service => service is HostStop);
-        return index < 0
-            ? services.Any(IsApplications)
-            : ((HostStop)services[index])._hasBegun
-                || services.Skip(index).OfType<IHostedLifecycleService>().Any(IsApplications)
-                || services.Any(service => service is HostedWorker { IsStoppedByHost: true });
-    }
-
-    /// <summary>Lets requests and workers finish. Unlike the application's services, they can stop twice.</summary>
-    public static Task DrainAsync(IHostedService[] services, CancellationToken timeout) =>
-        Task.WhenAll(services.Select(service => service switch
-        {
-            HostedWorker worker => worker.StoppingAsync(timeout),
-            _ when service.GetType().FullName == WebServer => service.StopAsync(timeout),
-            _ => Task.CompletedTask,
-        }));
+    public bool HasBegun => _hasBegun;
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -48,8 +27,4 @@ internal sealed class HostStop : IHostedLifecycleService
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    private static bool IsApplications(IHostedService service) =>
-        service is not (HostStop or HostedWorker)
-        && service.GetType().Namespace?.Split('.') is not (["Microsoft", ..] or ["Akka", "Hosting"]);
 }

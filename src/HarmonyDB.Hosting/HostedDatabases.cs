@@ -25,7 +25,7 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     private readonly AkkaConfigurationBuilder _builder;
     private readonly List<HarmonyDbOptions> _databases = [];
-    private readonly List<IConfigurationSection> _sections = [];
+    private readonly List<(IConfigurationSection Section, HarmonyDbOptions Options)> _sections = [];
     private readonly List<string> _problems = [];
     private readonly List<(string? Name, string User)> _required = [];
     private readonly Lock _preparing = new();
@@ -63,8 +63,8 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <summary>Reads a database's options. Bad values and unused keys are reported at the start.</summary>
     public HarmonyDbOptions Read(IConfigurationSection section)
     {
-        _sections.Add(section);
-        return OptionsSection.Read(section, _problems);
+        _sections.Add((section, OptionsSection.Read(section, _problems)));
+        return _sections[^1].Options;
     }
 
     /// <summary>Adds a database. What is wrong with it is reported at the start, with all other problems.</summary>
@@ -172,7 +172,8 @@ internal sealed class HostedDatabases : Setup, IExtension
         var conflicts = new SettingConflicts(system, setups);
         Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
         Array.ForEach([.. conflicts.Warnings()], host.Warn);
-        host.WarnOfUnusedKeys(system.Settings.Config, _databases, _sections);
+        host.WarnOfUnusedKeys(system.Settings.Config, _databases, [.. _sections.Select(read => read.Section)]);
+        _sections.ForEach(read => host.WarnOfEmptyMembers(read.Section, read.Options));
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
         IEnumerable<string> problems =
         [
@@ -204,7 +205,9 @@ internal sealed class HostedDatabases : Setup, IExtension
             ShutdownOrder.StopActorsFirst(system);
             if (!Defaults.HasOwnHook)
             {
-                ShutdownSignals.StopHost(system, type => ServiceOf(system, type));
+                TimeSpan? deadline = _databases.Max(options => options.StopDeadline)
+                    ?? ServiceOf<HarmonyDbHostOptions>(system)?.StopDeadline;
+                ShutdownSignals.StopHost(system, type => ServiceOf(system, type), deadline);
             }
 
             foreach (HarmonyDbOptions options in _databases)

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
 using System.Threading.Channels;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
@@ -32,6 +34,21 @@ public sealed class JobTests(SharedCluster shared)
     private JobStore Store => new(With(_database), _name, new("@daily", "UTC"), new());
 
     private HarmonyJobs Jobs => new(With(_database));
+
+    [Fact]
+    public void Durations_HaveBucketsForWorkOfADay()
+    {
+        WorkMetrics.ItemEnded(_name, "succeeded", TimeSpan.Zero);
+        ConcurrentDictionary<string, Instrument> published = [];
+        using (var listener = new MeterListener { InstrumentPublished = (each, _) => published[each.Name] = each })
+        {
+            listener.Start();
+        }
+
+        Assert.All(
+            [published["harmonydb.job.duration"], published["harmonydb.queue.attempt.duration"]],
+            each => Assert.Equal(86_400, ((Histogram<double>)each).Advice!.HistogramBucketBoundaries![^1]));
+    }
 
     [Fact]
     public void BadDeclaration_FailsAtOnce()
@@ -350,10 +367,8 @@ public sealed class JobTests(SharedCluster shared)
     {
         JobStore store = Store;
         _time.SetUtcNow((await store.DeclareAsync(new JobDeclarer(store.Own, _time.GetUtcNow()), default)).Next.Due);
-        var worker = new Demand(Limit, () => 1) { IsIdle = () => true };
-        Claimer claimer = store.Queue.Join();
-        await claimer.TakeAsync(worker, default).WaitAsync(Limit);
-        store.Queue.Leave(claimer);
+        using var claimer = new Claimer(store.Queue.Store, store.Queue.Store.NewWorker(1, Limit));
+        await claimer.TakeAsync(new Demand(Limit, () => 1), default).WaitAsync(Limit);
 
         Assert.Null((await Jobs.GetAsync(_name))!.NextRun);
     }

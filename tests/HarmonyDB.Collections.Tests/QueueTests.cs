@@ -256,7 +256,7 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
-    public async Task Claimer_ThatLostARace_LeavesNewItemsToTheWinner_UntilItWins()
+    public async Task Claimer_ThatLostARace_TakesTheNextItemAtOnce()
     {
         var link = CountedDatabase.Of(shared.Database);
         var collections = new HarmonyCollections(link.Database, new CollectionOptions { TimeProvider = _time });
@@ -264,18 +264,13 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
         var demand = new Demand(Minute, () => 1);
         await Jobs.EnqueueAsync(1);
         link.BeforeWrite = _ => Jobs.ReceiveAsync(Minute).FirstAsync(_limit.Token).AsTask();
-        await round.RunAsync([demand], long.MaxValue, _limit.Token);
+        await round.RunAsync([demand], _limit.Token);
         link.BeforeWrite = _ => Task.CompletedTask;
-
-        long paused = _time.GetUtcNow().UtcTicks;
-        _time.Advance(Second);
-        await Jobs.EnqueueAsync(2);
-        long next = await round.RunAsync([demand], paused, _limit.Token);
         Assert.False(demand.Done.Task.IsCompleted);
-        Assert.InRange(round.Pause.TotalMilliseconds, 4, 600);
 
-        await round.RunAsync([demand], next, _limit.Token);
-        Assert.Equal((true, TimeSpan.Zero), (demand.Done.Task.IsCompleted, round.Pause));
+        await Jobs.EnqueueAsync(2);
+        await round.RunAsync([demand], _limit.Token);
+        Assert.True(demand.Done.Task.IsCompleted);
     }
 
     [Fact]

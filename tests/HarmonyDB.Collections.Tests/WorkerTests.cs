@@ -152,28 +152,18 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
-    public async Task QuickHandlers_GetItemsInAdvance_WhichASlowOneGivesBack()
+    public async Task ItemsBehindQuickOnes_AreNotClaimedInAdvance_SoACancelledOneNeverBegins()
     {
         _jobs = new(NewName());
-        await EnqueueAsync(12);
+        await Task.WhenAll(Enumerable.Range(10, 40).Select(i => Jobs.EnqueueAsync(i, id: $"{i}").AsTask()));
         using IHost host = await StartAsync(TimeSpan.Zero, concurrency: 1);
-        for (int i = 0; i < 12; i++)
+        for (int item = 10; item < 50; item += 2)
         {
-            (await NextAsync()).Done.SetResult();
+            Handler handler = await NextAsync();
+            Assert.Equal(item, handler.Delivery.Item);
+            Assert.True(await Jobs.CancelAsync($"{item + 1}"));
+            handler.Done.SetResult();
         }
-
-        await Poll.UntilAsync("all are acknowledged", async () => await Jobs.CountAsync() == 0);
-        await Collections.TransactAsync(_ => EnqueueAsync(6));
-        await NextAsync();
-        Assert.Equal((4, 0), (await ClaimedAsync(), _begun.Reader.Count));
-
-        await Poll.UntilAsync("only the running item is claimed", async () =>
-        {
-            _time.Advance(TimeSpan.FromMilliseconds(100));
-            return await ClaimedAsync() == 1;
-        });
-
-        ValueTask<int> ClaimedAsync() => Jobs.ScanAsync("", default).CountAsync(item => item.Attempts > 0);
     }
 
     [Fact]
@@ -190,49 +180,94 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
-    public async Task Retry_IsLeftToOtherNodesAtFirst_AndHoldsUpNothingBehindIt()
+    public async Task LoneNode_RetriesOnItsClockAlone_AndCountsAHandlersOwnRetryAsAFailure()
     {
-        _jobs = new(NewName()) { RetryDelay = TimeSpan.Zero };
+        _jobs = new(NewName()) { MaxAttempts = 3 };
+        using var telemetry = new WorkTelemetry(_jobs.Name);
         await EnqueueAsync(1);
-        using IHost host = await StartAsync(Limit, concurrency: 1);
-        Handler handler = await NextAsync();
-        Task stopped = host.StopAsync();
-        handler.Done.SetException(new IOException("no card"));
-        await stopped;
-        await Jobs.EnqueueAsync(2, id: "2");
-        _time.Advance(TimeSpan.FromSeconds(1));
+        using IHost host = await StartAsync(Limit);
+        for (int attempt = 0; attempt < 3; attempt++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(attempt));
+            Handler handler = await NextAsync();
+            await Jobs.RetryAsync(attempt == 0 ? await Jobs.DeferAsync(handler.Delivery, Limit) : handler.Delivery);
+            handler.Done.SetResult();
+            await Poll.UntilAsync("it is measured", () => Durations().Count > attempt);
+        }
 
-        Assert.Equal([2], await ClaimAsync(Jobs));
-        Assert.Equal([1], await ClaimAsync(With(shared.Database).Open(_jobs)));
+        Assert.Equal(Enumerable.Repeat("failed 0", 3), Durations());
+        Assert.Equal(Enumerable.Repeat(ActivityStatusCode.Error, 3), telemetry.Spans.Select(span => span.Status));
+
+        List<string> Durations() => telemetry.Recorded("harmonydb.queue.attempt.duration ");
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task LastAttempt_WaitsForABusyNode_UntilThatIsDoneOrThisOneSucceeds(bool succeedsHere)
+    public async Task LastAttempts_WaitForABusyNodeUntilItIsGone_AndHoldUpNothing(bool crashes)
     {
         _jobs = new(NewName()) { MaxAttempts = 2, RetryDelay = TimeSpan.Zero };
         var options = new CollectionOptions { TimeProvider = _time, NodeName = "other" };
-        HarmonyQueue<int> other = new HarmonyCollections(shared.Database, options).Open(_jobs);
-        await Jobs.EnqueueAsync(1);
-        Delivery<int> running = Assert.Single(await DeliveriesAsync(other, isIdle: true));
-        await Jobs.EnqueueAsync(2);
-        Delivery<int> failed = Assert.Single(await DeliveriesAsync(Jobs, isIdle: true));
-        Jobs.Store.Failures.Add(failed.Record);
-        await Jobs.RetryAsync(failed);
-        _time.Advance(TimeSpan.FromSeconds(3));
-        Assert.Empty(await ClaimAsync(Jobs));
-
-        if (succeedsHere)
+        QueueStore store = new HarmonyCollections(shared.Database, options).Open(_jobs).Store;
+        using var busy = new Claimer(store, store.NewWorker(2, Limit));
+        await EnqueueAsync(300);
+        await Poll.UntilAsync("the other is listed", async () => (await RosterAsync())?.Version == 1);
+        using IHost host = await StartAsync(TimeSpan.Zero, concurrency: 16);
+        for (int i = 0; i < 300; i++)
         {
-            Jobs.Store.Failures.Succeeded();
-        }
-        else
-        {
-            await other.AckAsync(running);
+            (await NextAsync()).Done.SetException(new IOException("no line"));
         }
 
-        Assert.Equal([2], await ClaimAsync(Jobs));
+        await Poll.UntilAsync("all have failed", async () => (await RosterAsync())?.Version == 2
+            && await Jobs.ScanAsync("", default).AllAsync(item => item.LastError is not null));
+        _time.Advance(WorkerRules.HeadStart);
+        await Poll.UntilAsync("the other was asked, and answered", async () => (await RosterAsync())?.Version == 4);
+        await Jobs.EnqueueAsync(0);
+        Assert.Equal(0, (await NextAsync()).Delivery.Item);
+
+        busy.Dispose();
+        await (crashes ? Task.CompletedTask : busy.LeaveAsync());
+        await Poll.UntilAsync("a last attempt begins", () =>
+        {
+            _time.Advance(TimeSpan.FromSeconds(crashes ? 2 : 0));
+            return _begun.Reader.TryRead(out Handler? handler) && handler.Delivery.Item > 0;
+        });
+
+        async Task<KeyValue?> RosterAsync() =>
+            (await shared.Database.RangeAsync(new RangeRequest(store.Keys.Workers))).KeyValues.SingleOrDefault();
+    }
+
+    [Fact]
+    public async Task AttemptOfAnEarlierRelease_ShowsAnotherWorker()
+    {
+        await EnqueueAsync(1);
+        WorkerRules rules = Jobs.Store.NewWorker(2, Limit);
+        using var claimer = new Claimer(Jobs.Store, rules);
+        await Poll.UntilAsync("it is alone", () => !rules.Roster.HasOthers(Jobs.Store.Now));
+
+        QueueRecord claimed = (await Jobs.PeekAsync("1"))!.Record with { Attempts = 1 };
+        await Collections.Runner.RunAsync(tx => ValueTask.FromResult(Jobs.Store.Put(tx, claimed)), default);
+
+        await Poll.UntilAsync("it has seen it", () => rules.Roster.HasOthers(Jobs.Store.Now));
+        Assert.False(rules.Roster.HasOthers(Jobs.Store.Now + Limit.Ticks));
+    }
+
+    [Fact]
+    public async Task DelayedItem_BeginsATrace_ThatLinksToItsSender()
+    {
+        using var telemetry = new WorkTelemetry(_jobs.Name);
+        using Activity request = new Activity("request").Start();
+        await Jobs.EnqueueAsync(1, _time.GetUtcNow() + Limit);
+        request.Stop();
+        _time.Advance(Limit);
+
+        using IHost host = await StartAsync(Limit);
+        (await NextAsync()).Done.SetResult();
+        await host.StopAsync();
+
+        Activity span = Assert.Single(telemetry.Spans);
+        Assert.NotEqual(request.TraceId, span.TraceId);
+        Assert.Equal(request.SpanId, Assert.Single(span.Links).Context.SpanId);
     }
 
     [Fact]
@@ -246,44 +281,13 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
-    public async Task NodeThatFailsEverything_TakesLittle_OnlyWhileOthersSucceed()
-    {
-        var throttle = new FailureThrottle(Jobs.Store);
-        throttle.Failed(slots: 2);
-        Assert.Equal(TimeSpan.Zero, throttle.Pause);
-        throttle.Failed(slots: 2);
-        for (int i = 0; i < 3; i++)
-        {
-            await Jobs.RetryAsync(await DeliverAsync());
-            await Jobs.CancelAsync(await Jobs.EnqueueAsync(0));
-        }
-
-        Assert.Equal((false, 0.1), (throttle.FailsAlone, throttle.Pause.TotalSeconds));
-        await Poll.UntilAsync("it sees a success", async () =>
-        {
-            await Jobs.AckAsync(await DeliverAsync());
-            return throttle.FailsAlone;
-        });
-        Assert.Equal(2, throttle.Pause.TotalSeconds);
-        throttle.Reset();
-        Assert.Equal(TimeSpan.Zero, throttle.Pause);
-
-        async Task<Delivery<int>> DeliverAsync()
-        {
-            await Jobs.EnqueueAsync(1);
-            return Assert.Single(await DeliveriesAsync(Jobs, isIdle: true));
-        }
-    }
-
-    [Fact]
-    public async Task ItemThatKillsItsProcess_RunsAlone_AndIsTheOnlyDeadLetter()
+    public async Task ItemThatKillsItsProcess_RunsApartFromOtherSuspects_AndIsTheOnlyDeadLetter()
     {
         _jobs = new(NewName()) { MaxAttempts = 4 };
         await EnqueueAsync(3);
         Assert.Equal([1, 2, 3], await CrashAsync());
         Assert.Equal([1, 2, 3], await CrashAsync());
 
-        Assert.Empty(await ClaimAsync(Jobs, isIdle: false));
         Assert.Equal([1], await CrashAsync());
         using (IHost host = await StartAsync(Limit))
         {
@@ -291,6 +295,10 @@ public sealed class WorkerTests(SharedCluster shared)
             Handler last = await NextAsync();
             Assert.Equal((3, 2), (last.Delivery.Item, await Jobs.CountAsync()));
             Assert.Empty(await ClaimAsync(Jobs));
+            await Jobs.EnqueueAsync(4);
+            Handler fresh = await NextAsync();
+            Assert.Equal(4, fresh.Delivery.Item);
+            fresh.Done.SetResult();
             Task stopped = host.StopAsync();
             last.Done.SetResult();
             await stopped;
@@ -319,7 +327,7 @@ public sealed class WorkerTests(SharedCluster shared)
         await EnqueueAsync(1);
         request.Stop();
         Assert.Null((await Jobs.PeekAsync("1"))!.LastError);
-        await ClaimAsync(Jobs);
+        await ClaimAsync(With(CountedDatabase.Of(shared.Database).Database).Open(_jobs));
         _time.Advance(Limit);
 
         using IHost host = await StartAsync(Limit);
@@ -357,18 +365,17 @@ public sealed class WorkerTests(SharedCluster shared)
         Assert.Equal(0, requests);
     }
 
-    private static async Task<List<int>> ClaimAsync(HarmonyQueue<int> queue, bool isIdle = true) =>
-        (await DeliveriesAsync(queue, isIdle)).ConvertAll(delivery => delivery.Item);
-
-    // What one round claims for a worker.
-    private static async Task<List<Delivery<int>>> DeliveriesAsync(HarmonyQueue<int> queue, bool isIdle)
+    // What one round claims for a lone worker.
+    private static async Task<List<int>> ClaimAsync(HarmonyQueue<int> queue)
     {
-        var demand = new Demand(Limit, () => 8) { IsIdle = () => isIdle };
-        var round = new ClaimRound(queue.Store);
+        var demand = new Demand(Limit, () => 8);
+        WorkerRules rules = queue.Store.NewWorker(queue.Store.Retries.MaxAttempts, Limit);
+        rules.Roster.Update([], queue.Store.Now);
+        var round = new ClaimRound(queue.Store, rules);
         round.NoteNewWatch();
-        await round.RunAsync([demand], long.MaxValue, default);
+        await round.RunAsync([demand], default);
         demand.Done.TrySetResult([]);
-        return (await demand.Done.Task).ConvertAll(queue.DeliveryOf);
+        return (await demand.Done.Task).ConvertAll(claim => queue.DeliveryOf(claim).Item);
     }
 
     private HarmonyCollections With(IHarmonyDb db) => new(db, new CollectionOptions { TimeProvider = _time });

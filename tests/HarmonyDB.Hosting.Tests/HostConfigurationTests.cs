@@ -99,6 +99,19 @@ public sealed class HostConfigurationTests : IAsyncLifetime
         Assert.Contains("Harmony:StopsHostOnFailure is \"maybe\"; it must be true or false.", failure.Problems);
     }
 
+    [Theory]
+    [InlineData("", "5s")]
+    [InlineData(" , ", "00:00:05")]
+    public async Task EmptyMembers_StartWithAWarning_AndADurationHasTwoForms(string members, string deadline)
+    {
+        TimeSpan? read = null;
+        await StartAsync(
+            [$"Harmony:Members={members}", $"Harmony:StopDeadline={deadline}"],
+            (akka, given) => akka.WithHarmonyDb(given, _hosts.In("a", db => read = db.StopDeadline)));
+
+        Assert.Equal((true, 5), (_hosts.HasWarned("Harmony:Members is empty"), read?.TotalSeconds));
+    }
+
     private async Task<HarmonyDb> StartAsync(
         string[] keys, Func<AkkaConfigurationBuilder, IConfiguration, AkkaConfigurationBuilder> configure)
     {

@@ -12,6 +12,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace HarmonyDB.Hosting.Tests;
@@ -20,6 +21,7 @@ namespace HarmonyDB.Hosting.Tests;
 public sealed partial class SignalTests
 {
     private static readonly byte[] Key = "a"u8.ToArray();
+    private static readonly byte[] Confirmation = "b"u8.ToArray();
 
     [UnixTheory]
     [InlineData(true, true)]
@@ -40,10 +42,9 @@ public sealed partial class SignalTests
             begun.SetResult();
             await Task.WhenAll(calls.Select(call => Assert.ThrowsAnyAsync<OperationCanceledException>(() => call)));
 
-            // A watch that begins late works, and is cancelled in its turn.
-            long revision = (await database.PutAsync(Key, Key)).Header.Revision;
-            var watch = database.WatchAsync(new WatchRequest(Key) { StartRevision = revision });
-            Assert.True(await watch.AnyAsync(response => response.Events.Count > 0));
+            // The database still serves, but a watch ends at once.
+            await database.PutAsync(Key, Key);
+            var watch = database.WatchAsync(new WatchRequest(Key));
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => ConsumeAsync(watch));
             Assert.NotNull((await projections.StatusAsync(Idle.Title)).Owner);
             return "done";
@@ -62,14 +63,13 @@ public sealed partial class SignalTests
 
     [UnixTheory]
     [InlineData(true)]
-    [InlineData(false)]
-    public async Task Sigterm_LeavesTheDatabaseToAServiceThatStopsSlowly(bool hasServices)
+    public async Task Deadline_LeavesTheDatabaseToAServiceThatTheHostIsStopping(bool hasServices)
     {
         await using var hosts = new TestHosts();
         await using WebApplication web = BuildSite(hosts, hasServices, more => more.AddHostedService<SlowService>());
         await web.StartAsync();
         await HarmonyDb.Connect(web.Services.GetRequiredService<ActorSystem>()).PutAsync(Key, Key);
-        Task main = web.WaitForShutdownAsync();
+        Task main = web.StopAsync();
 
         await TerminateAsync();
 
@@ -90,7 +90,7 @@ public sealed partial class SignalTests
         AkkaConfigurationBuilder Node(AkkaConfigurationBuilder akka, int index) => akka
             .AddHocon(Quiet, HoconAddMode.Prepend)
             .WithRemoting("127.0.0.1", ports[index])
-            .WithHarmonyDb(hosts.In($"n{index}", db => db.Members = members))
+            .WithHarmonyDb(hosts.In($"n{index}", db => (db.Members, db.StopDeadline) = (members, TimeSpan.Zero)))
             .WithHarmonyCollections();
         IHost other = hosts.BuildWith(services => services
             .AddSingleton<IHostLifetime, NoSignals>()
@@ -110,7 +110,34 @@ public sealed partial class SignalTests
 
         await TerminateAsync();
 
+        await Poll.UntilAsync("the wait is logged", () => hosts.HasWarned("live queries: 1. Busy workers: 1."));
+        await other.Services.GetRequiredService<IHarmonyDb>().PutAsync(Confirmation, Key);
         await Task.WhenAll(written, host.Services.GetRequiredService<ActorSystem>().WhenTerminated).WaitAsync(Wait);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Stop_ServesWatchesForTwoThirdsOfTheTimeout_OrUntilItIsEnded(bool isEnded)
+    {
+        await using var hosts = new TestHosts();
+        IHost host = await hosts.StartAsync(akka => akka.WithHarmonyDb(hosts.In("data")));
+        var system = host.Services.GetRequiredService<ActorSystem>();
+        IHarmonyDb database = HarmonyDb.Connect(system);
+        var time = new FakeTimeProvider();
+        var stop = new SignalledStop(system, host.Services.GetService, null) { Time = time };
+        Task confirmed = ConfirmationAsync(database);
+        Task endless = ConsumeAsync(database.WatchAsync(new WatchRequest(Key)));
+
+        Task stopped = stop.RunAsync();
+        time.Advance(TimeSpan.FromSeconds(19));
+        await Poll.UntilAsync("the wait is logged", () => hosts.HasWarned("20 s after the signal (the option"));
+        await database.PutAsync(Confirmation, Key);
+        await confirmed.WaitAsync(Wait);
+
+        time.Advance(TimeSpan.FromSeconds(isEnded ? 0 : 1));
+        await Task.WhenAll(isEnded ? stop.EndNowAsync() : stopped, system.WhenTerminated).WaitAsync(Wait);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => endless);
     }
 
     private static WebApplication BuildSite(TestHosts hosts, bool hasServices, Action<IServiceCollection>? more = null)
@@ -125,7 +152,9 @@ public sealed partial class SignalTests
         more?.Invoke(builder.Services);
         return builder.Build();
 
-        AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka) => WithDatabase(akka, hosts)
+        AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka) => akka
+            .AddHocon(Quiet, HoconAddMode.Prepend)
+            .WithHarmonyDb(hosts.In("data", db => db.StopDeadline = TimeSpan.FromSeconds(0.5)))
             .WithHarmonyCollections().WithHarmonyPersistence().WithHarmonyProjection<Idle>();
     }
 
@@ -149,7 +178,11 @@ public sealed partial class SignalTests
 
     private static async Task ConsumeAsync<T>(IAsyncEnumerable<T> items) => await items.CountAsync();
 
-    // The cancellation comes later than the check whether the host is stopping.
+    private static async Task ConfirmationAsync(IHarmonyDb database) => await database
+        .WatchAsync(new WatchRequest(Confirmation) { StartRevision = 1 })
+        .FirstAsync(response => response.Events.Count > 0);
+
+    // The deadline cancels the watch.
     private static async Task WriteLateAsync(IHarmonyDb database)
     {
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
@@ -167,10 +200,12 @@ public sealed partial class SignalTests
 
     public sealed class SlowHandler(IHarmonyDb database, TaskCompletionSource begun) : IQueueHandler<int>
     {
-        public Task HandleAsync(Delivery<int> delivery, CancellationToken cancellationToken)
+        public async Task HandleAsync(Delivery<int> delivery, CancellationToken cancellationToken)
         {
+            Task confirmed = ConfirmationAsync(database);
             begun.TrySetResult();
-            return WriteLateAsync(database);
+            await confirmed;
+            await database.PutAsync(Key, Key, cancellationToken: cancellationToken);
         }
     }
 

@@ -356,6 +356,16 @@ describe('web console', () => {
     await picture('dead-letter');
     await act('Discard', 'Discarded 1 of 1', 42);
     await press(`View "${ids[0]}"`);
+
+    // The browser's clock is an hour ahead until the next page is opened.
+    await page.evaluate(() => {
+      const [Real, ahead] = [Date, () => Real.now() + 3600000];
+      globalThis.Date = class extends Real {
+        static now = ahead;
+        constructor(time = ahead()) { super(time); }
+      };
+      return import('./api.js').then(api => api.call('maintenance/status', {}));
+    });
     await act('Requeue', 'Requeued 1 of 1', 41);
     await act('Requeue all', 'Requeued 40 of 41', 1);
     await act('Discard all', 'There are no dead letters', 0);

@@ -15,4 +15,11 @@ internal static class Histograms
     /// <summary>Creates a histogram of durations in seconds.</summary>
     public static Histogram<double> CreateDuration(this Meter meter, string name, string description) =>
         meter.CreateHistogram(name, "s", description, tags: null, Seconds);
+
+    /// <summary>Creates one for the application's own work, which can take a day.</summary>
+    public static Histogram<double> CreateLongDuration(this Meter meter, string name, string description) =>
+        meter.CreateHistogram(name, "s", description, tags: null, new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries = [.. Seconds.HistogramBucketBoundaries!, 1800, 3600, 7200, 21_600, 86_400],
+        });
 }

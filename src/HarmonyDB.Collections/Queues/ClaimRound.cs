@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
@@ -7,37 +6,40 @@ namespace HarmonyDB.Collections;
 /// Reads the head of a queue and claims its due items for waiting consumers in one request. Each item is a nested
 /// transaction, so losing a race for it costs only that item. For one caller at a time.
 /// </summary>
-internal sealed class ClaimRound(QueueStore store)
+internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
 {
-    private const int MaxPostponed = 256;
+    private const int MaxHeadItems = 256;
     private const int MaxHeadBytes = 2 << 20;
+    private const int MaxRequestBytes = 512 * 1024;
 
-    private readonly ClaimPlanner _planner = new(store);
-    private readonly OtherWorkers _others = new(store);
+    // A lost claim is replicated like any other. So a loser reads more items for a while, and chooses at random.
+    private const int Spread = 8;
+    private const int ContendedRounds = 32;
+
     private KeyValue? _descriptor;
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
     private int _maxItems = QueueLimits.MaxBatchItems;
+    private int _contendedRounds;
+    private int _leftItems;
     private int _watches;
     private int _coveredWatches;
+    private volatile bool _mayHaveLeftItems;
 
-    /// <inheritdoc cref="ClaimContention.Pause"/>
-    public TimeSpan Pause => Contention.Pause;
+    public SkippedHead Skipped { get; } = new();
 
-    /// <summary>Whether the last round has left due items, which its result does not cover.</summary>
-    public bool HasPostponed => _planner.Postponed > 0;
-
-    private ClaimContention Contention => _planner.Contention;
+    /// <summary>Whether the worker's rules have left a due item, or are deciding on one. Thread-safe.</summary>
+    public bool MayHaveLeftItems => _mayHaveLeftItems;
 
     /// <summary>Makes the next read linearizable, so that it finds all that precedes a watch. Thread-safe.</summary>
     public void NoteNewWatch() => Interlocked.Increment(ref _watches);
 
-    /// <summary>Serves the demands that it can, with items that were due by a time in UTC ticks.</summary>
-    /// <returns>UTC ticks before which no item that was read or claimed is due.</returns>
-    public async Task<long> RunAsync(IReadOnlyList<Demand> demands, long dueBy, CancellationToken token)
+    /// <summary>Serves the demands that it can.</summary>
+    /// <returns>UTC ticks before which no item that was read or claimed can be claimed.</returns>
+    public async Task<long> RunAsync(IReadOnlyList<Demand> demands, CancellationToken token)
     {
         int wanted = Math.Min(_maxItems, demands.Sum(demand => demand.MaxItems));
-        int postponed = Math.Min(MaxPostponed, _planner.Postponed);
-        RangeResult head = await ReadHeadAsync(Contention.Choices(wanted) + postponed, token).ConfigureAwait(false);
+        int choices = (wanted * (_contendedRounds > 0 ? Spread : 1)) + (2 * _leftItems);
+        RangeResult head = await ReadHeadAsync(Math.Min(MaxHeadItems, choices), token).ConfigureAwait(false);
         if (_descriptor is null)
         {
             Transaction read = store.Runner.BeginRead();
@@ -46,7 +48,7 @@ internal sealed class ClaimRound(QueueStore store)
         }
 
         long now = store.Now;
-        KeyValue[] due = [.. head.KeyValues.TakeWhile(item => DueOf(item) <= Math.Min(now, dueBy))];
+        KeyValue[] due = [.. head.KeyValues.TakeWhile(item => DueOf(item) <= now)];
         long next = due.Length < head.KeyValues.Count ? DueOf(head.KeyValues[due.Length])
             : head.More ? 0
             : long.MaxValue;
@@ -56,25 +58,16 @@ internal sealed class ClaimRound(QueueStore store)
             (due, next) = ([], long.MaxValue);
         }
 
-        DueItem[] items = await DecodeAsync(due, demands.Any(demand => demand.IsWorker), token).ConfigureAwait(false);
-        if (items.Any(item => store.Failures.WaitsForBusyNodes(item.Record))
-            && await _others.AreBusyAsync(demands.Min(demand => demand.ClaimFor), token).ConfigureAwait(false))
-        {
-            items = Array.ConvertAll(
-                items, item => item with { WaitsForBusyNodes = store.Failures.WaitsForBusyNodes(item.Record) });
-        }
-
-        if (Contention.IsContended)
-        {
-            Random.Shared.Shuffle(items);
-        }
-
+        QueueRecord[] items = await DecodeAsync(due, token).ConfigureAwait(false);
         now = store.Now;
-        List<ClaimPart> parts = _planner.Plan(items, demands, _maxItems, now);
+        _mayHaveLeftItems = true;
+        var plan = new ClaimPlan(store.Retries, demands, worker, now);
+        List<ClaimPart> parts = Fill(plan, due, items, now);
+        long wakeAt = Math.Min(plan.WakeAt, Skipped.Until);
+        (next, _mayHaveLeftItems) = (Math.Min(next, wakeAt), wakeAt < long.MaxValue);
         if (parts.Count == 0)
         {
-            // Another read at once helps only if it reaches further behind the postponed items.
-            return next > 0 || Math.Min(MaxPostponed, _planner.Postponed) > postponed ? next : long.MaxValue;
+            return next;
         }
 
         await DeliverAsync(await RaceAsync(parts, _descriptor!).ConfigureAwait(false), now).ConfigureAwait(false);
@@ -83,13 +76,43 @@ internal sealed class ClaimRound(QueueStore store)
             : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
     }
 
+    // Offers the plan as many items as fit into one request.
+    private List<ClaimPart> Fill(ClaimPlan plan, KeyValue[] due, QueueRecord[] items, long now)
+    {
+        int[] order = [.. Enumerable.Range(0, due.Length)];
+        Random.Shared.Shuffle(_contendedRounds > 0 ? order : []);
+        List<ClaimPart> parts = [];
+        HashSet<int> left = [];
+        long bytes = 0;
+        foreach (int i in order.TakeWhile(_ => !plan.IsFull && parts.Count < _maxItems && bytes < MaxRequestBytes))
+        {
+            if (plan.Offer(items[i]) is { } choice)
+            {
+                // A burial has the record in both of its branches.
+                parts.Add(ClaimPart.Of(store, due[i], choice, worker is not null, now));
+                bytes += (choice.Demand is null ? 2 : 1) * ((4 * due[i].Key.Length) + due[i].Value.Length);
+            }
+            else if (worker is not null)
+            {
+                left.Add(i);
+            }
+        }
+
+        _leftItems = left.Count;
+        if (due.TakeWhile((_, i) => left.Contains(i)).LastOrDefault() is { } last)
+        {
+            Skipped.Skip(last.Key, DueOf(last), plan.WakeAt);
+        }
+
+        return parts;
+    }
+
     // Returns the parts that have succeeded.
     private async Task<List<ClaimPart>> RaceAsync(List<ClaimPart> parts, KeyValue descriptor)
     {
         List<ClaimPart> won = [];
         try
         {
-            long sent = Stopwatch.GetTimestamp();
             TxnResult result = await SendAsync(new TxnRequest
             {
                 Compares = [TxnCompare.ModRevision(descriptor.Key, TxnCompareResult.Equal, descriptor.ModRevision)],
@@ -102,12 +125,13 @@ internal sealed class ClaimRound(QueueStore store)
             }
 
             won.AddRange(parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded));
-            Contention.Record(parts.Count, won.Count, Stopwatch.GetElapsedTime(sent));
+            _contendedRounds = won.Count < parts.Count ? ContendedRounds : Math.Max(0, _contendedRounds - 1);
             return won;
         }
         finally
         {
-            parts.Find(part => part.Claim?.Permit is not null && !won.Contains(part))?.Claim!.Permit!.Dispose();
+            parts.FindAll(part => part.Claim?.Permit is not null && !won.Contains(part))
+                .ForEach(part => part.Claim!.Permit!.Dispose());
         }
     }
 
@@ -135,7 +159,7 @@ internal sealed class ClaimRound(QueueStore store)
     // At the newest revision and without a count, so that the cost does not depend on the queue's depth or history.
     private async Task<RangeResult> ReadHeadAsync(int wanted, CancellationToken token)
     {
-        var all = KeyRange.Of(store.Keys.Due);
+        KeyRange all = KeyRange.Of(store.Keys.Due).After(Skipped.BeginRead(store.Now));
         int limit = Math.Min(wanted, MaxHeadBytes / _largestItemBytes);
         int watches = Volatile.Read(ref _watches);
         var request = new RangeRequest(all.Start, all.End)
@@ -157,11 +181,11 @@ internal sealed class ClaimRound(QueueStore store)
     }
 
     // A receipt changes only with its item, so a claim that succeeds has read the right notes.
-    private async Task<DueItem[]> DecodeAsync(KeyValue[] due, bool withNotes, CancellationToken token)
+    private async Task<QueueRecord[]> DecodeAsync(KeyValue[] due, CancellationToken token)
     {
         QueueRecord[] records = [.. due.Select(item => QueueRecord.ParseItem(store.Stored.Name, store.Keys, item))];
         var reader = new SnapshotReader(store.Runner.Database, store.Runner.Optimistic);
-        IEnumerable<int> noted = Enumerable.Range(0, withNotes ? due.Length : 0)
+        IEnumerable<int> noted = Enumerable.Range(0, worker is null ? 0 : due.Length)
             .Where(i => records[i].Attempts > 0 || QueueSpans.HasListeners);
         foreach (int[] some in noted.Chunk(QueueLimits.MaxBatchItems))
         {
@@ -172,7 +196,7 @@ internal sealed class ClaimRound(QueueStore store)
             }
         }
 
-        return [.. due.Zip(records, (stored, record) => new DueItem(stored, record))];
+        return records;
     }
 
     private async Task DeliverAsync(List<ClaimPart> won, long now)

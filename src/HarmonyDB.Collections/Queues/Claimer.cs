@@ -3,30 +3,35 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// Claims for all consumers of a queue in this process. It sends a request only when a consumer waits and an item may
-/// be due, which it learns from a watch.
+/// Claims for one worker, or for all other consumers of a queue's handle. It sends a request only when a consumer waits
+/// and an item may be due, which it learns from a watch.
 /// </summary>
 internal sealed class Claimer : IDisposable
 {
-    // A timer does not notice a step of the wall clock. Looking at the clock sends nothing.
-    private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(10);
-
-    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMilliseconds(130);
-
     private readonly QueueStore _store;
+    private readonly WorkerRules? _worker;
+    private readonly ClaimRound _round;
+    private readonly StoredRoster? _roster;
+    private readonly Task _rosterUpdates = Task.CompletedTask;
+    private readonly Wakeup _itemIsDue;
+    private readonly Wakeup _consumerWaits;
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Demand> _demands = [];
-    private TaskCompletionSource? _wake;
-    private long _earliestDue = long.MaxValue;
-    private bool _willRecheck;
     private Exception? _failure;
 
-    public Claimer(QueueStore store)
+    public Claimer(QueueStore store, WorkerRules? worker = null)
     {
-        _store = store;
-        var round = new ClaimRound(store);
-        _ = Background.RunAsync(() => RepeatAsync(recovered => WatchAsync(round, recovered)));
-        store.Held.AddClaimer(Background.RunAsync(() => RepeatAsync(_ => ClaimAsync(round))));
+        (_store, _worker, _round) = (store, worker, new ClaimRound(store, worker));
+        (_itemIsDue, _consumerWaits) = (new Wakeup(store.Runner.Time), new Wakeup(store.Runner.Time));
+        if (worker is not null)
+        {
+            worker.Isolation.Freed += Reconsider;
+            _roster = new StoredRoster(store, worker.Roster);
+            _rosterUpdates = Background.RunAsync(() => RepeatAsync(_ => _roster.UpdateAsync(Reconsider, _stop.Token)));
+        }
+
+        _ = Background.RunAsync(() => RepeatAsync(WatchAsync));
+        store.Held.AddClaimer(Background.RunAsync(() => RepeatAsync(_ => ClaimAsync())));
     }
 
     /// <summary>The number of consumers. Guarded by the lock of the queue that owns this.</summary>
@@ -45,15 +50,27 @@ internal sealed class Claimer : IDisposable
                 demand.Done.SetException(_failure);
             }
 
+            _demands.RemoveAll(earlier => earlier.Done.Task.IsCanceled);
             _demands.Add(demand);
-            _wake?.TrySetResult();
         }
 
+        _consumerWaits.Set(0);
         using CancellationTokenRegistration registration = token.Register(() => demand.Done.TrySetCanceled(token));
         return await demand.Done.Task.ConfigureAwait(false);
     }
 
-    public void Dispose() => _stop.Cancel();
+    public void Dispose()
+    {
+        _worker?.Isolation.Freed -= Reconsider;
+        _stop.Cancel();
+    }
+
+    /// <summary>Disposes it, and takes its worker off the queue's list. It never fails.</summary>
+    public Task LeaveAsync()
+    {
+        Dispose();
+        return _roster?.LeaveAsync(_rosterUpdates) ?? Task.CompletedTask;
+    }
 
     // A consumer also outlasts what ends only one watch or one request.
     private static bool IsOutlasted(HarmonyException e) => e.IsTransient
@@ -85,105 +102,66 @@ internal sealed class Claimer : IDisposable
         }
     }
 
-    private async Task WatchAsync(ClaimRound round, Action recovered)
+    private async Task WatchAsync(Action recovered)
     {
-        var items = KeyRange.Of(_store.Keys.Due);
-        var request = new WatchRequest(items.Start, items.End) { WithoutDeletes = true };
+        KeyRange keys = _roster?.Watched ?? KeyRange.Of(_store.Keys.Due);
+        var request = new WatchRequest(keys.Start, keys.End) { WithoutDeletes = true };
         await foreach (WatchResponse response in _store.Runner.Database.WatchAsync(request, _stop.Token)
             .ConfigureAwait(false))
         {
             // A new watch has missed what came before it, which the next read of the head finds.
             if (response.IsCreated)
             {
-                round.NoteNewWatch();
+                _round.NoteNewWatch();
             }
 
             recovered();
-            Expect(response.IsCreated ? 0 : response.Events
+            _roster?.Observe(response);
+            long due = response.IsCreated ? 0 : response.Events
+                .Where(change => change.KeyValue.Key.Span.StartsWith(_store.Keys.Due))
                 .Select(change => QueueRecord.DueOf(_store.Keys, change.KeyValue.Key.Span))
                 .DefaultIfEmpty(long.MaxValue)
-                .Min());
+                .Min();
+            _round.Skipped.NoteChangeAt(due);
+            _itemIsDue.Set(due);
         }
     }
 
-    private async Task ClaimAsync(ClaimRound round)
+    private async Task ClaimAsync()
     {
-        Demand[] demands = await WaitForWorkAsync().ConfigureAwait(false);
-        long dueBy = long.MaxValue;
-        TimeSpan pause = round.Pause + demands.Min(demand => demand.Pause);
-        if (pause > TimeSpan.Zero)
-        {
-            // What becomes due meanwhile has not been left to the others yet. A test's clock would not end the pause.
-            dueBy = _store.Now;
-            await Task.Delay(pause, _stop.Token).ConfigureAwait(false);
-            Expect(0);
-            demands = await WaitForWorkAsync().ConfigureAwait(false);
-        }
-
+        await _itemIsDue.WaitAsync(_stop.Token).ConfigureAwait(false);
         long next = 0;
         try
         {
-            next = await round.RunAsync(demands, dueBy, _stop.Token).ConfigureAwait(false);
+            if (Waiting() is [_, ..] demands)
+            {
+                next = await _round.RunAsync(demands, _stop.Token).ConfigureAwait(false);
+            }
+            else
+            {
+                await _consumerWaits.WaitAsync(_stop.Token).ConfigureAwait(false);
+            }
         }
         finally
         {
-            Expect(next);
-        }
-
-        if (round.HasPostponed && !Interlocked.Exchange(ref _willRecheck, true))
-        {
-            _ = RecheckAsync();
+            _itemIsDue.Set(next);
         }
     }
 
-    private async Task RecheckAsync()
-    {
-        await Task.Delay(RecheckInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Volatile.Write(ref _willRecheck, false);
-        Expect(0);
-    }
-
-    private async Task<Demand[]> WaitForWorkAsync()
-    {
-        while (true)
-        {
-            var wake = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            long due;
-            lock (_demands)
-            {
-                _demands.RemoveAll(demand => demand.Done.Task.IsCompleted);
-                due = _demands.Count == 0 ? long.MaxValue : _earliestDue;
-                if (due <= _store.Now)
-                {
-                    _earliestDue = long.MaxValue;
-                    return [.. _demands.Take(QueueLimits.MaxBatchItems)];
-                }
-
-                _wake = wake;
-            }
-
-            long ticks = Math.Clamp(due - _store.Now, 0, MaxSleep.Ticks);
-            var sleep = TimeSpan.FromMilliseconds(Math.Ceiling((double)ticks / TimeSpan.TicksPerMillisecond));
-            using ITimer? timer = due == long.MaxValue
-                ? null
-                : _store.Runner.Time.CreateTimer(_ => wake.TrySetResult(), null, sleep, Timeout.InfiniteTimeSpan);
-            if (due > _store.Now)
-            {
-                await wake.Task.WaitAsync(_stop.Token).ConfigureAwait(false);
-            }
-        }
-    }
-
-    private void Expect(long due)
+    private Demand[] Waiting()
     {
         lock (_demands)
         {
-            if (due < _earliestDue)
-            {
-                _earliestDue = due;
-                _wake?.TrySetResult();
-            }
+            _demands.RemoveAll(demand => demand.Done.Task.IsCompleted);
+            return [.. _demands.Take(QueueLimits.MaxBatchItems)];
         }
+    }
+
+    // The reason for which an item waits may have ended.
+    private void Reconsider()
+    {
+        _round.Skipped.NoteChangeAt(0);
+        _itemIsDue.Set(_round.MayHaveLeftItems ? 0 : long.MaxValue);
     }
 
     private void Fail(Exception failure)

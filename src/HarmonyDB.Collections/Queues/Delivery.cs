@@ -62,4 +62,10 @@ public sealed class Delivery<T> : QueueItem<T>
 
     /// <summary>Whether that has committed.</summary>
     internal bool IsSettled { get; set; }
+
+    /// <summary>The delivery that this one was deferred from; null if it is the first of its attempt.</summary>
+    internal Delivery<T>? Original { get; init; }
+
+    /// <summary>The error with which its attempt was reported as failed; null if it was not.</summary>
+    internal string? ReportedError { get; set; }
 }

@@ -15,14 +15,6 @@ internal sealed class Demand(TimeSpan claimFor, Func<int> freeSlots)
     /// <summary>How long those may wait.</summary>
     public TimeSpan BufferFor { get; init; }
 
-    /// <summary>How long it leaves due items to other nodes.</summary>
-    public TimeSpan Pause { get; init; }
-
-    /// <summary>Whether a worker runs nothing. Null for other consumers, whose claims may run out on purpose.</summary>
-    public Func<bool>? IsIdle { get; init; }
-
-    public bool IsWorker => IsIdle is not null;
-
     public int MaxItems => FreeSlots + Prefetch;
 
     public TaskCompletionSource<List<Claim>> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -51,7 +51,7 @@ public sealed class HarmonyQueue<T>
         string chosen = id ?? ItemIds.Next();
         var record = new QueueRecord(Encode(chosen), due?.UtcTicks ?? _store.Now, 0, "", payload)
         {
-            Notes = QueueSpans.OfCaller(),
+            Notes = QueueSpans.OfCaller(isDelayed: due?.UtcTicks > _store.Now),
         };
         return _scope.RunAsync(
             async tx =>
@@ -101,7 +101,8 @@ public sealed class HarmonyQueue<T>
     /// <param name="claimFor">How long the consumer may take for an item before it is delivered again.</param>
     /// <param name="prefetch">
     /// The most items to claim at once, 1 to 64. Each is delivered with its whole claim. Those that wait for 5 seconds,
-    /// for half a claim's time, or until the consumer leaves, are given back without counting the attempt.
+    /// for half a claim's time, or until the consumer leaves, are given back without counting the attempt. One that
+    /// is cancelled or replaced meanwhile is still delivered; with 1, none waits.
     /// </param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
     /// <exception cref="InvalidOperationException">The handle belongs to a transaction.</exception>
@@ -162,7 +163,7 @@ public sealed class HarmonyQueue<T>
         await SettleAsync(
             delivery, tx => claim = claim with { Receipt = _store.Put(tx, claim.Record, claim) }, cancellationToken)
             .ConfigureAwait(false);
-        return new Delivery<T>(_store.Stored, _codec, claim);
+        return new Delivery<T>(_store.Stored, _codec, claim) { Original = delivery.Original ?? delivery };
     }
 
     /// <summary>Reports a failed attempt. The item is due again after the backoff, or becomes a dead letter.</summary>
@@ -188,6 +189,7 @@ public sealed class HarmonyQueue<T>
             bool isIdTaken = isLast
                 && await tx.GetAsync(_store.DeadLetterKey(record.Id), cancellationToken).ConfigureAwait(false) != null;
             await RemoveAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
+            tx.Committed += () => (delivery.Original ?? delivery).ReportedError = text;
             if (isLast)
             {
                 byte[] key = _store.DeadLetterKey(isIdTaken ? DeadLetterIds.Unique(record.Id) : record.Id);
@@ -271,7 +273,7 @@ public sealed class HarmonyQueue<T>
     internal Delivery<T> DeliveryOf(Claim claim) => new(_store.Stored, _codec, claim);
 
     /// <summary>Adds a consumer, which must <see cref="Leave"/>.</summary>
-    internal Claimer Join()
+    private Claimer Join()
     {
         lock (_claiming)
         {
@@ -281,7 +283,7 @@ public sealed class HarmonyQueue<T>
         }
     }
 
-    internal void Leave(Claimer claimer)
+    private void Leave(Claimer claimer)
     {
         bool isLast;
         lock (_claiming)
@@ -305,7 +307,7 @@ public sealed class HarmonyQueue<T>
     private async IAsyncEnumerable<Delivery<T>> ReceiveAllAsync(
         TimeSpan claimFor, int prefetch, [EnumeratorCancellation] CancellationToken token)
     {
-        using CancellationTokenSource call = EndlessCalls.Of(_store.Runner.Database).Begin(token);
+        using EndlessCalls.Call call = EndlessCalls.Of(_store.Runner.Database).Begin(token);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(call.Token, _store.Held.Stopping);
         var bufferFor = TimeSpan.FromTicks(Math.Clamp(claimFor.Ticks / 2, 1, QueueLimits.MaxBufferTime.Ticks));
         Claimer claimer = Join();

@@ -21,6 +21,9 @@ internal sealed class HeldClaims
     /// <summary>Cancelled when the database is about to stop.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
+    /// <summary>Tells this process from others with its node's name.</summary>
+    public int Number { get; } = Random.Shared.Next();
+
     public Isolation Isolation { get; } = new();
 
     public static HeldClaims Of(IHarmonyDb database) => All.GetOrAdd(database, static _ => new HeldClaims());

@@ -17,16 +17,28 @@ internal sealed record ItemNotes(
     public static readonly ItemNotes None = new();
 
     private const int EndBytes = QueueRecord.DueKeyBytes;
+    private const string Delayed = "delayed";
+
+    /// <summary>The process of the latest attempt, by its id in a <see cref="Roster"/>; empty if unknown.</summary>
+    public string Worker { get; init; } = "";
+
+    /// <summary>Whether it was enqueued for later, so that its attempts only link to their sender's span.</summary>
+    public bool IsDelayed { get; init; }
 
     public static ItemNotes Parse(ReadOnlySpan<byte> receipt) => receipt.Length > 2 * EndBytes
         && Encoding.UTF8.GetString(receipt[EndBytes..^EndBytes]).Split('\n')
-            is [var holder, var lost, var parent, var state, ..]
+            is [var holder, var lost, var parent, var state, .. var more]
         && int.TryParse(lost, CultureInfo.InvariantCulture, out int count)
             ? new(holder, count, parent, state)
+            {
+                Worker = more.FirstOrDefault(""),
+                IsDelayed = more is [_, Delayed, ..],
+            }
             : None;
 
     public byte[] ToBytes() => this == None
         ? []
-        : Encoding.UTF8.GetBytes(
-            string.Create(CultureInfo.InvariantCulture, $"{Holder}\n{LostClaims}\n{TraceParent}\n{TraceState}"));
+        : Encoding.UTF8.GetBytes(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Holder}\n{LostClaims}\n{TraceParent}\n{TraceState}\n{Worker}\n{(IsDelayed ? Delayed : "")}"));
 }

@@ -57,6 +57,10 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
     public static QueueRecord ParseItem(string queue, CollectionKeys keys, KeyValue item) =>
         Parse(queue, IdOf(keys, item), item.Value);
 
+    /// <summary>Whether the value of an item says that it was ever claimed.</summary>
+    public static bool HasAttempts(ReadOnlySpan<byte> value) =>
+        value.Length >= HeaderBytes && BinaryPrimitives.ReadInt32BigEndian(value[AttemptsOffset..]) > 0;
+
     /// <summary>The encoded id in the key of an item.</summary>
     public static byte[] IdOf(CollectionKeys keys, KeyValue item) =>
         item.Key[Math.Min(item.Key.Length, keys.Due.Length + DueKeyBytes)..].ToArray();
@@ -86,6 +90,32 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
         Error = $"Attempt {Attempts} on {notes.Holder} had no outcome: its process ended, or lost the claim.",
         LastAttempt = new FailedAttempt(notes.Holder),
         Notes = notes with { Holder = "", LostClaims = notes.LostClaims + 1 },
+    };
+
+    /// <summary>Begins an attempt. Without an outcome, the item is due again after the claim and its backoff.</summary>
+    public Claim ClaimUntil(long until, RetryPolicy retries, string worker, string holder)
+    {
+        int attempt = Attempts + 1;
+        QueueRecord claimed = this with
+        {
+            Due = until + (attempt < retries.MaxAttempts ? retries.TicksAfter(attempt) : 0),
+            Attempts = attempt,
+            Notes = Notes with { Holder = holder, Worker = worker },
+            LastAttempt = null,
+        };
+        return new Claim(claimed, claimed.NewReceipt(), Due, until)
+        {
+            // A consumer that is no worker has not read the notes.
+            WorkerBefore = Attempts > 0 && holder.Length == 0 ? worker : Notes.Worker,
+        };
+    }
+
+    /// <summary>The item as it was before a claim, whose attempt does not count.</summary>
+    public QueueRecord Released(Claim claim) => this with
+    {
+        Due = claim.WasDue,
+        Attempts = claim.Record.Attempts - 1,
+        Notes = claim.Record.Notes with { Holder = "", Worker = claim.WorkerBefore },
     };
 
     /// <summary>The item after its consumer has reported an outcome.</summary>
@@ -127,10 +157,10 @@ internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, lo
     /// <summary>Whether the database's stop gives the item back although its consumer has not ended.</summary>
     public bool IsReleasedAtStop { get; init; } = true;
 
-    /// <summary>Whether it has extra time to wait in a <see cref="PrefetchBuffer"/>.</summary>
-    public bool IsPrefetched { get; init; }
+    /// <summary>The worker of the attempt before this one.</summary>
+    public string WorkerBefore { get; init; } = "";
 
-    /// <summary>For an item that runs alone, its permit from the <see cref="Isolation"/>.</summary>
+    /// <summary>For a <see cref="Suspect"/>, its permit from the <see cref="Isolation"/>.</summary>
     public IDisposable? Permit { get; init; }
 
     public bool Matches(ReadOnlySpan<byte> receipt) => receipt.EndsWith(Receipt.AsSpan(^QueueRecord.DueKeyBytes));

@@ -13,11 +13,14 @@ internal static class QueueSpans
 
     /// <summary>The notes of an item that the caller enqueues.</summary>
     /// <remarks>ASP.NET Core makes spans for its logs alone. Those are not worth storing.</remarks>
-    public static ItemNotes OfCaller() =>
+    public static ItemNotes OfCaller(bool isDelayed = false) =>
         Activity.Current is { IdFormat: ActivityIdFormat.W3C } span && (span.Recorded || HasListeners)
             ? new(
                 TraceParent: span.Id!,
                 TraceState: span.TraceStateString is { Length: <= MaxTraceStateChars } state ? state : "")
+            {
+                IsDelayed = isDelayed,
+            }
             : ItemNotes.None;
 
     /// <summary>Begins the span of an attempt. Call it in an asynchronous method, and dispose it there.</summary>
@@ -34,7 +37,7 @@ internal static class QueueSpans
         return Source.StartActivity(
             $"process {delivery.Queue}",
             ActivityKind.Consumer,
-            parent,
+            notes.IsDelayed ? default : parent,
             [
                 new("messaging.system", "harmonydb"),
                 new("messaging.operation.name", "process"),

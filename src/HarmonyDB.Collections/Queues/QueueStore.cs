@@ -21,10 +21,15 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
 
     public RetryPolicy Retries => retries;
 
-    public OwnFailures Failures => field ?? Interlocked.CompareExchange(ref field, new(retries), null) ?? field;
+    /// <summary>This process in a <see cref="Roster"/>.</summary>
+    public string WorkerId => field ??= $"{runner.NodeName}#{Held.Number:x8}";
 
     /// <summary>The time in UTC ticks.</summary>
     public long Now => runner.Time.GetUtcNow().UtcTicks;
+
+    /// <summary>The rules for a new worker of this queue.</summary>
+    public WorkerRules NewWorker(int maxAttempts, TimeSpan claimFor) =>
+        new(maxAttempts, new Roster(WorkerId, claimFor), Held.Isolation);
 
     /// <summary>Stores an item, and returns its receipt.</summary>
     public byte[] Put(Transaction tx, QueueRecord record, Claim? renewed = null)
@@ -131,12 +136,7 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
                     {
                         var record = QueueRecord.ParseItem(stored.Name, Keys, item);
                         tx.Delete(key);
-                        Put(tx, record with
-                        {
-                            Due = claim.WasDue,
-                            Attempts = claim.Record.Attempts - 1,
-                            Notes = claim.Record.Notes with { Holder = "" },
-                        });
+                        Put(tx, record.Released(claim));
                     }
                 }
 

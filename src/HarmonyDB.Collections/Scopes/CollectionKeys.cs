@@ -30,6 +30,9 @@ internal sealed class CollectionKeys
     /// <summary>The prefix of a queue's items, by due time.</summary>
     public byte[] Due => field ??= [.. Prefix, .. "q/"u8];
 
+    /// <summary>The key of a queue's list of workers. It sorts just after the items.</summary>
+    public byte[] Workers => field ??= [.. Prefix, .. "roster"u8];
+
     /// <summary>The prefix of a queue's dead letters.</summary>
     public byte[] DeadLetters => field ??= [.. Prefix, .. "x/"u8];
 

@@ -13,6 +13,8 @@ internal sealed partial class JobConsumer<TJob>(IServiceProvider services, JobSt
 
     protected override int Limit => 1;
 
+    protected override int MaxAttempts => options.MaxAttempts;
+
     protected override bool IsExclusive => true;
 
     protected override async Task HandleAsync(Delivery<DateTimeOffset> delivery, CancellationToken token)

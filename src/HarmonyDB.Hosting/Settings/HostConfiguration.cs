@@ -37,6 +37,16 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
         }
     }
 
+    /// <summary>Warns of a list of members that is set to nothing, as by a template with an unset variable.</summary>
+    public void WarnOfEmptyMembers(IConfigurationSection section, HarmonyDbOptions options)
+    {
+        if (options.Members.Count == 0 && section.GetSection(nameof(options.Members)) is { Value: not null } key)
+        {
+            Warn($"{key.Path} is empty. Unless Akka.Cluster or HOCON provides the members, this node serves a database "
+                + "of its own. List the members, or remove the key or its environment variable.");
+        }
+    }
+
     /// <summary>Warns of keys whose values are in neither options nor HOCON. Values stay out of the log.</summary>
     /// <param name="hocon">The settings of the ActorSystem.</param>
     /// <param name="databases">The options in force.</param>

@@ -18,7 +18,7 @@ internal static class OptionsSection
     private static readonly string[] MayBeEmpty =
     [
         nameof(HarmonyDbOptions.Temporary), nameof(HarmonyDbOptions.Zone), nameof(HarmonyDbOptions.ClusterId),
-        nameof(HarmonyDbOptions.Hocon),
+        nameof(HarmonyDbOptions.Hocon), nameof(HarmonyDbOptions.StopDeadline),
     ];
 
     /// <summary>The keys that the section can have.</summary>
@@ -68,8 +68,18 @@ internal static class OptionsSection
             : type == typeof(string) ? text
             : type == typeof(bool) ? SettingValues.ParseSwitch(text)
             : type == typeof(int) ? (int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null)
+            : type == typeof(TimeSpan) ? ParseDuration(text)
             : Enum.TryParse(type, text, ignoreCase: true, out object? named) ? named
             : null;
+    }
+
+    // .NET reads a bare number as days, and HOCON as milliseconds.
+    private static TimeSpan? ParseDuration(string text)
+    {
+        long? ticks = SettingValues.IsBareNumber(text) ? null
+            : TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan parsed) ? parsed.Ticks
+            : SettingValues.ParseTicks(text);
+        return ticks is >= 0 and <= TimeSpan.TicksPerDay ? new TimeSpan(ticks.Value) : null;
     }
 
     private static Type TypeOf(PropertyInfo option) =>
@@ -77,5 +87,6 @@ internal static class OptionsSection
 
     private static string Describe(Type type) => type.IsEnum ? string.Join(" or ", Enum.GetNames(type))
         : type == typeof(bool) ? "true or false"
+        : type == typeof(TimeSpan) ? "a duration of up to a day, such as 5s or 00:00:05"
         : "a whole number";
 }

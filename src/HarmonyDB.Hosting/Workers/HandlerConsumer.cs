@@ -5,7 +5,7 @@ namespace HarmonyDB.Hosting;
 /// <summary>Gives each item of a queue to an <see cref="IQueueHandler{T}"/>.</summary>
 internal sealed class HandlerConsumer<TItem, THandler>(
     IServiceProvider services, HarmonyQueue<TItem> queue, HarmonyWorkerOptions options)
-    : ScopedConsumer<TItem, THandler>(services, queue, options, options.MaxPrefetch)
+    : ScopedConsumer<TItem, THandler>(services, queue, options)
     where THandler : class, IQueueHandler<TItem>
 {
     private readonly int _slots = options.MaxConcurrency;

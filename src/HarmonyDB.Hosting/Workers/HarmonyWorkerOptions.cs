@@ -1,5 +1,3 @@
-using HarmonyDB.Collections;
-
 namespace HarmonyDB.Hosting;
 
 /// <summary>How a hosted worker handles its queue.</summary>
@@ -48,9 +46,6 @@ public sealed class HarmonyWorkerOptions
         get;
         set => field = value is { } limit ? Valid(limit, TimeSpan.FromMilliseconds(1), nameof(Timeout)) : null;
     }
-
-    /// <summary>Three items for each slot, within what one request claims.</summary>
-    internal int MaxPrefetch => 3 * Math.Min(MaxConcurrency, QueueLimits.MaxBatchItems / 4);
 
     private static TimeSpan Valid(TimeSpan value, TimeSpan least, string name)
     {

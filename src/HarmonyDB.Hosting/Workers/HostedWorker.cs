@@ -22,6 +22,8 @@ internal sealed class HostedWorker(
     /// <summary>Whether the host has begun to stop it.</summary>
     public bool IsStoppedByHost { get; private set; }
 
+    public bool IsRunning => !_running.IsCompleted;
+
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -45,10 +47,17 @@ internal sealed class HostedWorker(
         return Task.CompletedTask;
     }
 
-    public async Task StoppingAsync(CancellationToken cancellationToken)
+    public Task StoppingAsync(CancellationToken cancellationToken)
     {
         IsStoppedByHost = true;
         services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        return DrainAsync(cancellationToken);
+    }
+
+    /// <summary>Waits for the handlers until their time to drain or a token ends, and then cancels them.</summary>
+    public async Task DrainAsync(CancellationToken cancellationToken)
+    {
+        _ = _stop.CancelAsync();
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _abort.Token);
         await _running.WaitAsync(over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _ = _abort.CancelAsync();

@@ -5,18 +5,16 @@ using HarmonyDB.Collections;
 namespace HarmonyDB.Hosting;
 
 /// <summary>
-/// Handles a queue's items concurrently. It claims only what it can begin soon, renews the claims, and records each
-/// outcome.
+/// Handles a queue's items concurrently. It claims only for free slots, renews the claims, and records each outcome.
+/// <see cref="WorkerRules"/> decide which items it takes.
 /// </summary>
-internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFor, int maxPrefetch = 0)
+internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFor)
 {
     private static readonly RetryLoop RecordRetry = new() { MaxAttempts = 3 };
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SpacePause = TimeSpan.FromSeconds(1);
 
     private readonly Lock _counting = new();
-    private readonly PrefetchWindow _prefetch = new(maxPrefetch);
-    private readonly FailureThrottle _throttle = new(queue.Store);
     private TaskCompletionSource? _finished;
     private int _running;
     private int _acknowledging;
@@ -31,6 +29,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     /// <summary>How many items may run now; at least 1.</summary>
     protected abstract int Limit { get; }
+
+    /// <summary>The number of an item's last attempt.</summary>
+    protected virtual int MaxAttempts => queue.Store.Retries.MaxAttempts;
 
     /// <summary>How many handled items may await their acknowledgement beyond <see cref="Limit"/>.</summary>
     protected virtual int MaxUnacknowledged => 0;
@@ -56,7 +57,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         queue.Store.Buried += OnBuried;
         while (!stopping.IsCancellationRequested)
         {
-            Claimer claimer = queue.Join();
+            using var claimer = new Claimer(queue.Store, queue.Store.NewWorker(MaxAttempts, claimFor));
             try
             {
                 await ClaimAsync(claimer, stopping.Token, abort).ConfigureAwait(false);
@@ -72,10 +73,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             }
 
             await WaitUntilAsync(() => Running == 0, CancellationToken.None).ConfigureAwait(false);
-            queue.Leave(claimer);
+            await claimer.LeaveAsync().ConfigureAwait(false);
         }
 
-        _throttle.Reset();
         queue.Store.Buried -= OnBuried;
     }
 
@@ -108,50 +108,14 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         while (true)
         {
             await WaitUntilAsync(() => FreeSlots() > 0, stop).ConfigureAwait(false);
-            Demand demand = new(claimFor, () => _throttle.FailsAlone ? 1 : FreeSlots())
-            {
-                Prefetch = _prefetch.Size,
-                BufferFor = PrefetchWindow.BufferFor,
-                Pause = _throttle.Pause,
-                IsIdle = () => Running == 0,
-            };
-            List<Claim> claims = await claimer.TakeAsync(demand, stop).ConfigureAwait(false);
+            List<Claim> claims = await claimer.TakeAsync(new Demand(claimFor, FreeSlots), stop).ConfigureAwait(false);
             if (stop.IsCancellationRequested)
             {
                 await queue.Store.ReleaseAsync(claims).ConfigureAwait(false);
                 return;
             }
 
-            if (claims is [{ Permit: not null } suspect])
-            {
-                string id = KeyEncoding.Describe(suspect.Record.Id);
-                LogWarning(null, $"{id} of {Name} runs alone, in case it ends its process. {suspect.Record.Error}");
-                await ProcessAsync(suspect, stop, abort).WaitAsync(Isolation.Patience, stop)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                continue;
-            }
-
-            claims.FindAll(claim => !claim.IsPrefetched).ForEach(claim => _ = ProcessAsync(claim, stop, abort));
-            await BeginInTurnAsync(claims.FindAll(claim => claim.IsPrefetched)).ConfigureAwait(false);
-        }
-
-        async Task BeginInTurnAsync(List<Claim> prefetched)
-        {
-            var buffer = new PrefetchBuffer(queue.Store, prefetched, claimFor);
-            await using (buffer.ConfigureAwait(false))
-            {
-                for (int left = prefetched.Count; left > 0; left--)
-                {
-                    await WaitUntilAsync(() => FreeSlots() > 0, stop).ConfigureAwait(false);
-                    if (buffer.Take() is not { } claim)
-                    {
-                        _prefetch.Close();
-                        return;
-                    }
-
-                    _ = ProcessAsync(claim, stop, abort);
-                }
-            }
+            claims.ForEach(claim => _ = ProcessAsync(claim, stop, abort));
         }
     }
 
@@ -159,7 +123,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     {
         lock (_counting)
         {
-            return Limit - Running + Math.Min(_acknowledging, MaxUnacknowledged + _prefetch.Size);
+            return Limit - Running + Math.Min(_acknowledging, MaxUnacknowledged);
         }
     }
 
@@ -192,11 +156,15 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         bool isHandled = false;
         try
         {
+            if (claim.Record.Notes.LostClaims > 1)
+            {
+                LogWarning(null, $"\"{delivery.Id}\" of {Name} may be what ends its process. {claim.Record.Error}");
+            }
+
             try
             {
                 await TraceAsync(delivery, abort).ConfigureAwait(false);
-                _prefetch.Succeeded(End("succeeded"));
-                queue.Store.Failures.Succeeded();
+                End(delivery.ReportedError is null ? "succeeded" : "failed");
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {
@@ -208,7 +176,6 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             {
                 // The pause keeps the whole backlog from failing in a loop.
                 End("cancelled");
-                _prefetch.Close();
                 LogWarning(e, $"\"{delivery.Id}\" of {Name} waits for space, and keeps its attempt: {e.Message}");
                 Claim later = delivery.Claim with { WasDue = queue.Store.Now + SpacePause.Ticks };
                 await RecordAsync(() => queue.Store.ReleaseOrThrowAsync([later])).ConfigureAwait(false);
@@ -217,9 +184,6 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             }
             catch (Exception e)
             {
-                _prefetch.Close();
-                _throttle.Failed(Limit);
-                queue.Store.Failures.Add(claim.Record);
                 var attempt = new FailedAttempt(queue.Store.Runner.NodeName, End("failed"), e);
                 string error = FailedAttempt.ErrorOf(e);
                 LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
@@ -236,9 +200,6 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             }
 
             await RecordAsync(() => AcknowledgeAsync(delivery)).ConfigureAwait(false);
-
-            // Not earlier, or it could take this acknowledgement for another node's.
-            _throttle.Reset();
         }
         catch (DeliveryLostException)
         {
@@ -275,6 +236,10 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         try
         {
             await HandleAndRenewAsync(delivery, abort).ConfigureAwait(false);
+            if (delivery.ReportedError is { } error)
+            {
+                span?.SetTag("error.type", "retried").SetStatus(ActivityStatusCode.Error, error);
+            }
         }
         catch (Exception e) when (span is not null)
         {

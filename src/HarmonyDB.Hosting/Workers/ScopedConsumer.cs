@@ -7,8 +7,8 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>A consumer whose handler is a scoped service. It logs under the handler's name.</summary>
 internal abstract partial class ScopedConsumer<TItem, THandler>(
-    IServiceProvider services, HarmonyQueue<TItem> queue, HarmonyWorkerOptions options, int maxPrefetch = 0)
-    : QueueConsumer<TItem>(queue, options.ClaimFor, maxPrefetch)
+    IServiceProvider services, HarmonyQueue<TItem> queue, HarmonyWorkerOptions options)
+    : QueueConsumer<TItem>(queue, options.ClaimFor)
     where THandler : class
 {
     protected ILogger Logger { get; } = services.GetRequiredService<ILogger<THandler>>();

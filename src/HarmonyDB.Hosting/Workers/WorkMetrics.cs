@@ -12,14 +12,14 @@ internal static class WorkMetrics
 
     private static readonly Meter Meter = new("HarmonyDB");
 
-    private static readonly Histogram<double> ItemDuration = Meter.CreateDuration(
+    private static readonly Histogram<double> ItemDuration = Meter.CreateLongDuration(
         "harmonydb.queue.attempt.duration", "Time of an attempt at an item or a reminder, by outcome.");
 
     private static readonly Counter<long> JobAttempts = Meter.CreateCounter<long>(
         "harmonydb.job.attempts", "{attempt}", "Attempts of a job that have ended, by outcome.");
 
     private static readonly Histogram<double> JobDuration =
-        Meter.CreateDuration("harmonydb.job.duration", "Time of an attempt of a job, by outcome.");
+        Meter.CreateLongDuration("harmonydb.job.duration", "Time of an attempt of a job, by outcome.");
 
     public static void ItemEnded(string queue, string outcome, TimeSpan duration) =>
         ItemDuration.Record(duration.TotalSeconds, new("queue", queue), new("outcome", outcome));

@@ -29,8 +29,8 @@ public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionH
         await _projections.WaitForAsync(Name);
 
         HarmonyQueue<string> queue = _collections.Open(Mail);
-        var worker = new Demand(TimeSpan.FromHours(1), () => 1) { IsIdle = () => true };
-        await new ClaimRound(queue.Store).RunAsync([worker], long.MaxValue, default);
+        var worker = new Demand(TimeSpan.FromHours(1), () => 1);
+        await new ClaimRound(queue.Store, queue.Store.NewWorker(1, worker.ClaimFor)).RunAsync([worker], default);
 
         Claim claim = Assert.Single(await worker.Done.Task.WaitAsync(TimeSpan.Zero));
         Assert.Equal(queue.DeliveryOf(claim).Item, claim.Record.Notes.TraceParent);

@@ -5,6 +5,10 @@ const NEEDS_LOGIN = /user name is empty|invalid auth token|revision of auth stor
 
 let login = null;
 let hasDeclined = false;
+let clockOffset = 0;
+
+// The node's time, since the browser's may be wrong. It is up to two seconds behind, and never ahead.
+export const nodeTime = () => new Date(Date.now() + clockOffset);
 
 /** The logged-in user's name, or null. */
 export const user = () => sessionStorage.getItem('user');
@@ -68,7 +72,10 @@ function toError(message) {
 async function send(url, options) {
   const token = sessionStorage.getItem('token');
   try {
-    return await fetch(url, { ...options, headers: token ? { Authorization: token } : {} });
+    const response = await fetch(url, { ...options, headers: token ? { Authorization: token } : {} });
+    const date = Date.parse(response.headers.get('Date'));
+    clockOffset = date ? date - Date.now() : clockOffset;
+    return response;
   } catch (error) {
     throw error.name === 'AbortError' ? error : new Error('The node does not respond.');
   }

@@ -1,4 +1,5 @@
 // The overview's card on the application: what is wrong with its jobs, queues and projections.
+import { nodeTime } from './api.js';
 import { JOB_QUEUES, only, placesIn, prefixOf, reader, rootOf } from './collection-catalog.js';
 import { dueKey, queueItem } from './collection-format.js';
 import { address, badge, card, delay, el, fill } from './dom.js';
@@ -86,9 +87,9 @@ async function ofQueue(read, { name }) {
   if (!(await read(only(`${prefix}definition`))).entries[0]?.value.includes('"kind":"queue"')) {
     return undefined;
   }
-  const due = await read({ start: `${prefix}q/`, end: `${prefix}q/${dueKey(new Date())}` }, { limit: 1 });
+  const due = await read({ start: `${prefix}q/`, end: `${prefix}q/${dueKey(nodeTime())}` }, { limit: 1 });
   const dead = await read(withPrefix(`${prefix}x/`), { count_only: true });
-  const waited = due.entries[0] && Date.now() - Date.parse(queueItem(due.entries[0].value).due);
+  const waited = due.entries[0] && nodeTime() - Date.parse(queueItem(due.entries[0].value).due);
   const finding = (text, query, detail) =>
     ({ state: [text, 'warn'], title: `Queue ${name}`, href: address('collections', { name, ...query }), detail });
   return [

@@ -1,6 +1,6 @@
 // Finds collections, and reads their definitions and sizes.
 // A place is { model, name }. The model, such as "sales/1", is undefined outside a read model.
-import { call } from './api.js';
+import { call, nodeTime } from './api.js';
 import { dueKey } from './collection-format.js';
 import { count } from './format.js';
 import { toRequest, withPrefix, within } from './key-ranges.js';
@@ -67,7 +67,7 @@ export async function describe(read, place) {
     return {
       ...definition,
       total: await countOf(entries),
-      due: isQueue && await countOf({ start: `${prefix}q/`, end: `${prefix}q/${dueKey(new Date())}` }),
+      due: isQueue && await countOf({ start: `${prefix}q/`, end: `${prefix}q/${dueKey(nodeTime())}` }),
       dead: isQueue && await countOf(withPrefix(`${prefix}x/`)),
     };
   } catch (error) {

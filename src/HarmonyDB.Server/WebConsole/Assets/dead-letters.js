@@ -1,5 +1,5 @@
 // Requeues and discards dead letters as HarmonyQueue does. A letter that has changed since it was read stays.
-import { call } from './api.js';
+import { call, nodeTime } from './api.js';
 import { prefixOf } from './collection-catalog.js';
 import { dueKey, newItem, queueItem } from './collection-format.js';
 import { button, dialog, el, fill, toast } from './dom.js';
@@ -74,7 +74,7 @@ function discard(prefix, { key, mod_revision }) {
 function requeue(prefix, letter) {
   const { due, error, payload } = queueItem(letter.value);
   const id = letter.key.slice(`${prefix}x/`.length).replace(SUFFIX, '');
-  const now = new Date();
+  const now = nodeTime();
   const receipt = `${dueKey(now)}i${String.fromCharCode(...crypto.getRandomValues(new Uint8Array(8)))}`;
   const put = (rest, value) => ({ request_put: { key: btoa(prefix + rest), value: btoa(value) } });
   const { compare, success } = discard(prefix, letter);

@@ -1,5 +1,5 @@
 // Reads and steers jobs as HarmonyJobs does. docs/format.md describes their keys.
-import { call } from './api.js';
+import { call, nodeTime } from './api.js';
 import { prefixOf } from './collection-catalog.js';
 import { keyText, queueItem, timeKey, utf8 } from './collection-format.js';
 import { withPrefix } from './key-ranges.js';
@@ -41,7 +41,7 @@ export async function readJob(read, { key, value }) {
       schedule: Schedule.Expression === NO_SCHEDULE ? null : Schedule,
       isChanging: Declarations.length > 1,
       seen,
-      isDeclared: Date.now() - seen < DECLARED_FOR_MILLISECONDS,
+      isDeclared: nodeTime() - seen < DECLARED_FOR_MILLISECONDS,
       last: Last,
       due: due.startsWith('9999-') ? null : due,
       hasBegun,
@@ -87,7 +87,7 @@ async function change(name, ...success) {
 
 const exists = key => ({ key: btoa(key), target: 'VERSION', result: 'GREATER', version: 0 });
 
-const isLate = time => Date.now() - Date.parse(time) > TOLERANCE;
+const isLate = time => nodeTime() - Date.parse(time) > TOLERANCE;
 
 // A role may cover the jobs, but not their queues.
 const entriesOf = (read, name, folder) => read(withPrefix(queueOf(encodeURI(name)) + folder), { limit: 10 })

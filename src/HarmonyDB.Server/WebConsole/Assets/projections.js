@@ -1,5 +1,5 @@
 // Projections with their owners, lag and errors, from the keys that docs/format.md describes.
-import { call, collect, stream } from './api.js';
+import { call, collect, nodeTime, stream } from './api.js';
 import { address, badge, button, card, delay, el, fill, notice, pager, table, toast } from './dom.js';
 import { count, duration, fromBase64, toText, visible } from './format.js';
 import { toRequest, withPrefix } from './key-ranges.js';
@@ -127,7 +127,7 @@ async function describe(stored, signal) {
   const [pending] = responses.flat().flatMap(response => response.events ?? [])
     .sort((a, b) => Number(BigInt(a.position) - BigInt(b.position)));
   const written = pending && Number((BigInt(pending.timestamp ?? 0) - UNIX_EPOCH_TICKS) / 10000n);
-  const lag = pending && Math.max(0, Date.now() - written) / 1000;
+  const lag = pending && Math.max(0, nodeTime() - written) / 1000;
   const isDeferred = stored.deferred !== undefined && stored.owner !== undefined && lag < MAX_DEFERRED_LAG_SECONDS;
   return { ...stored, checkpoint, failure, parked: parked.count, lag: isDeferred ? 0 : lag };
 }

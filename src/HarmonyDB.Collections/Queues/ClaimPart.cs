@@ -1,0 +1,41 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>The nested transaction that claims an item, or without a claim makes it a dead letter.</summary>
+internal sealed record ClaimPart(TxnRequest Request, QueueRecord Record, Demand? Demand, Claim? Claim)
+{
+    /// <summary>The part for a choice. It succeeds only if the item is still stored as it was read.</summary>
+    public static ClaimPart Of(QueueStore store, KeyValue stored, Choice choice, bool isWorker, long now)
+    {
+        QueueRecord record = choice.Item;
+        if (choice.Demand is not { } demand)
+        {
+            return new ClaimPart(Bury(store, stored, record with { Due = now }), record, null, null);
+        }
+
+        long until = now + demand.ClaimFor.Ticks + (choice.IsPrefetched ? demand.BufferFor.Ticks : 0);
+        Claim claim = record.ClaimUntil(until, store.Retries, store.WorkerId, isWorker ? store.Runner.NodeName : "");
+        TxnRequest request = Replace(
+            stored,
+            new PutRequest(claim.Record.Key(store.Keys), claim.Record.ToBytes()) { IsImmutable = true },
+            new PutRequest(store.Keys.Entry(record.Id), claim.Receipt) { IsImmutable = true });
+        return new ClaimPart(request, record, demand, claim with { Permit = choice.Permit });
+    }
+
+    private static TxnRequest Bury(QueueStore store, KeyValue item, QueueRecord record) => Replace(
+        item,
+        new DeleteRangeRequest(store.Keys.Entry(record.Id)),
+        new TxnRequest
+        {
+            Compares = [TxnCompare.ModRevision(store.DeadLetterKey(record.Id), TxnCompareResult.Equal, 0)],
+            Success = [new PutRequest(store.DeadLetterKey(record.Id), record.ToBytes())],
+            Failure = [new PutRequest(store.DeadLetterKey(DeadLetterIds.Unique(record.Id)), record.ToBytes())],
+        });
+
+    private static TxnRequest Replace(KeyValue item, TxnOperation first, TxnOperation second) => new()
+    {
+        Compares = [TxnCompare.ModRevision(item.Key, TxnCompareResult.Equal, item.ModRevision)],
+        Success = [new DeleteRangeRequest(item.Key), first, second],
+    };
+}
