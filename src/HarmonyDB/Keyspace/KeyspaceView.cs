@@ -37,15 +37,18 @@ internal readonly struct KeyspaceView
     /// <summary>The deleted keys.</summary>
     public TreeView Deleted { get; }
 
+    /// <summary>Whether its records may lack their values, which saves joining split ones.</summary>
+    public bool OmitsValues { get; init; }
+
     /// <summary>Finds an event.</summary>
     /// <exception cref="KeyspaceCorruptException">It is missing or corrupt.</exception>
-    public EventRecord Event(HistoryKey at)
+    public EventRecord Event(HistoryKey at, bool omitsValue = false)
     {
         Span<byte> key = stackalloc byte[HistoryKey.Bytes];
         at.Write(key);
-        return Events.TryGet(key, out var stored)
-            ? EventRecord.Read(at, stored)
-            : throw new KeyspaceCorruptException($"The event {at} is not in the history.");
+        return !Events.TryGetStored(key, out var stored)
+            ? throw new KeyspaceCorruptException($"The event {at} is not in the history.")
+            : omitsValue ? EventRecord.ReadHead(at, Events, stored) : EventRecord.Read(at, Events.Whole(stored));
     }
 
     /// <summary>Finds the version of a key at a revision that can be read.</summary>
@@ -55,7 +58,7 @@ internal readonly struct KeyspaceView
     /// <returns>Whether the key existed at that revision.</returns>
     public bool TryGet(scoped ReadOnlySpan<byte> key, long revision, out KeyRecord record)
     {
-        if (Latest.TryGet(key, out var stored))
+        if (Latest.TryGetStored(key, out var stored))
         {
             return TryGetLatest(stored, revision, out record);
         }
@@ -72,9 +75,10 @@ internal readonly struct KeyspaceView
     /// <inheritdoc cref="TryGet" path="/returns"/>
     public bool TryGetLatest(ReadOnlySpan<byte> stored, long revision, out KeyRecord record)
     {
-        var rest = Latest.Whole(stored);
+        var omitted = 0;
+        var rest = OmitsValues ? Latest.Head(stored, KeyRecord.HasHeader, out omitted) : Latest.Whole(stored);
         var pointers = SkipPointers.Read(ref rest);
-        record = KeyRecord.Read(rest);
+        record = KeyRecord.Read(rest) with { OmittedBytes = omitted };
         return record.ModRevision <= revision || TryGetBefore(record.ModifiedAt, pointers, revision, out record);
     }
 
@@ -94,15 +98,15 @@ internal readonly struct KeyspaceView
     // may be gone, and are never visited.
     private bool TryGetBefore(HistoryKey at, SkipPointers pointers, long revision, out KeyRecord record)
     {
-        var change = Event(pointers.OldestAfter(at, revision));
+        var change = Event(pointers.OldestAfter(at, revision), omitsValue: true);
         while (change.HasPredecessor && change.Predecessor.Revision > revision)
         {
-            change = Event(change.Predecessor);
+            change = Event(change.Predecessor, omitsValue: true);
             var oldest = change.Pointers.OldestAfter(change.At, revision);
-            change = oldest == change.At ? change : Event(oldest);
+            change = oldest == change.At ? change : Event(oldest, omitsValue: true);
         }
 
-        record = change.HasPrevious ? Event(change.Predecessor).Record : default;
+        record = change.HasPrevious ? Event(change.Predecessor, OmitsValues).Record : default;
         return change.HasPrevious;
     }
 }

@@ -77,7 +77,8 @@ internal static class WatchHistory
                 }
 
                 looked++;
-                if (!target.Wants(cursor.Current))
+                using var scope = new JoinScope();
+                if (!target.Wants(cursor.Head))
                 {
                     continue;
                 }

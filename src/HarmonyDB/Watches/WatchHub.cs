@@ -189,7 +189,7 @@ internal sealed class WatchHub
     private long GatherEvent(ref EventCursor cursor, bool isTooLarge)
     {
         using var scope = new JoinScope();
-        var current = cursor.Current;
+        var current = cursor.Head;
         _index.Find(current.Key, _found);
         WatchEvent? plain = null;
         WatchEvent? withPrevious = null;

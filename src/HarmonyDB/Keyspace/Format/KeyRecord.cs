@@ -13,6 +13,8 @@ internal readonly ref struct KeyRecord
 
     private const ulong SubRevisionMark = KeyspaceLayout.FirstRevision;
 
+    private readonly ReadOnlySpan<byte> _value;
+
     /// <summary>Creates a record to be written.</summary>
     public KeyRecord(
         long createRevision, long modRevision, long version, long lease, ReadOnlySpan<byte> value, uint subRevision = 0)
@@ -22,7 +24,7 @@ internal readonly ref struct KeyRecord
         SubRevision = subRevision;
         Version = version;
         Lease = lease;
-        Value = value;
+        _value = value;
     }
 
     /// <summary>The revision at which the key was created.</summary>
@@ -44,7 +46,17 @@ internal readonly ref struct KeyRecord
     public long Lease { get; }
 
     /// <summary>The value; may be empty, which is not the same as no key (B35).</summary>
-    public ReadOnlySpan<byte> Value { get; }
+    public ReadOnlySpan<byte> Value => OmittedBytes == 0 ? _value : throw NotRead();
+
+    /// <summary>The length of the value, even if that was not read.</summary>
+    public int ValueLength => _value.Length + OmittedBytes;
+
+    /// <summary>The bytes at the value's end that a read without values has left out.</summary>
+    public int OmittedBytes { get; init; }
+
+    /// <summary>Whether the beginning of a latest version surely has all that precedes the value.</summary>
+    public static bool HasHeader(ReadOnlySpan<byte> head) =>
+        head is [< 0x80 and var pointerBytes, ..] && head.Length > pointerBytes + HeaderBytesMax;
 
     /// <summary>
     /// Reads a key's entry in the tree of latest versions: the <see cref="SkipPointers"/> of its last change, then the
@@ -103,4 +115,6 @@ internal readonly ref struct KeyRecord
         Value.CopyTo(destination[at..]);
         return destination[..(at + Value.Length)];
     }
+
+    private static InvalidOperationException NotRead() => new("The record was read without its value.");
 }

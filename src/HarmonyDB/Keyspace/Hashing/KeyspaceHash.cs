@@ -53,7 +53,8 @@ internal static class KeyspaceHash
         var scan = new KeyScan(view, RangeBounds.Of([0], [0]), revision);
         try
         {
-            for (var count = 0; scan.Next(); count++)
+            using var scope = new JoinScope();
+            for (var count = 0; scan.Next(); count++, scope.Clear())
             {
                 ThrowIfCancelled(count, cancellationToken);
                 var record = scan.Record;
@@ -82,6 +83,7 @@ internal static class KeyspaceHash
             for (var count = 0; events.Next() && events.At.Revision <= revision; count++)
             {
                 ThrowIfCancelled(count, cancellationToken);
+                using var scope = new JoinScope();
                 var change = events.Current;
                 change.At.Write(time);
                 var part = change.IsDelete ? DeletesPart : PutsPart;

@@ -35,6 +35,9 @@ internal ref struct EventCursor
     /// <exception cref="KeyspaceCorruptException">It is damaged.</exception>
     public EventRecord Current => EventRecord.Read(_at, _view.Events.Whole(_cursor.Value));
 
+    /// <summary>The same, perhaps without its value.</summary>
+    public EventRecord Head => EventRecord.ReadHead(_at, _view.Events, _cursor.Value);
+
     /// <summary>Goes to the next event.</summary>
     /// <returns>Whether there is one.</returns>
     public bool Next()

@@ -64,12 +64,19 @@ internal readonly ref struct EventRecord
     {
         get
         {
-            var record = KeyRecord.Read(StoredRecord);
+            var record = KeyRecord.Read(StoredRecord) with { OmittedBytes = OmittedBytes };
             return record.ModifiedAt == At
                 ? record
                 : throw new KeyspaceCorruptException($"The event {At} has a record of {record.ModifiedAt}.");
         }
     }
+
+    /// <summary>The bytes at the end of <see cref="StoredRecord"/> that <see cref="ReadHead"/> has left out.</summary>
+    public int OmittedBytes { get; private init; }
+
+    /// <summary>Reads an event of a tree, perhaps without its value.</summary>
+    public static EventRecord ReadHead(HistoryKey at, scoped in TreeView events, ReadOnlySpan<byte> stored) =>
+        Read(at, events.Head(stored, HasHeader, out int omitted)) with { OmittedBytes = omitted };
 
     /// <summary>Reads an event.</summary>
     /// <param name="at">Its position, which is its key in the tree.</param>
@@ -137,5 +144,29 @@ internal readonly ref struct EventRecord
         }
 
         return length;
+    }
+
+    private static bool HasHeader(ReadOnlySpan<byte> head)
+    {
+        if (head.Length < KeyRecord.HeaderBytesMax)
+        {
+            return false;
+        }
+
+        var rest = head[1..];
+        var keyBytes = Varint.Read(ref rest);
+        if (rest.Length < KeyRecord.HeaderBytesMax || keyBytes > (ulong)(rest.Length - KeyRecord.HeaderBytesMax))
+        {
+            return false;
+        }
+
+        rest = rest[(int)keyBytes..];
+        if ((head[0] & (AfterPutFlag | AfterDeleteFlag)) != 0)
+        {
+            Varint.Read(ref rest);
+            Varint.Read(ref rest);
+        }
+
+        return KeyRecord.HasHeader(rest);
     }
 }

@@ -19,6 +19,7 @@ internal sealed class RangeCounter
     /// <summary>Counts without remembering.</summary>
     public static long Count(KeyspaceView view, RangeBounds range, long revision)
     {
+        view = view with { OmitsValues = true };
         if (range.IsSingleKey)
         {
             return view.TryGet(range.Start, revision, out _) ? 1 : 0;
@@ -79,7 +80,8 @@ internal sealed class RangeCounter
                 return false;
             }
 
-            var change = events.Current;
+            using var scope = new JoinScope();
+            var change = events.Head;
             added += !range.Contains(change.Key) ? 0 : change.IsDelete ? -1 : change.HasPrevious ? 0 : 1;
         }
 
@@ -90,7 +92,8 @@ internal sealed class RangeCounter
     {
         var count = 0L;
         using var scan = new KeyScan(view, range, revision);
-        while (scan.Next())
+        using var scope = new JoinScope();
+        for (; scan.Next(); scope.Clear())
         {
             count++;
         }

@@ -26,6 +26,7 @@ internal static class RangeReader
     public static RangeResult Range(
         KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter = null)
     {
+        view = view with { OmitsValues = request.KeysOnly };
         var header = origin with { Revision = view.State.Revision };
         var revision = RevisionOf(view.State, request.Revision);
         var deferred = request.Share?.DeferredRanges;
@@ -66,6 +67,7 @@ internal static class RangeReader
     public static ScanPage Page(KeyspaceView view, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin)
     {
         var revision = RevisionOf(view.State, request.Revision);
+        view = view with { OmitsValues = request.KeysOnly };
         var range = new RangeRequest(start.ToArray(), request.RangeEnd) { KeysOnly = request.KeysOnly };
         var found = Collect(view, range, revision, request.PageKeysMaximum, request.PageBytesMaximum, out var more);
         return new ScanPage(origin with { Revision = revision }, found, more);
@@ -174,22 +176,26 @@ internal static class RangeReader
         var keys = RangeSorter.Sort(view, request, revision, copiesValues, out var more);
         return (keys.Select(Read), keys.Count, more);
 
-        KeyValue Read(byte[] key) => isDeferred
-            ? Copy(key, RangeSorter.Find(view, key, revision), request.KeysOnly)
-            : Take(key, RangeSorter.Find(view, key, revision), request);
+        KeyValue Read(byte[] key)
+        {
+            using var scope = new JoinScope();
+            var record = RangeSorter.Find(view, key, revision);
+            return isDeferred ? Copy(key, record, request.KeysOnly) : Take(key, record, request);
+        }
     }
 
     private static (long Keys, long Bytes, long Largest) Measure(
         KeyspaceView view, RangeRequest request, long revision, long maxKeys, bool withValues)
     {
         var (keys, bytes, largest) = (0L, 0L, 0L);
+        view = view with { OmitsValues = true };
         using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
         using var scope = new JoinScope();
         for (; keys < maxKeys && scan.Next(); scope.Clear())
         {
             if (request.Matches(scan.Record))
             {
-                var size = scan.Key.Length + (withValues ? scan.Record.Value.Length : 0);
+                var size = scan.Key.Length + (withValues ? scan.Record.ValueLength : 0);
                 (keys, bytes, largest) = (keys + 1, bytes + size, Math.Max(largest, size));
             }
         }

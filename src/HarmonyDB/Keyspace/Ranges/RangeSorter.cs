@@ -22,7 +22,7 @@ internal static class RangeSorter
     public static List<byte[]> Sort(
         KeyspaceView view, RangeRequest request, long revision, bool copiesValues, out bool more)
     {
-        var compare = Comparison(view, request.SortTarget, revision);
+        var compare = Comparison(view with { OmitsValues = false }, request.SortTarget, revision);
         var isDescending = request.SortOrder == RangeSortOrder.Descend;
 
         // Ties stay in key order, in both directions.
@@ -34,8 +34,9 @@ internal static class RangeSorter
         // The worst candidate leaves the queue first.
         var best = new PriorityQueue<Candidate, Candidate>(Comparer<Candidate>.Create((a, b) => order.Compare(b, a)));
         var (candidates, maxCandidates) = (0L, MaxCandidates(request));
-        using var scan = new KeyScan(view, request.Bounds(), revision);
-        while (candidates < maxCandidates && scan.Next())
+        using var scan = new KeyScan(view with { OmitsValues = !copiesValues }, request.Bounds(), revision);
+        using var scope = new JoinScope();
+        for (; candidates < maxCandidates && scan.Next(); scope.Clear())
         {
             var record = scan.Record;
             if (!request.Matches(record))
@@ -86,9 +87,15 @@ internal static class RangeSorter
         {
             RangeSortTarget.Version or RangeSortTarget.Create or RangeSortTarget.Mod =>
                 (a, b) => a.Number.CompareTo(b.Number),
-            RangeSortTarget.Value => (a, b) => ValueOf(a).SequenceCompareTo(ValueOf(b)),
+            RangeSortTarget.Value => ByValue,
             _ => (a, b) => a.Position.CompareTo(b.Position),
         };
+
+        int ByValue(Candidate a, Candidate b)
+        {
+            using var scope = new JoinScope();
+            return ValueOf(a).SequenceCompareTo(ValueOf(b));
+        }
 
         ReadOnlySpan<byte> ValueOf(Candidate candidate) =>
             candidate.Value is { } copy ? copy : Find(view, candidate.Key, revision).Value;

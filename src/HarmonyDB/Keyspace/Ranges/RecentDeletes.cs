@@ -3,7 +3,7 @@ namespace HarmonyDB.Keyspace;
 /// <summary>Finds in the history the keys that were deleted after a revision, if that takes little work.</summary>
 internal static class RecentDeletes
 {
-    // An event is read whole, so a large one counts as several.
+    // An event that is not split is read whole, so a large one counts as several.
     private const int BytesPerStep = 1024;
     private const int MaxListedBytes = 4 << 20;
     private const int KeyOverheadBytes = 64;
@@ -36,7 +36,8 @@ internal static class RecentDeletes
         using var events = new EventCursor(view, new HistoryKey(revision + 1, 0));
         while (events.Next())
         {
-            var change = events.Current;
+            using var scope = new JoinScope();
+            var change = events.Head;
             if (change.IsDelete && range.Contains(change.Key)
                 && (isDescending ? change.Key.SequenceCompareTo(passed) < 0 : change.Key.SequenceCompareTo(passed) > 0)
                 && keys.Add(change.Key.ToArray()))

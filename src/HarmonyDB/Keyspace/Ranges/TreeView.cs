@@ -59,10 +59,39 @@ internal readonly struct TreeView
     /// </param>
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        value = default;
-        bool found = _isThere && (_writer is null ? _reader.TryGet(key, out value) : _writer.TryGet(key, out value));
+        bool found = TryGetStored(key, out value);
         value = Whole(value);
         return found;
+    }
+
+    /// <summary>Finds an entry as a cursor does: a split value is its stub.</summary>
+    public bool TryGetStored(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> stored)
+    {
+        stored = default;
+        return _isThere && (_writer is null ? _reader.TryGet(key, out stored) : _writer.TryGet(key, out stored));
+    }
+
+    /// <summary>The beginning of a stored value. A split one is joined only if its first fragment is short.</summary>
+    /// <param name="stored">What a cursor has found.</param>
+    /// <param name="suffices">Whether a beginning has all that the caller reads.</param>
+    /// <param name="omitted">How many bytes of the value follow the result.</param>
+    public ReadOnlySpan<byte> Head(ReadOnlySpan<byte> stored, Func<ReadOnlySpan<byte>, bool> suffices, out int omitted)
+    {
+        omitted = 0;
+        if (!ValueStub.IsStub(stored) || _packed is null)
+        {
+            return stored;
+        }
+
+        (ValueStub stub, TreeView fragments) = (ValueStub.Read(stored), Fragments);
+        if (!fragments.TryGetStored(ValueStub.KeyOf(stub.Start, stackalloc byte[sizeof(long)]), out var first)
+            || !suffices(first))
+        {
+            return stub.Join(fragments);
+        }
+
+        omitted = stub.Length - first.Length;
+        return first;
     }
 
     /// <summary>The whole value for what a cursor has found; valid as in <see cref="TryGet"/>.</summary>

@@ -79,11 +79,12 @@ internal sealed class TxnApplier
         }
     }
 
-    private static bool Holds(CompareCommand compare, in KeyspaceView view)
+    private static bool Holds(CompareCommand compare, in KeyspaceView keyspace)
     {
+        var view = keyspace with { OmitsValues = compare.Target != CompareCommand.Types.Target.Value };
+        using var scope = new JoinScope();
         if (compare.RangeEnd.IsEmpty)
         {
-            using var scope = new JoinScope();
             return view.TryGet(compare.Key.Span, view.State.Revision, out var record)
                 ? Holds(compare, record)
                 : HoldsWithoutKey(compare);
@@ -93,7 +94,7 @@ internal sealed class TxnApplier
         var scan = new KeyScan(view, range, view.State.Revision);
         var any = false;
         var holds = true;
-        while (holds && scan.Next())
+        for (; holds && scan.Next(); scope.Clear())
         {
             any = true;
             holds = Holds(compare, scan.Record);
