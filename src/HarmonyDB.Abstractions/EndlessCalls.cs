@@ -15,6 +15,9 @@ internal interface IEmbeddedDatabase
 /// <remarks>Thread-safe. Calls of <see cref="BackgroundWork"/> last until the node stops.</remarks>
 internal sealed class EndlessCalls
 {
+    // A service that stops behind an endless call begins after the deadline, and may still need a short wait.
+    private static readonly TimeSpan LateCallTimeout = TimeSpan.FromSeconds(3);
+
     private readonly CancellationTokenSource _ended = new();
     private int _open;
 
@@ -27,7 +30,7 @@ internal sealed class EndlessCalls
     /// <summary>Those of a database.</summary>
     public static EndlessCalls Of(IHarmonyDb database) => (database as IEmbeddedDatabase)?.EndlessCalls ?? Unhosted;
 
-    /// <summary>Cancels the running calls, and all later ones.</summary>
+    /// <summary>Cancels the running calls, and limits the time of all later ones.</summary>
     public void Cancel() => _ = _ended.CancelAsync();
 
     /// <summary>Begins a call, which either its caller or the host can cancel. Dispose it once.</summary>
@@ -89,7 +92,14 @@ internal sealed class EndlessCalls
 
         public Call(EndlessCalls calls, CancellationToken caller)
         {
-            (_calls, _source) = (calls, CancellationTokenSource.CreateLinkedTokenSource(caller, calls._ended.Token));
+            bool isLate = calls._ended.IsCancellationRequested;
+            _calls = calls;
+            _source = CancellationTokenSource.CreateLinkedTokenSource(caller, isLate ? default : calls._ended.Token);
+            if (isLate)
+            {
+                _source.CancelAfter(LateCallTimeout);
+            }
+
             Interlocked.Increment(ref calls._open);
         }
 

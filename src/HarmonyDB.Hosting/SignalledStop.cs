@@ -66,7 +66,7 @@ internal sealed class SignalledStop(ActorSystem system, Func<Type, object?> serv
         {
             _host.Warn(
                 "The host has not stopped the ActorSystem in time after the signal, so it stops now. Run the host with "
-                + "RunAsync or WaitForShutdownAsync, or raise HostOptions.ShutdownTimeout.");
+                + "RunAsync or WaitForShutdownAsync, or raise StopDeadline and HostOptions.ShutdownTimeout.");
             await ShutDownAsync().ConfigureAwait(false);
         }
     }

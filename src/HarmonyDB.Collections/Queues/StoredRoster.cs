@@ -95,14 +95,14 @@ internal sealed class StoredRoster
         }
     }
 
-    // Returns false after a conflict. A queue that does not exist gets no list.
+    // Returns false after a conflict. A queue that does not exist, or is being dropped, gets no list.
     private async Task<bool> TryChangeAsync(Func<string[], string[]> change, CancellationToken token)
     {
         CollectionKeys keys = _store.Keys;
         Transaction read = _store.Runner.BeginRead();
         await read.PrefetchAsync(keys.Definition, keys.Workers, token).ConfigureAwait(false);
-        await _store.Stored.OpenAsync(read, null, token).ConfigureAwait(false);
-        KeyValue? descriptor = await read.GetAsync(keys.Definition, token).ConfigureAwait(false);
+        bool exists = await _store.Stored.ReadAsync(read, null, token).ConfigureAwait(false) is { Dropping: false };
+        KeyValue? descriptor = exists ? await read.GetAsync(keys.Definition, token).ConfigureAwait(false) : null;
         KeyValue? stored = await read.GetAsync(keys.Workers, token).ConfigureAwait(false);
         string[] before = descriptor is null || stored is null
             ? []

@@ -57,10 +57,11 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         queue.Store.Buried += OnBuried;
         while (!stopping.IsCancellationRequested)
         {
-            using var claimer = new Claimer(queue.Store, queue.Store.NewWorker(MaxAttempts, claimFor));
+            WorkerRules rules = queue.Store.NewWorker(MaxAttempts, claimFor);
+            using var claimer = new Claimer(queue.Store, rules);
             try
             {
-                await ClaimAsync(claimer, stopping.Token, abort).ConfigureAwait(false);
+                await ClaimAsync(claimer, rules, stopping.Token, abort).ConfigureAwait(false);
             }
             catch (Exception e)
             {
@@ -103,7 +104,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         $"{KeyEncoding.Describe(item.Id)} of {Name} is a dead letter after {item.Attempts} attempts, and its "
         + $"deliveries have ended. To resume them, run: harmony collections requeue {Name} ID");
 
-    private async Task ClaimAsync(Claimer claimer, CancellationToken stop, CancellationToken abort)
+    private async Task ClaimAsync(Claimer claimer, WorkerRules rules, CancellationToken stop, CancellationToken abort)
     {
         while (true)
         {
@@ -115,7 +116,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 return;
             }
 
-            claims.ForEach(claim => _ = ProcessAsync(claim, stop, abort));
+            claims.ForEach(claim => _ = ProcessAsync(claim, rules, stop, abort));
         }
     }
 
@@ -148,7 +149,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         }
     }
 
-    private async Task ProcessAsync(Claim claim, CancellationToken stop, CancellationToken abort)
+    private async Task ProcessAsync(Claim claim, WorkerRules rules, CancellationToken stop, CancellationToken abort)
     {
         Interlocked.Increment(ref _running);
         Delivery<T> delivery = queue.DeliveryOf(claim);
@@ -225,6 +226,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         TimeSpan End(string outcome)
         {
             TimeSpan duration = Time.GetElapsedTime(started);
+            rules.NoteOutcome(hasFailed: outcome == "failed");
             Measure(outcome, duration);
             return duration;
         }

@@ -107,7 +107,12 @@ internal sealed class SimulatedWorker
             _queue.Bury(item);
         }
 
-        (hasReturned ? claim.Permit : null)?.Dispose();
+        if (hasReturned)
+        {
+            _rules.NoteOutcome(hasFailed: IsBroken || KindOf(item) == Kind.Failing);
+            claim.Permit?.Dispose();
+        }
+
         return hasReturned;
     }
 

@@ -39,6 +39,20 @@ public sealed class WorkerSimulationTests
     [Fact]
     public void Rule5_IdleWorker_SendsNothing() => Assert.Empty(Breaches.Value[5]);
 
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 8)]
+    public void Worker_BesideBusyOnes_TakesBackOneRetryWhileItFails(bool hasFailed, int taken)
+    {
+        var rules = new WorkerRules(5, new Roster("a#1", TimeSpan.FromSeconds(30)), new Isolation());
+        rules.Roster.Update(["a#1", "b#1"], 0);
+        rules.NoteOutcome(hasFailed);
+        var retry = new QueueRecord([1], 0, 1, "", default) { Notes = new() { Worker = "a#1" } };
+
+        Assert.All([Second, 2 * Second], now =>
+            Assert.Equal(taken, Enumerable.Range(0, 8).Count(_ => rules.Admit(retry, now).WaitsUntil == now)));
+    }
+
     private sealed class World
     {
         private readonly Random _random;
@@ -47,6 +61,7 @@ public sealed class WorkerSimulationTests
         private readonly SimulatedWorker?[] _nodes;
         private readonly long[] _skews;
         private readonly long[] _downUntil;
+        private readonly int _restarted;
         private long _now = TimeSpan.TicksPerDay;
         private long _outageUntil;
 
@@ -57,6 +72,7 @@ public sealed class WorkerSimulationTests
             _nodes = new SimulatedWorker[seed % 25 == 0 ? 10 : _random.Next(_fault == Fault.BrokenNode ? 2 : 1, 5)];
             _skews = Array.ConvertAll(_nodes, _ => _random.Next(-3, 4) * Second * (_fault == Fault.All ? 20 : 1));
             _downUntil = new long[_nodes.Length];
+            _restarted = seed / 4 % 2;
         }
 
         public List<(int Rule, string Text)> Run()
@@ -109,7 +125,7 @@ public sealed class WorkerSimulationTests
         private void Disturb()
         {
             byte id = (byte)_random.Next(30);
-            int node = _fault == Fault.BrokenNode ? 0 : _random.Next(_nodes.Length);
+            int node = _fault == Fault.BrokenNode ? _restarted : _random.Next(_nodes.Length);
             switch (_random.Next(100))
             {
                 case < 40:
@@ -121,6 +137,7 @@ public sealed class WorkerSimulationTests
                     break;
                 case < 54 when _nodes[node] is { HasEnded: false } stopped:
                     stopped.Stop();
+                    _downUntil[node] = _now + (_restarted * 3 * Second);
                     break;
                 case 54 when _now > _outageUntil + (10 * Second):
                     _outageUntil = _now + (_random.Next(_fault == Fault.All ? 90 : 8) * Second);

@@ -20,6 +20,7 @@ internal sealed class Roster(string self, TimeSpan patience)
     private long? _question;
     private long _nextQuestion;
     private long _unlistedUntil;
+    private long _returnDeadline;
 
     /// <summary>Raised when <see cref="Update"/> has something to write.</summary>
     public event Action? Asked;
@@ -35,6 +36,9 @@ internal sealed class Roster(string self, TimeSpan patience)
             }
         }
     }
+
+    /// <summary>Until when a worker that has left the list may only be restarting.</summary>
+    public long ReturnDeadline => Volatile.Read(ref _returnDeadline);
 
     /// <summary>Whether another worker may be running. That is so until the list has been read.</summary>
     public bool HasOthers(long now)
@@ -85,6 +89,11 @@ internal sealed class Roster(string self, TimeSpan patience)
     {
         lock (_changing)
         {
+            if (Without(stored) is [] && _others?.Any(line => IsAwaited(line, now)) == true)
+            {
+                Volatile.Write(ref _returnDeadline, now + patience.Ticks);
+            }
+
             // It replaces its node's earlier process. If that one still runs, it adds itself again.
             _hasJoined |= stored.Any(line => IdOf(line) == self);
             _others = [.. Without(stored).Where(line => _hasJoined || !IsOfThisNode(line))];
@@ -96,8 +105,7 @@ internal sealed class Roster(string self, TimeSpan patience)
                 .ToDictionary(line => line, line => _deadlines.GetValueOrDefault(line, now + patience.Ticks));
             string[] kept =
             [
-                .. _others.Where(line => !IsMarked(line) || now < _deadlines[line])
-                    .Select(line => IsMarked(line) ? line : line + mark),
+                .. _others.Where(line => IsAwaited(line, now)).Select(line => IsMarked(line) ? line : line + mark),
             ];
             return [.. kept.Append(self).OrderBy(IsMarked).Take(MaxWorkers).Order(StringComparer.Ordinal)];
         }
@@ -119,6 +127,8 @@ internal sealed class Roster(string self, TimeSpan patience)
     private static bool IsMarked(string line) => line.Contains(Mark, StringComparison.Ordinal);
 
     private static string IdOf(string line) => line.Split(Mark)[0];
+
+    private bool IsAwaited(string line, long now) => !IsMarked(line) || now < _deadlines[line];
 
     private bool IsOfThisNode(string line) => line.Split('#')[0] == self.Split('#')[0];
 }

@@ -9,16 +9,23 @@ internal sealed class WorkerRules(int maxAttempts, Roster roster, Isolation isol
     /// <summary>How long other nodes have to take a retry. A broken node could otherwise win every race.</summary>
     public static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
 
+    private volatile bool _isFailing;
+    private long _nextTrial;
+
     public Roster Roster => roster;
 
     public Isolation Isolation => isolation;
+
+    /// <summary>Notes how this worker's latest attempt has ended. Thread-safe.</summary>
+    public void NoteOutcome(bool hasFailed) => _isFailing = hasFailed;
 
     /// <summary>Takes an item, or makes it wait. A change of the roster or the isolation ends a wait early.</summary>
     /// <returns>A suspect's permit, which the caller owns; and the end of the wait, or the given time.</returns>
     public (IDisposable? Permit, long WaitsUntil) Admit(QueueRecord item, long now)
     {
         bool isLast = item.Attempts + 1 == maxAttempts;
-        if (item.Attempts > 0 && roster.IsSelf(item.Notes.Worker) && roster.HasOthers(now))
+        bool isOwnRetry = item.Attempts > 0 && roster.IsSelf(item.Notes.Worker);
+        if (isOwnRetry && roster.HasOthers(now))
         {
             if (now < item.Due + HeadStart.Ticks)
             {
@@ -31,6 +38,18 @@ internal sealed class WorkerRules(int maxAttempts, Roster roster, Isolation isol
             {
                 return (null, askAgainAt);
             }
+
+            // Until it succeeds again, it risks one retry per head start instead of the backlog's spare attempts.
+            if (_isFailing && now < _nextTrial)
+            {
+                return (null, _nextTrial);
+            }
+
+            _nextTrial = now + HeadStart.Ticks;
+        }
+        else if (isOwnRetry && isLast && now < roster.ReturnDeadline)
+        {
+            return (null, roster.ReturnDeadline);
         }
 
         return item.Notes.LostClaims > 0 ? isolation.TryEnter(new(item.Notes.LostClaims, isLast), now) : (null, now);
