@@ -3,6 +3,7 @@ using Akka.Cluster.Hosting;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using HarmonyDB.Client;
+using HarmonyDB.Configuration;
 using HarmonyDB.Hosting;
 using HarmonyDB.Samples;
 using HarmonyDB.Samples.Counter;
@@ -22,7 +23,11 @@ foreach (int port in nodes.Ports)
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
         .WithRemoting("127.0.0.1", port)
         .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{nodes.Ports[0]}"], Roles = ["harmony"] })
-        .WithHarmonyDb(db => (db.DataDirectory, db.Transport) = (nodes.DirectoryOf(port), HarmonyTransport.Sockets))
+        .WithHarmonyDb(db =>
+        {
+            (db.DataDirectory, db.Transport) = (nodes.DirectoryOf(port), HarmonyTransport.Sockets);
+            db.LeaseReads = LeaseReadMode.Everywhere;
+        })
         .WithActors((system, registry, resolver) =>
             registry.Register<CounterActor>(system.ActorOf(resolver.Props<CounterActor>(), "counter"))));
     hosts.Add(builder.Build());

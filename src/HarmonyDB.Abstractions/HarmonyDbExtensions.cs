@@ -19,7 +19,7 @@ public static class HarmonyDbExtensions
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
-        var request = new RangeRequest(key) { Consistency = consistency };
+        var request = new RangeRequest(key) { Consistency = consistency, HidesRevision = database is IInPlaceDatabase };
         RangeResult result = await database.RangeAsync(request, cancellationToken).ConfigureAwait(false);
         return result.KeyValues.Count == 0 ? null : result.KeyValues[0];
     }
@@ -35,7 +35,7 @@ public static class HarmonyDbExtensions
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
-        return database.ReadAsync<object?, PooledValue?>(
+        return database.ReadKeyAsync<object?, PooledValue?>(
             key, null, static (entry, _) => entry.Exists ? new PooledValue(entry.Value, entry.ModRevision) : null,
             consistency, cancellationToken);
     }
@@ -76,4 +76,15 @@ public static class HarmonyDbExtensions
             }
         }
     }
+
+    /// <summary>As <see cref="IHarmonyDb.ReadAsync"/>, for a reader that does not look at the revision.</summary>
+    internal static ValueTask<TResult> ReadKeyAsync<TState, TResult>(
+        this IHarmonyDb database,
+        ReadOnlyMemory<byte> key,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken) => database is IInPlaceDatabase member
+        ? member.ReadInScopeAsync(new ReadScope(ReadExtent.Keys, key), state, read, consistency, cancellationToken)
+        : database.ReadAsync(key, state, read, consistency, cancellationToken);
 }

@@ -14,12 +14,16 @@ public sealed record MemberProgress(
     /// <summary>The snapshot that it is receiving; null if there is none, or if it runs release 0.2.0.</summary>
     public SnapshotProgress? Snapshot { get; init; }
 
+    /// <summary>Its read lease; null unless it has <c>harmony.raft.lease-reads = everywhere</c>.</summary>
+    public ReadLeaseStatus? ReadLease { get; init; }
+
     /// <summary><see cref="LastContact"/> in milliseconds as messages carry it; -1 if unknown.</summary>
     internal long LastContactMilliseconds => (long?)LastContact?.TotalMilliseconds ?? -1;
 
     /// <summary>Reads the fields of a message, where a negative number means unknown.</summary>
     internal static MemberProgress FromWire(
-        ulong id, long lag, long lastContactMs, bool isDown, uint version, SnapshotProgress? snapshot) => new(
+        ulong id, long lag, long lastContactMs, bool isDown, uint version, SnapshotProgress? snapshot,
+        ReadLeaseStatus? readLease) => new(
         id,
         lag < 0 ? null : lag,
         lastContactMs is < 0 or >= long.MaxValue / TimeSpan.TicksPerMillisecond
@@ -29,5 +33,6 @@ public sealed record MemberProgress(
         (int)Math.Min(version, int.MaxValue))
         {
             Snapshot = snapshot,
+            ReadLease = readLease,
         };
 }

@@ -72,6 +72,12 @@ public sealed class HarmonyDbOptions
     public HarmonyTransport? Transport { get; set; }
 
     /// <summary>
+    /// <c>raft.lease-reads</c>: which linearizable reads trust the clocks' rates instead of asking a quorum.
+    /// <see cref="LeaseReadMode.Everywhere"/> lets every member answer them from its own store. Default: on request.
+    /// </summary>
+    public LeaseReadMode? LeaseReads { get; set; }
+
+    /// <summary>
     /// Further settings, as HOCON relative to the database's section, such as <c>limits.request-timeout = 10s</c>.
     /// </summary>
     public string? Hocon { get; set; }
@@ -94,6 +100,7 @@ public sealed class HarmonyDbOptions
     {
         IEnumerable<string> members = Members.Select(address => PeerAddress.Normalize(address ?? "")).Select(address =>
             $"{{ name = {Quote(DiscoverySettings.NameOf(address))}, raft-address = {Quote(address)} }}");
+        string leaseReads = LeaseReads == LeaseReadMode.OnRequest ? "on-request" : $"{LeaseReads}".ToLowerInvariant();
         string options = $"""
             {(DataDirectory is null ? "" : $"data-dir = {Quote(DataDirectory)}")}
             {(Temporary is { } temporary ? $"temporary = {(temporary ? "on" : "off")}" : "")}
@@ -102,6 +109,7 @@ public sealed class HarmonyDbOptions
             {(Zone is null ? "" : $"cluster.zone = {Quote(Zone)}")}
             {(ClusterId is null ? "" : $"cluster.id = {Quote(ClusterId)}")}
             {(Transport is { } transport ? $"transport = {transport.ToString().ToLowerInvariant()}" : "")}
+            {(LeaseReads is null ? "" : $"raft.lease-reads = {leaseReads}")}
             {(AllowBootstrap ? "" : "cluster.join = on")}
             {(Members.Count == 0 ? "" : $"cluster.members = [{string.Join(", ", members)}]")}
             """;

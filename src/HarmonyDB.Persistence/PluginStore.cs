@@ -171,6 +171,7 @@ internal sealed class PluginStore
     public async Task<PersistenceHealthCheckResult> CheckHealthAsync(
         Task<PersistenceHealthCheckResult> breaker, CancellationToken cancellationToken)
     {
+        BackgroundWork.Begin();
         PersistenceHealthCheckResult result = await breaker.ConfigureAwait(false);
         try
         {

@@ -107,4 +107,13 @@ public sealed partial class RaftNode
     /// False on non-leaders.
     /// </summary>
     public bool HasCaughtUp(MemberId member) => _behavior is Leader leader && leader.HasCaughtUp(member);
+
+    /// <summary>Whether this member asks its leader for read leases, if the configuration has them.</summary>
+    internal bool WantsReadLease { get; set; }
+
+    /// <summary>Its read lease, which may have ended. A host shows it to readers before it sends any message.</summary>
+    internal HeldLease? HeldLease => _behavior.HeldLease;
+
+    /// <summary>A leader's record of a member that has had a read lease from it; otherwise null.</summary>
+    internal ReadHolder? HolderOf(MemberId member) => (_behavior as Leader)?.Grants.Find(member);
 }

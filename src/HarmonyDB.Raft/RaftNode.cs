@@ -101,6 +101,8 @@ public sealed partial class RaftNode
 
     internal bool HasUnappliedConfiguration => _configurations.HasBetween(Applied, Commit);
 
+    internal IEnumerable<Configuration> ConfigurationsSinceCommit => _configurations.Since(Commit);
+
     internal bool MayBeNeededToWin => _membership.MayBeNeededToWin;
 
     // The commit index is saved only as far as this disk holds the entries: written along with them, it could survive a

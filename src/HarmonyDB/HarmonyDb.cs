@@ -246,22 +246,38 @@ public sealed class HarmonyDb
         TState state,
         KeyReader<TState, TResult> read,
         ReadConsistency consistency = ReadConsistency.Linearizable,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        ReadInScopeAsync(new ReadScope(ReadExtent.Revision, key), state, read, consistency, cancellationToken);
+
+    /// <inheritdoc/>
+    ValueTask<TResult> IInPlaceDatabase.ReadInScopeAsync<TState, TResult>(
+        in ReadScope scope,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken) => ReadInScopeAsync(scope, state, read, consistency, cancellationToken);
+
+    private ValueTask<TResult> ReadInScopeAsync<TState, TResult>(
+        in ReadScope scope,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(read);
         try
         {
             ThrowIfStopped();
             _calls?.Count(isWrite: false);
-            _guard?.CheckRead(key, default);
-            ThrowIfEmpty(key);
+            _guard?.CheckRead(scope.Key, default);
+            ThrowIfEmpty(scope.Key);
             return !NodeActivities.HasListeners
-                ? _reads.ReadAsync(key, state, read, consistency, cancellationToken)
+                ? _reads.ReadAsync(scope, state, read, consistency, cancellationToken)
                 : new(NodeActivities.TraceAsync(
                     "Range",
-                    (Reads: _reads, key, state, read, consistency, cancellationToken),
+                    (Reads: _reads, scope, state, read, consistency, cancellationToken),
                     static call => call.Reads
-                        .ReadAsync(call.key, call.state, call.read, call.consistency, call.cancellationToken)
+                        .ReadAsync(call.scope, call.state, call.read, call.consistency, call.cancellationToken)
                         .AsTask()));
         }
         catch (Exception failure)

@@ -51,6 +51,8 @@ internal sealed class LineProcess : IDisposable
     /// <summary>Ends its input, on which it stops gracefully.</summary>
     public void Stop() => _process.CloseInput();
 
+    public void Signal(string name) => _process.Signal(name);
+
     /// <summary>Waits until it has exited.</summary>
     public Task EndedAsync() => _ended.WaitAsync(Limit, _cancellationToken);
 

@@ -8,6 +8,7 @@ using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Collections;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
+using HarmonyDB.Benchmarks.Leases;
 using HarmonyDB.Benchmarks.Links;
 using HarmonyDB.Benchmarks.Log;
 using HarmonyDB.Benchmarks.Projections;
@@ -58,6 +59,10 @@ const string Usage = """
       reads     a dictionary's reads on three members against PostgreSQL and Redis (as for collections)
                 --seconds N (1) per measurement  --rounds N (9)  --warm-up N (75) seconds at most
                 --only local-1,follower-1,leader-1,follower-100,leader-changes  --dir DIR (temporary)  --check
+      read-leases
+                lease-reads = everywhere against PostgreSQL and the mode off (links and fault need root, iproute2, gcc)
+                --seconds N (1)  --rounds N (5)  --warm-up N (30)  --transport sockets|dotnetty (sockets)
+                --only read,write,hot-key,local,elections,links,fault  --check
       links     serial round trips, and writes on delayed links and disks against etcd and PostgreSQL
                 (needs root, iproute2, gcc, etcd-server and postgresql)
                 --round-trip-ms N (2)  --flush-ms N (2)  --transport sockets|dotnetty (both)
@@ -73,9 +78,9 @@ const string Usage = """
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
                 --peer postgres|none (postgres)  --warm-up N (75) seconds at most  --dir DIR (temporary)  --check
       sizes     space and speed for values from 100 bytes to 100 KB, against the same peer (30 GiB of disk)
-                --only event-space,key-space,persist,recover  --of SHAPE,... such as 2000,mix,json  --seconds N (1)
+                --only event-space,key-space,reads,persist,recover  --of SHAPE,... such as 2000,mix,json
                 --rounds N (5)  --warm-up N (75)  --peer postgres|none (postgres)  --dir DIR (temporary)  --check
-                --hocon SETTINGS for the nodes
+                --seconds N (1)  --hocon SETTINGS for the nodes
       guest     a new node's disk space, and a host's time to its first event against Akka.Persistence.Sql on SQLite
                 --rounds N (31)  --dir DIR (temporary)  --check
       journal-large
@@ -203,6 +208,9 @@ try
         case ReadsBenchmark.Verb:
             StopGracefully();
             return await new ReadsBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));
+        case LeasesBenchmark.Verb:
+            StopGracefully();
+            return await new LeasesBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
         case LinksBenchmark.Verb:
             StopGracefully();
             using (var zones = new Zones())

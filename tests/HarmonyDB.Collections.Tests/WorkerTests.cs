@@ -227,9 +227,10 @@ public sealed class WorkerTests(SharedCluster shared)
 
         busy.Dispose();
         await (crashes ? Task.CompletedTask : busy.LeaveAsync());
+        Assert.Equal(crashes ? 4 : 5, (await RosterAsync())?.Version);
         await Poll.UntilAsync("a last attempt begins", () =>
         {
-            _time.Advance(TimeSpan.FromSeconds(crashes ? 2 : 0));
+            _time.Advance(TimeSpan.FromSeconds(2));
             return _begun.Reader.TryRead(out Handler? handler) && handler.Delivery.Item > 0;
         });
 

@@ -44,13 +44,13 @@ const string Usage = """
                     --kills N (100)  --seed N (random)
       pauses        pauses members (SIGSTOP) for up to --longest seconds; no read may be stale. Finally pauses all
                     at once; the leader must stay
-                    --pauses N (50)  --longest N (30)  --seed N (random)
+                    --pauses N (50)  --longest N (30)  --read-leases on|off (by the seed)  --seed N (random)
       partitions    partitions the network; the minority must reject what needs a quorum, and no acknowledged write
                     may be lost (needs root and iproute2)
                     --rounds N (10)  --nodes N (3)  --members listed|akka-cluster (listed)  --seed N (random)
       histories     mixes kills, pauses, partitions, membership changes and leadership transfers, and checks the
                     history of all puts, transactions, reads, watches and leases
-                    --minutes N (10)  --nodes N (3)  --seed N (random)
+                    --minutes N (10)  --nodes N (3)  --read-leases on|off (by the seed)  --seed N (random)
       power-cuts    cuts the power of all members under load; no acknowledged write may be lost (needs root and
                     xfsprogs)
                     --cuts N (100)  --file-system xfs|ext4 (xfs)  --seed N (random)
@@ -133,12 +133,18 @@ try
     var arguments = new Arguments(
         args,
         "--splits", "--tasks", "--min-pool-threads", "--transport", "--settings",
-        "--only", "--store-mib", "--round-trip-ms", "--flush-ms",
+        "--only", "--store-mib", "--round-trip-ms", "--flush-ms", "--read-leases",
         "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses",
         "--longest", "--cuts", "--file-system", "--folder", "--seconds",
         "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image", "--release");
     var seed = arguments.Number("--seed", Random.Shared.Next(), 0, int.MaxValue);
     string transport = arguments.Text("--transport", Transports.Of(seed));
+    bool hasReadLeases = arguments.Text("--read-leases", seed % 2 == 0 ? "on" : "off") switch
+    {
+        "on" => true,
+        "off" => false,
+        var other => throw new FormatException($"'--read-leases {other}': on or off."),
+    };
     switch (arguments.Verb)
     {
         case "day":
@@ -157,7 +163,7 @@ try
         case "pauses":
             return await PausesProgram.RunAsync(
                 arguments.Number("--pauses", 50, 1, 10_000), arguments.Number("--longest", 30, 1, 300), seed,
-                stopping.Token);
+                hasReadLeases, stopping.Token);
         case "partitions":
             return await PartitionsProgram.RunAsync(
                 arguments.Number("--rounds", 10, 1, 10_000), arguments.Number("--nodes", 3, 3, 7),
@@ -165,7 +171,7 @@ try
         case "histories":
             return await HistoriesProgram.RunAsync(
                 TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)), arguments.Number("--nodes", 3, 3, 5),
-                seed, stopping.Token);
+                seed, hasReadLeases, stopping.Token);
         case "power-cuts":
             return await PowerCutsProgram.RunAsync(
                 arguments.Number("--cuts", 100, 1, 100_000), arguments.Text("--file-system", "xfs"), seed,

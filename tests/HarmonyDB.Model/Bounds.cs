@@ -63,6 +63,9 @@ internal sealed record Bounds
     /// <summary>The members to which a leader delegates the commit of a command; none for plain proposals.</summary>
     public IReadOnlyList<int> Delegates { get; init; } = [];
 
+    /// <summary>Whether the members want read leases, and begin with a configuration that has them.</summary>
+    public bool ReadLeases { get; init; }
+
     /// <summary>What the members begin with.</summary>
     public IReadOnlyList<string> Starts { get; init; } = ["blank", "elected", "diverged"];
 }

@@ -61,6 +61,15 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
             return _next;
         }
         var memberAction = MemberActionOf(action);
+        if (memberAction.Kind == MemberActionKind.Expire)
+        {
+            _next.Ledger = _next.Ledger.WithExpiry();
+            for (var member = 0; member < ClusterState.Members; member++)
+            {
+                _next.Member[member] = Members.Get(state.Member[member], memberAction).State;
+            }
+            return _next;
+        }
         Spend(state, action, memberAction);
         var transition = Members.Get(state.Member[action.Member], memberAction);
         Violation = transition.Violation;
@@ -97,6 +106,10 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
         {
             Add(MemberActionKind.Tick);
         }
+        if (bounds.ReadLeases && member == 0 && !ledger.HasExpired)
+        {
+            Add(MemberActionKind.Expire);
+        }
         if (view.WritesUnderWay > 0)
         {
             Add(MemberActionKind.Persist);
@@ -118,7 +131,7 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
         }
         if (view.Role == Role.Leader && ledger.Spent(Budget.ConfigurationChanges) < bounds.ConfigurationChanges)
         {
-            for (var voters = 1; voters < 1 << ClusterState.Members; voters++)
+            for (var voters = 1; voters < (bounds.ReadLeases ? 2 : 1) << ClusterState.Members; voters++)
             {
                 Add(MemberActionKind.ProposeConfiguration, voters);
             }
@@ -193,7 +206,22 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
         var before = Members.View(state.Member[member]);
         var after = Members.View(transition.State);
         return CheckElection(before, after) ?? CheckCommitted(after) ?? CheckLogMatching(member, after)
-            ?? CheckReads(transition);
+            ?? CheckReads(transition) ?? CheckLeases();
+    }
+
+    // Each entry that is committed anywhere is in the log of every member whose read lease is usable.
+    private string? CheckLeases()
+    {
+        var committed = _next.Ledger.Committed;
+        foreach (var member in _next.Member)
+        {
+            if (Members.View(member) is { LeasedThrough: { } through } view
+                && (through < committed || MemberView.Prefix(view.Log, committed) != _next.Committed))
+            {
+                return $"stale read: {view.Id} has a read lease without the committed entry {committed}";
+            }
+        }
+        return null;
     }
 
     // Election Safety, and Leader Completeness: an elected leader has everything committed in earlier terms.

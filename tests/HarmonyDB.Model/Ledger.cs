@@ -28,7 +28,7 @@ internal enum Budget
 /// <summary>
 /// What the properties need to remember of the past, and what of the budgets is spent, in 64 bits: 3 for each of 7
 /// budgets, 2 for the leader of each of 10 terms, 5 for the number of committed entries, 6 for each of 2 reads, 4 for
-/// the last term.
+/// the last term, 1 for the end of read leases.
 /// </summary>
 /// <param name="Bits">The bits.</param>
 internal readonly record struct Ledger(ulong Bits)
@@ -43,6 +43,10 @@ internal readonly record struct Ledger(ulong Bits)
     private const int CommittedOffset = 41;
     private const int ReadsOffset = 46;
     private const int LastTermOffset = 58;
+    private const int ExpiredOffset = 62;
+
+    /// <summary>Whether the read leases have ended once.</summary>
+    public bool HasExpired => Get(ExpiredOffset, 1) == 1;
 
     /// <summary>How many entries are known to be committed by any member.</summary>
     public int Committed => Get(CommittedOffset, 5);
@@ -78,6 +82,9 @@ internal readonly record struct Ledger(ulong Bits)
 
     /// <summary>A read ends.</summary>
     public Ledger WithoutRead(int read) => With(ReadsOffset + (6 * (read - 1)), 6, 0);
+
+    /// <summary>The read leases end.</summary>
+    public Ledger WithExpiry() => With(ExpiredOffset, 1, 1);
 
     /// <summary>Sets the last term.</summary>
     public Ledger WithLastTerm(int term) => With(LastTermOffset, 4, term);

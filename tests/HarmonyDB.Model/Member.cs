@@ -130,6 +130,9 @@ internal sealed class Member
                 Now = Node.NextDeadline > Now ? Node.NextDeadline : Now;
                 Node.Tick(Now);
                 break;
+            case MemberActionKind.Expire:
+                Node.SetTime(Now += 2 * ModelConfigurationCodec.Leases.Wait);
+                break;
             case MemberActionKind.Persist:
                 Complete(_writes.Dequeue(), effects);
                 break;
@@ -190,7 +193,7 @@ internal sealed class Member
     private RaftNode Start()
     {
         var node = new RaftNode(_options, _disk.Restore(), new Incarnation(_incarnation, _options), Now);
-        _handedOut = node.Applied;
+        (_handedOut, node.WantsReadLease) = (node.Applied, true);
         return node;
     }
 

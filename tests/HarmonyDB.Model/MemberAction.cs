@@ -37,6 +37,9 @@ internal enum MemberActionKind
     /// plus one if what was written without a flush reached it too.
     /// </summary>
     Crash,
+
+    /// <summary>Its read lease, its requests and its waits end. That happens to all members at once.</summary>
+    Expire,
 }
 
 /// <summary>Something that happens to one member.</summary>

@@ -24,6 +24,7 @@ internal sealed class MemberView
         WritesUnderWay = member.WritesUnderWay;
         IsApplying = member.IsApplying;
         HasUnflushed = member.HasUnflushed;
+        LeasedThrough = node.HeldLease is { } lease && member.Now < lease.Until ? (int)lease.Through.Value : null;
         CanCompact = member.CanCompact;
         IsInstalling = member.IsInstalling;
         foreach (var peer in node.Peers)
@@ -76,6 +77,9 @@ internal sealed class MemberView
     public bool CanCompact { get; }
 
     public bool IsInstalling { get; }
+
+    /// <summary>The last entry that its readers check, while it has a read lease.</summary>
+    public int? LeasedThrough { get; }
 
     public int LastIndex { get; }
 

@@ -24,6 +24,9 @@ internal sealed record Scenario(string Name, string Meaning, Bounds Bounds)
 
     private static readonly Bounds Delegating = Quiet with { Delegates = [3], Entries = 1, Terms = 0, InFlight = 8 };
 
+    private static readonly Bounds Leasing =
+        Quiet with { ReadLeases = true, Starts = ["leased", "spare"], Terms = 0, InFlight = 8 };
+
     /// <summary>All scenarios.</summary>
     public static IReadOnlyList<Scenario> All { get; } =
     [
@@ -95,6 +98,16 @@ internal sealed record Scenario(string Name, string Meaning, Bounds Bounds)
             "delegation-membership",
             "a follower commits while voters are removed",
             Delegating with { Reads = 1, ConfigurationChanges = 1, Terms = 1 }),
+        new(
+            "leases",
+            "read leases are granted while an entry travels, with slow disks and a fault",
+            Leasing with { Starts = ["elected", "leased"], Entries = 1, Reads = 1, Faults = 1, SlowDisks = true }),
+        new("leases-succession", "read leases while leaders change", Leasing with { Terms = 1, Transfers = 1 }),
+        new("leases-delegation", "read leases while a follower commits", Leasing with { Entries = 2, Delegates = [2] }),
+        new(
+            "leases-membership",
+            "read leases while voters are removed or leases are switched off, and leaders change",
+            Leasing with { Starts = ["leased"], ConfigurationChanges = 1, Terms = 1 }),
         new("everything", "all of it at once, from every start", new Bounds()),
     ];
 

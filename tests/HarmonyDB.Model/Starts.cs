@@ -11,7 +11,7 @@ internal static class Starts
     private static readonly Configuration WithLearner = new(Everyone.Voters[..^1], [], [Everyone.Voters[^1]]);
 
     /// <summary>The names of all.</summary>
-    public static IReadOnlyList<string> Names { get; } = ["blank", "elected", "learner", "diverged"];
+    public static IReadOnlyList<string> Names { get; } = ["blank", "elected", "learner", "diverged", "leased", "spare"];
 
     /// <summary>What a start means, for people.</summary>
     public static string Describe(string name) => name switch
@@ -19,6 +19,8 @@ internal static class Starts
         "blank" => "nobody holds anything, and the time of 1 has run out",
         "elected" => "1 leads in term 1, and everyone has applied its first entry",
         "learner" => "as elected, but 3 is a learner",
+        "leased" => "as elected, after a heartbeat that gave everyone a read lease",
+        "spare" => "as leased, but 3 is a learner",
         "diverged" => "1 led in term 1 and 3 in term 2; both crashed before anyone else had their first entry",
         _ => throw new FormatException($"'{name}' is no start; there are {string.Join(", ", Names)}."),
     };
@@ -31,20 +33,25 @@ internal static class Starts
         {
             var id = new MemberId((ulong)member + 1);
             state.Member[member] = cluster.Members.Start(
-                () => new Member(Options(id, bounds), Disk(name, id), bounds.SlowDisks));
+                () => new Member(Options(id, bounds), Disk(name, id, bounds), bounds.SlowDisks));
         }
         state.Ledger = state.Ledger.WithLastTerm(Ledger.TermMaximum);
+        var tick = new ClusterAction(ClusterActionKind.Member, 0, new MemberAction(MemberActionKind.Tick, 0).Code);
         if (name != "diverged")
         {
             // Where all are alike it does not matter whose time runs out first.
-            Do(
-                state,
-                cluster,
-                new ClusterAction(ClusterActionKind.Member, 0, new MemberAction(MemberActionKind.Tick, 0).Code));
+            Do(state, cluster, tick);
         }
-        if (name is "elected" or "learner")
+        if (name is not ("blank" or "diverged"))
         {
             Settle(state, cluster);
+        }
+        if (name is "leased" or "spare")
+        {
+            Do(state, cluster, tick);
+            Settle(state, cluster);
+            ModelViolationException.ThrowIf(
+                state.Member.Any(member => cluster.Members.View(member).LeasedThrough is null), "a lease is missing");
         }
         var term = Enumerable.Range(0, ClusterState.Members)
             .Max(member => (int)cluster.Members.View(state.Member[member]).Term.Value);
@@ -68,11 +75,13 @@ internal static class Starts
         CheckQuorum = bounds.CheckQuorum,
     };
 
-    private static MemberDisk Disk(string name, MemberId id)
+    private static MemberDisk Disk(string name, MemberId id, Bounds bounds)
     {
         if (name != "diverged")
         {
-            return new MemberDisk(default, [], name == "learner" ? WithLearner : Everyone);
+            var members = name is "learner" or "spare" ? WithLearner : Everyone;
+            var leases = bounds.ReadLeases ? ModelConfigurationCodec.Leases : null;
+            return new MemberDisk(default, [], new(members.Voters, [], members.Learners) { ReadLeases = leases });
         }
         var vote = new MemberId(3);
         return id.Value switch

@@ -16,7 +16,7 @@ internal static class StructuralRules
         "RaftNode._readyNumber", "DurableIndexTracker.Number", "Pending.Number",
         "RequestNumbers._logRead",
         // Counters for the operator.
-        "RaftNode._dropped",
+        "RaftNode._dropped", "ReadHolder.CommitDelay",
         // What times are relative to.
         "RaftNode.Now", "Member.Now",
     ];

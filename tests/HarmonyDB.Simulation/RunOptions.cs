@@ -17,6 +17,7 @@ internal sealed record RunOptions
           --failures N       stops after so many failed seeds (5); only the first is traced
           --canary NAME      runs with a deliberate defect and expects it to be found
           --streams          adds a command for the event streams to every batch
+          --leases           the members hold read leases
           --lifecycle        the members come from Akka.Cluster in all seeds, not only in every fifth
           --trace            prints all events of a seed that fails, or of the last one
         """;
@@ -51,6 +52,9 @@ internal sealed record RunOptions
     /// <summary>Whether the members come from Akka.Cluster in all seeds.</summary>
     public bool IsLifecycle { get; init; }
 
+    /// <summary>Whether the members hold read leases.</summary>
+    public bool HasReadLeases { get; init; }
+
     /// <summary>Takes the command line apart.</summary>
     /// <exception cref="FormatException">It asks for something that there is not.</exception>
     public static RunOptions Parse(IReadOnlyList<string> arguments)
@@ -59,10 +63,11 @@ internal sealed record RunOptions
         for (int i = 0; i < arguments.Count; i++)
         {
             string name = arguments[i];
-            if (name is "--trace" or "--streams" or "--lifecycle")
+            if (name is "--trace" or "--streams" or "--lifecycle" or "--leases")
             {
                 options = name == "--trace" ? options with { Traces = true }
                     : name == "--streams" ? options with { HasStreams = true }
+                    : name == "--leases" ? options with { HasReadLeases = true }
                     : options with { IsLifecycle = true };
                 continue;
             }

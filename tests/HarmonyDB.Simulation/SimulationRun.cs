@@ -29,6 +29,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     private long _damageFound;
     private long _rejoins;
     private long _delegated;
+    private long _leaseReads;
     private long _refused;
     private ulong _traces;
     private int _next;
@@ -85,6 +86,11 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     // M3: nor does it if hardly anything happened. Small runs are for looking at one seed, and prove nothing.
     private bool FloorsAreMet()
     {
+        if (options is { HasReadLeases: true, Seeds: >= FloorSeeds / 5 })
+        {
+            return Floor("reads under a lease", _leaseReads, 5 * options.Seeds * options.Duration.TotalSeconds);
+        }
+
         if (options.Seeds < FloorSeeds)
         {
             return true;
@@ -125,6 +131,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         SeedSettings settings = options.IsLifecycle || seed % AkkaSeedInterval == 0
             ? SeedSettings.DrawForAkka(seed, nodes, options.Duration, options.Canary)
             : SeedSettings.Draw(seed, nodes, options.Duration, options.Canary);
+        settings = options.HasReadLeases ? settings.WithReadLeases() : settings;
         return options.HasStreams ? settings with { HasStreams = true } : settings;
     }
 
@@ -168,6 +175,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         _damageFound += result.DamageFound;
         _rejoins += result.Rejoins;
         _delegated += result.Delegated;
+        _leaseReads += result.LeaseReads;
         _refused += result.Refused;
         _faults.Add(result.Faults);
         _procedures.AddRange(result.Procedures);
@@ -187,6 +195,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
                 $"  again: --seeds 1 --from {settings.Seed} --nodes {settings.Nodes} --seconds "
                 + $"{settings.DurationTicks / TimeSpan.TicksPerSecond}"
                 + (settings.HasStreams ? " --streams" : "")
+                + (settings.HasReadLeases ? " --leases" : "")
                 + (settings.Akka is null ? "" : " --lifecycle"));
             if (_failed.Count == 1)
             {
@@ -208,6 +217,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         figures.Add("sim-operations", _operations, "operations");
         figures.Add("sim-acknowledged", _acknowledged, "operations");
         figures.Add("sim-delegated", _delegated, "batches");
+        figures.Add("sim-lease-reads", _leaseReads, "reads");
         figures.Add("sim-refused", _refused, "writes");
         figures.Add("sim-elections", _elections, "elections");
         figures.Add("sim-crashes", _crashes, "crashes");

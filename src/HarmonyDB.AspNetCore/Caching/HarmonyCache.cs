@@ -89,7 +89,7 @@ internal sealed class HarmonyCache(
         string name, IBufferWriter<byte>? destination, bool isRefresh, CancellationToken token)
     {
         (byte[] key, long now) = (KeyOf(name), Now);
-        Hit? found = await database.Value.ReadAsync(key, (now, destination, isRefresh), Read, consistency, token)
+        Hit? found = await database.Value.ReadKeyAsync(key, (now, destination, isRefresh), Read, consistency, token)
             .ConfigureAwait(false);
 
         // One of this process's readers extends an entry, and the others do not wait for it.

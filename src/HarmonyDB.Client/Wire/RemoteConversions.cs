@@ -135,7 +135,10 @@ internal static class RemoteConversions
     [
         .. status.MemberProgress.Select(m => MemberProgress.FromWire(
             m.ID, m.Lag, m.LastContactMs, m.Down, m.SupportedClusterVersion,
-            m.Snapshot is { } s ? new SnapshotProgress(s.Sender, s.Index, s.ReceivedBytes, s.TotalBytes) : null)),
+            m.Snapshot is { } s ? new SnapshotProgress(s.Sender, s.Index, s.ReceivedBytes, s.TotalBytes) : null,
+            m.UsesReadLeases
+                ? new(m.HoldsReadLease, m.LeaseReads, m.LeaseFallbacks, TimeSpan.FromMicroseconds(m.CommitDelayUs))
+                : null)),
     ];
 
     // The response has alarms only as text. Other errors, such as a missing leader, are skipped.

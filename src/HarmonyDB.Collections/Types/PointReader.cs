@@ -16,6 +16,8 @@ internal sealed class PointReader<TResult>(
 {
     private const int MaxStackBytes = 512;
 
+    private byte[][] Prefixes => field ??= [stored.Keys.Entries, stored.Keys.Deadlines];
+
     public ValueTask<TResult> ReadAsync(byte[] key, CancellationToken token)
     {
         if (scope is not StandaloneScope { InPlace: { } database } standalone)
@@ -23,8 +25,8 @@ internal sealed class PointReader<TResult>(
             return ReadInTransactionAsync(key, token);
         }
 
-        ValueTask<TResult?> read = database.ReadAsync(
-            stored.Keys.Definition,
+        ValueTask<TResult?> read = database.ReadInScopeAsync(
+            new ReadScope(ReadExtent.Keys, stored.Keys.Definition, Prefixes, key),
             (Reader: this, database, standalone.Time, key),
             static (descriptor, call) => descriptor.SnapshotOwner is null
                 ? (TResult?)null

@@ -18,7 +18,7 @@ internal static class OptionsSection
     private static readonly string[] MayBeEmpty =
     [
         nameof(HarmonyDbOptions.Temporary), nameof(HarmonyDbOptions.Zone), nameof(HarmonyDbOptions.ClusterId),
-        nameof(HarmonyDbOptions.Hocon), nameof(HarmonyDbOptions.StopDeadline),
+        nameof(HarmonyDbOptions.Hocon), nameof(HarmonyDbOptions.StopDeadline), nameof(HarmonyDbOptions.LeaseReads),
     ];
 
     /// <summary>The keys that the section can have.</summary>
@@ -69,7 +69,7 @@ internal static class OptionsSection
             : type == typeof(bool) ? SettingValues.ParseSwitch(text)
             : type == typeof(int) ? (int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null)
             : type == typeof(TimeSpan) ? ParseDuration(text)
-            : Enum.TryParse(type, text, ignoreCase: true, out object? named) ? named
+            : Enum.TryParse(type, text.Replace("-", ""), ignoreCase: true, out object? named) ? named
             : null;
     }
 

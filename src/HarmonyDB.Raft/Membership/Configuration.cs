@@ -81,6 +81,9 @@ public sealed class Configuration
     /// <summary>Whether two majorities are needed.</summary>
     public bool IsJoint => !VotersOutgoing.IsEmpty;
 
+    /// <summary>The read leases that its members may hold; null for none.</summary>
+    internal ReadLeaseTerms? ReadLeases { get; init; }
+
     /// <summary>A configuration of voters alone.</summary>
     /// <exception cref="ArgumentException">A member is <see cref="MemberId.None"/> or named twice.</exception>
     public static Configuration ForVoters(params IEnumerable<MemberId> voters) => new(voters, [], []);
@@ -102,6 +105,7 @@ public sealed class Configuration
             return new Configuration(decoded.Voters, decoded.VotersOutgoing, decoded.Learners, decoded.LearnersNext)
             {
                 Payload = payload.ToArray(),
+                ReadLeases = decoded.ReadLeases,
             };
         }
         catch (ArgumentException impossible)

@@ -50,6 +50,10 @@ internal sealed class ConfigurationHistory
         return false;
     }
 
+    /// <summary>The configuration in force at an index, and all later ones.</summary>
+    public IEnumerable<Configuration> Since(LogIndex index) =>
+        _history.Skip(_history.FindLastIndex(each => each.Index <= index)).Select(each => each.Configuration);
+
     /// <summary>Whether a configuration between these two indexes, the second included, is in the log.</summary>
     public bool HasBetween(LogIndex afterIndex, LogIndex toInclusive)
     {

@@ -32,4 +32,7 @@ public sealed record AppendEntries(
     /// commit those entries of this term that it has flushed too. Zero if nothing is delegated.
     /// </summary>
     public LogIndex Delegated { get; init; }
+
+    /// <summary>Whether the receiver holds a read lease, and responds with a receipt before its flush.</summary>
+    internal bool WantsReceipt { get; init; }
 }

@@ -10,4 +10,8 @@ namespace HarmonyDB.Raft.Messages;
 /// Counts up from a random start, so that none is used twice, not even across a restart (R18).
 /// </param>
 public sealed record ReadIndexRequest(MemberId From, MemberId To, Term Term, ulong RequestId)
-    : RaftMessage(From, To, Term);
+    : RaftMessage(From, To, Term)
+{
+    /// <summary>Whether the sender also asks for a read lease.</summary>
+    internal bool WantsLease { get; init; }
+}

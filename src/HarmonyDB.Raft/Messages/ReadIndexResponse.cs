@@ -15,4 +15,7 @@ public sealed record ReadIndexResponse(
     /// Whether <see cref="Index"/> is not known to be committed, but is <see cref="AppendEntries.Delegated"/>.
     /// </summary>
     public bool IsDelegated { get; init; }
+
+    /// <summary>Grants a read lease, from when the receiver has this entry of this term. Zero for no grant.</summary>
+    internal LogIndex LeaseFloor { get; init; }
 }

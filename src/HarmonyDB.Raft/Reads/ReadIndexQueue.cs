@@ -34,7 +34,11 @@ internal sealed class ReadIndexQueue(int maximumRequests)
             {
                 if (_waiting[i].From == request.From)
                 {
-                    _waiting[i] = request with { RequestId = Math.Max(request.RequestId, _waiting[i].RequestId) };
+                    _waiting[i] = request with
+                    {
+                        RequestId = Math.Max(request.RequestId, _waiting[i].RequestId),
+                        WantsLease = request.WantsLease || _waiting[i].WantsLease,
+                    };
                     return true;
                 }
             }

@@ -4,9 +4,9 @@ namespace HarmonyDB.Raft.Roles;
 /// Lets a follower commit what it and the leader have both flushed, and knows what may therefore be committed without
 /// the leader's knowledge. DESIGN.md explains delegated commits.
 /// </summary>
-internal sealed class CommitDelegation(RaftNode node, Replication replication)
+internal sealed class CommitDelegation(RaftNode node, Replication replication, ReadGrants grants)
 {
-    // In the order of their indexes, and bounded as the undurable entries are.
+    // In the order of their indexes, and bounded as the uncommitted or undurable entries are.
     private readonly Queue<(MemberId Follower, LogIndex Index)> _unflushed = new();
     private LogIndex _delegated;
     private LogIndex _atLastHeartbeat;
@@ -26,6 +26,11 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication)
     {
         while (_unflushed.TryPeek(out var next) && next.Index <= node.Log.DurableIndex)
         {
+            if (next.Index > node.Commit && !HoldersHave(next.Index, next.Follower))
+            {
+                // The next receipt repeats the call.
+                return;
+            }
             _unflushed.Dequeue();
             if (replication.Find(next.Follower) is { IsReplicating: true } peer && TryDelegate(peer, next.Index))
             {
@@ -40,6 +45,10 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication)
         var isSettled = node.ConfigurationIndex <= node.Commit && node.Log.Matches(node.Commit, node.Term);
         var isQuorum = Quorum.IsPair(node.Configuration, node.Id, peer.Member);
         if (index <= node.Commit || !isSettled || !isQuorum || !AllVotersKeepUp())
+        {
+            return false;
+        }
+        if (!HoldersHave(index, peer.Member))
         {
             return false;
         }
@@ -64,13 +73,18 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication)
         return true;
     }
 
+    /// <summary>Whether a peer has flushed what was committed a heartbeat ago.</summary>
+    public bool KeepsUp(Progress peer) => peer.IsReplicating && peer.CountedMatch >= _expected;
+
+    private bool HoldersHave(LogIndex index, MemberId committer) => grants.Limit(index, committer) == index;
+
     // Reads must not wait for a stalled disk (R75). That includes the third voter's: if the follower fails, reads wait
     // until that voter has the entry.
     private bool AllVotersKeepUp()
     {
         foreach (var peer in replication.Peers)
         {
-            if (node.Configuration.IsVoter(peer.Member) && (!peer.IsReplicating || peer.CountedMatch < _expected))
+            if (node.Configuration.IsVoter(peer.Member) && !KeepsUp(peer))
             {
                 return false;
             }

@@ -9,6 +9,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
 {
     private readonly ReadIndexQueue _reads = new(node.Options.MaximumPendingReads);
     private readonly ElectionTimer _electionTimer = new(node);
+    private readonly ReadLease _lease = new(node);
     private TimeSpan _forwardDeadline;
     private ulong _forwardedRound;
     private bool _campaignsWhenApplied;
@@ -20,6 +21,9 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     /// <inheritdoc/>
     public override TimeSpan Deadline =>
         _reads.HasRound && _forwardDeadline < _electionTimer.Deadline ? _forwardDeadline : _electionTimer.Deadline;
+
+    /// <inheritdoc/>
+    public override HeldLease? HeldLease => _lease.Until is { } until ? new(until, Log.LastIndex) : null;
 
     /// <inheritdoc/>
     public override void Enter() => _electionTimer.Restart();
@@ -53,6 +57,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     /// <inheritdoc/>
     public override void Step(RaftMessage message)
     {
+        var configuration = Node.Configuration;
         switch (message)
         {
             case RequestVote vote when Node.Ballot.Answer(vote):
@@ -76,6 +81,11 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             case ReadIndexRequest request:
                 RefuseRead(request);
                 break;
+        }
+        // The next leader may know only the new configuration, and wait for none of the old one's leases.
+        if (configuration != Node.Configuration)
+        {
+            _lease.Drop();
         }
     }
 
@@ -206,6 +216,10 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         // Only up to the entries of this message are the logs known to agree (Raft paper, figure 2).
         Node.CommitTo(LogIndex.Min(message.LeaderCommit, lastIndex));
         CommitDelegated(message.Delegated);
+        if (message.WantsReceipt)
+        {
+            Node.Outbox.Send(new EntriesReceived(Node.Id, message.From, Node.Term, lastIndex));
+        }
         if (!message.IsNotice)
         {
             Accept(message.From, lastIndex);
@@ -282,6 +296,10 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         {
             Commit = LogIndex.Min(Log.Commit, message.Delegated),
         });
+        if (_lease.IsDue)
+        {
+            ForwardReads();
+        }
     }
 
     private void ForwardReads()
@@ -289,7 +307,10 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         _forwardedRound = Node.Numbers.NextForwardedRound();
         _reads.StartRound(_forwardedRound, LogIndex.Zero);
         _forwardDeadline = Node.Now + Node.Options.HeartbeatInterval;
-        Node.Outbox.Send(new ReadIndexRequest(Node.Id, Node.Leader, Node.Term, _forwardedRound));
+        Node.Outbox.Send(new ReadIndexRequest(Node.Id, Node.Leader, Node.Term, _forwardedRound)
+        {
+            WantsLease = _lease.TryRequest(_forwardedRound),
+        });
     }
 
     private void OnReadIndexResponse(ReadIndexResponse message)
@@ -304,6 +325,10 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             Node.Drop(DropReason.ConflictsWithCommitted);
             _reads.FailAll(Node.Outbox);
             return;
+        }
+        if (message.LeaseFloor > LogIndex.Zero)
+        {
+            _lease.Granted(message.RequestId, message.LeaseFloor);
         }
         if (message.IsDelegated)
         {

@@ -25,10 +25,11 @@ internal sealed class Leader : RoleBehavior
     public Leader(RaftNode node)
         : base(node)
     {
-        _replication = new Replication(node);
+        Grants = new ReadGrants(node);
+        _replication = new Replication(node, Grants);
         _lease = new LeaderLease(node, _replication.Peers);
         _transfer = new LeadershipTransfer(node, _replication.Peers, _lease);
-        _delegation = new CommitDelegation(node, _replication);
+        _delegation = new CommitDelegation(node, _replication, Grants);
         _reads = new ReadIndexQueue(node.Options.MaximumPendingReads);
     }
 
@@ -41,6 +42,7 @@ internal sealed class Leader : RoleBehavior
         get
         {
             var deadline = Earlier(_heartbeatDeadline, Earlier(_transfer.Deadline, StepDownAt));
+            deadline = Earlier(deadline, Grants.Deadline);
             return Node.Options.CheckQuorum ? Earlier(deadline, Later(_lease.LostAt, _keptUntil)) : deadline;
         }
     }
@@ -56,6 +58,15 @@ internal sealed class Leader : RoleBehavior
 
     /// <summary>The target of the leadership transfer; <see cref="MemberId.None"/> if there is none.</summary>
     public MemberId TransferTarget => _transfer.Target;
+
+    /// <summary>The read leases of the other members.</summary>
+    public ReadGrants Grants { get; }
+
+    /// <inheritdoc/>
+    public override HeldLease? HeldLease =>
+        Grants.Terms is { } terms && HasCommittedInOwnTerm && _lease.ConfirmedAt is { } from
+            ? new(from + terms.Duration, _delegation.HighestCommit)
+            : null;
 
     /// <summary>The status of each peer.</summary>
     public IReadOnlyList<PeerStatus> Peers => _replication.Statuses;
@@ -124,6 +135,10 @@ internal sealed class Leader : RoleBehavior
             return;
         }
         _transfer.Tick();
+        if (Grants.Any)
+        {
+            CommitOrDelegate();
+        }
         if (Node.Now >= _heartbeatDeadline)
         {
             _delegation.HeartbeatDue();
@@ -161,6 +176,10 @@ internal sealed class Leader : RoleBehavior
                 CompleteReads();
                 _transfer.RequestCampaign(peer);
                 break;
+        }
+        if (Grants.Any && ReceiptIn(message) is { } received && Grants.Responded(message.From, received))
+        {
+            CommitOrDelegate();
         }
     }
 
@@ -229,11 +248,7 @@ internal sealed class Leader : RoleBehavior
     }
 
     /// <inheritdoc/>
-    public override void Persisted()
-    {
-        AdvanceCommit();
-        _delegation.Persisted();
-    }
+    public override void Persisted() => CommitOrDelegate();
 
     /// <inheritdoc/>
     public override void EntriesRead(LogRead request, IReadOnlyList<Entry> entries) =>
@@ -336,8 +351,28 @@ internal sealed class Leader : RoleBehavior
 
     // ---- Commitment
 
-    private void AdvanceCommit() => CommitTo(new LogIndex(
-        Quorum.Reached(Node.Configuration, this, static (leader, member) => leader.DurableAt(member).Value)));
+    // Null for a message that is no response to this leader.
+    private static LogIndex? ReceiptIn(RaftMessage message) => message switch
+    {
+        EntriesReceived receipt => receipt.Index,
+        AppendEntriesResponse { Success: true } accepted => accepted.MatchIndex,
+        AppendEntriesResponse or HeartbeatResponse => LogIndex.Zero,
+        _ => null,
+    };
+
+    private void CommitOrDelegate()
+    {
+        AdvanceCommit();
+        _delegation.Persisted();
+    }
+
+    // Only this waits for the holders. What a follower has committed is committed, and was delegated with receipts.
+    private void AdvanceCommit()
+    {
+        var flushed = new LogIndex(
+            Quorum.Reached(Node.Configuration, this, static (leader, member) => leader.DurableAt(member).Value));
+        CommitTo(Grants.Limit(flushed, Node.Id));
+    }
 
     private void CommitTo(LogIndex reached)
     {
@@ -384,17 +419,18 @@ internal sealed class Leader : RoleBehavior
             RefuseRead(message);
             return;
         }
+        var request = new ReadRequest(message.RequestId, message.From, message.WantsLease);
         // The follower was in this term after its reads began, and so is this member. If the two are a quorum, no later
         // leader was elected before those reads, and a round of heartbeats would prove no more (R62 to R65).
         // An entry that may be committed elsewhere is delegated to this follower too, so it need not wait (R71).
         if (HasCommittedInOwnTerm && Quorum.IsPair(Node.Configuration, Node.Id, message.From)
             && (!_delegation.IsOpen || _delegation.TryDelegate(peer, _delegation.HighestCommit)))
         {
-            AnswerRead(new ReadRequest(message.RequestId, message.From), _delegation.HighestCommit);
+            AnswerRead(request, _delegation.HighestCommit);
             return;
         }
         // When too many wait already the request is dropped: the follower asks again.
-        if (_reads.TryAdd(new ReadRequest(message.RequestId, message.From)))
+        if (_reads.TryAdd(request))
         {
             StartReadRound();
         }
@@ -459,6 +495,9 @@ internal sealed class Leader : RoleBehavior
         Node.Outbox.Send(new ReadIndexResponse(Node.Id, request.From, Node.Term, request.RequestId, index, false)
         {
             IsDelegated = index > Log.Commit,
+            LeaseFloor = request.WantsLease && _replication.Find(request.From) is { } peer && _delegation.KeepsUp(peer)
+                ? Grants.TryGrant(request.From)
+                : LogIndex.Zero,
         });
     }
 

@@ -6,6 +6,8 @@ namespace HarmonyDB.Raft.Roles;
 /// </summary>
 internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
 {
+    private const int MaxUnconfirmedRounds = 4096;
+
     private readonly Queue<(ulong Round, TimeSpan SentAt)> _unconfirmed = new();
     private TimeSpan? _leaseFrom;
     private bool _leaseForfeited;
@@ -48,6 +50,9 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     /// </summary>
     public bool HasLease => LeaseUntil is { } until && node.Now < until;
 
+    /// <summary>When the last confirmed round began. Any later leader is elected after that.</summary>
+    public TimeSpan? ConfirmedAt => _leaseFrom;
+
     /// <summary>When the lease ends unless it is extended; null when there is none.</summary>
     public TimeSpan? LeaseUntil =>
         _leaseFrom is { } from && !_leaseForfeited ? from + node.Options.LeaseDuration : null;
@@ -70,9 +75,14 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     public void StartRound()
     {
         Round++;
-        if (node.Options.LeaseReads)
+        if (node.Options.LeaseReads || node.Configuration.ReadLeases is not null)
         {
             _unconfirmed.Enqueue((Round, node.Now));
+        }
+        // Without check-quorum, a leader that is cut off starts rounds forever.
+        if (_unconfirmed.Count > MaxUnconfirmedRounds)
+        {
+            _unconfirmed.Dequeue();
         }
     }
 

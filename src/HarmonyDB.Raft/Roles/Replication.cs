@@ -6,7 +6,7 @@ namespace HarmonyDB.Raft.Roles;
 /// Replicates a leader's log: decides what each peer is sent next, and processes its responses (Raft paper, sections
 /// 5.3 and 7). The peers are the members of the configuration in force and, for a while, those that it removed.
 /// </summary>
-internal sealed class Replication(RaftNode node)
+internal sealed class Replication(RaftNode node, ReadGrants grants)
 {
     private readonly List<Progress> _peers = [];
 
@@ -272,7 +272,11 @@ internal sealed class Replication(RaftNode node)
             node.Outbox.Send(new AppendEntries(
                 node.Id, peer.Member, node.Term, peer.Next.Previous, previousTerm, entries,
                 Log.Commit)
-            { IsNotice = isNotice, Delegated = OpenDelegation(peer) });
+            {
+                IsNotice = isNotice,
+                Delegated = OpenDelegation(peer),
+                WantsReceipt = entries.Count > 0 && grants.Find(peer.Member)?.Holds(node.Now) == true,
+            });
             peer.Sent(entries, Log.Commit);
         }
     }

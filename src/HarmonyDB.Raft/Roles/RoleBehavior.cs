@@ -80,6 +80,9 @@ internal abstract class RoleBehavior(RaftNode node)
     /// <summary>When the lease for local reads ends; null if there is none.</summary>
     public virtual TimeSpan? LeaseUntil => null;
 
+    /// <inheritdoc cref="RaftNode.HeldLease"/>
+    public virtual HeldLease? HeldLease => null;
+
     /// <summary>Requests a read index.</summary>
     /// <param name="requestId">Identifies the request.</param>
     /// <param name="mayUseLease">Whether the time is current enough to respond from a lease.</param>

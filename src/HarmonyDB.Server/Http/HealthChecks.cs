@@ -78,6 +78,7 @@ internal sealed class HealthChecks
     /// </summary>
     public async Task<string?> WhyNotReadableAsync(bool isLocal, CancellationToken aborted)
     {
+        BackgroundWork.Begin();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         deadline.CancelAfter(_timeout);
         try

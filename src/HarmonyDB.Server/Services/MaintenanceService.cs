@@ -56,6 +56,11 @@ internal sealed class MaintenanceService
             Lag = member.Lag ?? -1,
             LastContactMs = member.LastContactMilliseconds,
             Down = member.IsDown,
+            UsesReadLeases = member.ReadLease is not null,
+            HoldsReadLease = member.ReadLease?.IsHolder ?? false,
+            LeaseReads = member.ReadLease?.LocalReads ?? 0,
+            LeaseFallbacks = member.ReadLease?.Fallbacks ?? 0,
+            CommitDelayUs = (long)(member.ReadLease?.CommitDelay.TotalMicroseconds ?? 0),
             SupportedClusterVersion = (uint)member.SupportedClusterVersion,
             Snapshot = member.Snapshot is not { } snapshot ? null : new()
             {

@@ -179,13 +179,16 @@ internal sealed class RaftActor : ReceiveActor
 
     private void On<TEvent>(Action<TEvent> handle) => Receive<TEvent>(received =>
     {
-        _replica.SetTime(_settings.Clock());
+        TimeSpan now = _settings.Clock();
+        _replica.SetTime(now);
+        _replica.WantReadLease(_settings.Readers?.WantReadLease(now) == true);
         handle(received);
         ExecuteEffects();
         SetTimer();
     });
 
-    private void ReadIndex(AskReadIndex ask) => _replica.ReadIndex(ask.RequestId, _settings.Clock());
+    private void ReadIndex(AskReadIndex ask) => _replica.ReadIndex(
+        ask.RequestId, _settings.Clock(), mayUseLease: _settings.Readers?.IsBefore(_replica.Node?.LeaseUntil) ?? true);
 
     private void FromPeer(IPeerMessage message)
     {
@@ -231,6 +234,8 @@ internal sealed class RaftActor : ReceiveActor
             _replica.KeepLeader();
         }
 
+        (long local, long fallbacks) = _settings.Readers?.Counts ?? default;
+        _replica.NoteReads(local, fallbacks);
         _replica.Tick(now);
     }
 
@@ -378,4 +383,7 @@ internal sealed record RaftActorSettings(
 
     /// <summary>Whether the leader is known to run and reach a quorum. Only the test kit can know that.</summary>
     public Func<bool> IsLeaderKnownAlive { get; init; } = () => false;
+
+    /// <summary>The node's readers; null if it has none that use leases.</summary>
+    public ILeaseReaders? Readers { get; init; }
 }

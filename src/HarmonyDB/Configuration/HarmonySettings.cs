@@ -296,6 +296,7 @@ public sealed partial record HarmonySettings
         SnapshotPinTimeout = SnapshotPinTimeout,
         RejoinTimeout = RecoveryQuorumTimeout,
         ReadsByLease = Raft.LeaseReads == LeaseReadMode.On,
+        ReadLeases = Raft.ReadLeases,
     };
 
     // The names that Akka.NET accepts for an ActorSystem.
@@ -410,6 +411,12 @@ public sealed partial record HarmonySettings
             problems.Add(
                 "harmony.raft.lease-reads = on needs harmony.raft.check-quorum = on: "
                 + "without it members vote against a leader whose lease still runs.");
+        }
+
+        if (Raft.ReadLeases?.Duration < 2 * Raft.HeartbeatInterval)
+        {
+            problems.Add("harmony.raft.read-lease-duration must be at least twice harmony.raft.heartbeat-interval, "
+                + "since each heartbeat renews the lease. Raise it to three intervals, or lower the interval.");
         }
 
         if (Raft.InflightBytesMaximum < Raft.AppendBytesMaximum)

@@ -52,7 +52,7 @@ public sealed record RaftSettings
     /// </summary>
     public required bool CheckQuorum { get; init; }
 
-    /// <summary>Which linearizable reads a leader serves under its lease.</summary>
+    /// <summary>Which linearizable reads are served under a lease.</summary>
     public required LeaseReadMode LeaseReads { get; init; }
 
     /// <summary>By how many percent of elapsed time a member's clock may be wrong.</summary>
@@ -60,6 +60,14 @@ public sealed record RaftSettings
 
     /// <summary>How old a write of another node may be that a local read misses.</summary>
     public TimeSpan MaxReadStaleness { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a lease of <see cref="LeaseReadMode.Everywhere"/> lasts.</summary>
+    public TimeSpan ReadLeaseDuration { get; init; } = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>The read leases that this member wants; null for none.</summary>
+    internal Raft.ReadLeaseTerms? ReadLeases => LeaseReads == LeaseReadMode.Everywhere
+        ? new((int)ReadLeaseDuration.TotalMilliseconds, ClockDriftPercent)
+        : null;
 
     /// <summary>Whether the members follow the rules of leases, so that a leader has one.</summary>
     internal bool KeepsLeases => LeaseReads != LeaseReadMode.Off && CheckQuorum;
@@ -87,6 +95,8 @@ public sealed record RaftSettings
             PreVote = reader.Switch("harmony.raft.pre-vote"),
             CheckQuorum = reader.Switch("harmony.raft.check-quorum"),
             LeaseReads = ReadLeaseReads(reader),
+            ReadLeaseDuration = reader.Duration(
+                "harmony.raft.read-lease-duration", TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(3)),
             DelegatesCommits = reader.Switch("harmony.raft.delegate-commits"),
             ClockDriftPercent = reader.Number("harmony.raft.max-clock-drift-percent", 1, 90),
             MaxReadStaleness = reader.Duration(
@@ -104,16 +114,18 @@ public sealed record RaftSettings
                 return LeaseReadMode.On;
             case null when text == "on-request":
                 return LeaseReadMode.OnRequest;
+            case null when text == "everywhere":
+                return LeaseReadMode.Everywhere;
             case false:
                 return LeaseReadMode.Off;
             default:
-                reader.Problems.Add($"{Path} is \"{text}\"; it must be off, on-request or on.");
+                reader.Problems.Add($"{Path} is \"{text}\"; it must be off, on-request, on or everywhere.");
                 return LeaseReadMode.Off;
         }
     }
 }
 
-/// <summary>Which linearizable reads a leader serves under its lease.</summary>
+/// <summary>Which linearizable reads are served under a lease.</summary>
 public enum LeaseReadMode
 {
     /// <summary>None: there are no leases.</summary>
@@ -122,8 +134,14 @@ public enum LeaseReadMode
     /// <summary>Those that ask for it with <see cref="Client.ReadConsistency.Lease"/>.</summary>
     OnRequest,
 
-    /// <summary>All.</summary>
+    /// <summary>All on the leader.</summary>
     On,
+
+    /// <summary>
+    /// All on every member, once all members have this mode; until then as <see cref="OnRequest"/>. It trusts the
+    /// clocks' rates, and each write waits until the members that are reading have received it.
+    /// </summary>
+    Everywhere,
 }
 
 /// <summary><c>harmony.store</c>.</summary>

@@ -71,6 +71,7 @@ internal sealed class ClusterConfiguration
     public static ClusterConfiguration From(ClusterConfigurationMessage message)
     {
         bool sound = message.ClusterId != 0
+            && message is { ReadLeaseMs: >= 0, ClockDriftPercent: >= 0 and < 100 }
             && message.Members.Count > 0
             && message.Members.All(m => m.MemberId != 0 && m.MemberId < message.NextMemberId && m.BirthId.Length == 16)
             && message.Members.Select(m => m.MemberId).Distinct().Count() == message.Members.Count
@@ -100,6 +101,10 @@ internal sealed class ClusterConfiguration
 
     /// <summary>The cluster version.</summary>
     public int Version => ClusterVersion.FromWire(_message.ClusterVersion);
+
+    /// <summary>The read leases that the members may hold; null for none.</summary>
+    public ReadLeaseTerms? ReadLeases =>
+        field ??= _message.ReadLeaseMs > 0 ? new(_message.ReadLeaseMs, _message.ClockDriftPercent) : null;
 
     /// <summary>Where the database comes from.</summary>
     public Lineage Lineage => Lineage.FromWire(_message.Lineage);
@@ -210,6 +215,10 @@ internal sealed class ClusterConfiguration
     public ClusterConfiguration WithVersion(int version) =>
         With(message => message.ClusterVersion = ClusterVersion.ToWire(version));
 
+    /// <summary>A copy with other read leases, or with none.</summary>
+    public ClusterConfiguration WithReadLeases(ReadLeaseTerms? terms) => With(message =>
+        (message.ReadLeaseMs, message.ClockDriftPercent) = (terms?.Milliseconds ?? 0, terms?.DriftPercent ?? 0));
+
     /// <summary>A copy without a member.</summary>
     public ClusterConfiguration Without(MemberId id) =>
         With(message => message.Members.Remove(message.Members.Single(m => m.MemberId == id.Value)));
@@ -248,12 +257,16 @@ internal sealed class ClusterConfigurationCodec : IConfigurationCodec
     /// <inheritdoc/>
     public Raft.Configuration Decode(ReadOnlyMemory<byte> payload)
     {
-        ClusterConfigurationMessage message = ClusterConfiguration.Parse(payload.Span).ToMessage();
+        var configuration = ClusterConfiguration.Parse(payload.Span);
+        ClusterConfigurationMessage message = configuration.ToMessage();
         MemberId[] outgoing = [.. message.Outgoing.Select(m => new MemberId(m.MemberId))];
         MemberId[] learners = [.. message.Members.Where(m => m.IsLearner).Select(m => new MemberId(m.MemberId))];
         return new Raft.Configuration(
             [.. message.Members.Where(m => !m.IsLearner).Select(m => new MemberId(m.MemberId))],
-            outgoing, learners.Except(outgoing), learners.Intersect(outgoing));
+            outgoing, learners.Except(outgoing), learners.Intersect(outgoing))
+        {
+            ReadLeases = configuration.ReadLeases,
+        };
     }
 
     /// <summary>The part of a configuration that Raft needs, together with its encoded form.</summary>

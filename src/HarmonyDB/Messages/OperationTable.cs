@@ -45,6 +45,16 @@ internal static class OperationTable
         Operation.Auth => Enum.IsDefined(command.Auth.Action) ? RuleOf(command.Auth.Action) : Invalid,
     };
 
+    /// <summary>Which reads of keys can show a command.</summary>
+    public static KeyEffect KeyEffectOf(Command command) => command.OperationCase switch
+    {
+        Operation.Put or Operation.DeleteRange or Operation.Txn or Operation.Compact => KeyEffect.Named,
+        Operation.None or Operation.LeaseRevoke or Operation.Auth or Operation.Alarm => KeyEffect.Any,
+        Operation.Stream or Operation.Mark or Operation.LeaseGrant or Operation.LeaseCheckpoint => KeyEffect.None,
+        Operation.SessionRegister or Operation.SessionExpire => KeyEffect.None,
+        Operation.HashCheck or Operation.HashReport => KeyEffect.None,
+    };
+
     private static OperationRule RuleOf(StreamAction action) => action switch
     {
         StreamAction.None => Invalid,
@@ -75,6 +85,19 @@ internal static class OperationTable
 /// <param name="Version">The first cluster version that has the operation.</param>
 /// <param name="Effect">What it does to users' data, which decides under which alarms it is admitted.</param>
 internal readonly record struct OperationRule(int Version, DataEffect Effect);
+
+/// <summary>Which reads of keys can show an operation.</summary>
+internal enum KeyEffect
+{
+    /// <summary>None.</summary>
+    None,
+
+    /// <summary>Those of the keys that it names, and those that depend on the store's revisions.</summary>
+    Named,
+
+    /// <summary>All.</summary>
+    Any,
+}
 
 /// <summary>What an operation does to users' data.</summary>
 internal enum DataEffect

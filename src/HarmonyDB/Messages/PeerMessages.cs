@@ -23,6 +23,9 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
     /// <summary>The leader's report on all members, on one heartbeat in a while; otherwise null.</summary>
     public IReadOnlyList<Client.MemberProgress>? Progress { get; init; }
 
+    /// <summary>On a heartbeat's response: the sender's reads, if it has <c>lease-reads = everywhere</c>.</summary>
+    public Client.ReadLeaseStatus? ReadLease { get; init; }
+
     /// <summary>Set while the sender's disk is full.</summary>
     public FullDiskReport? FullDisk { get; init; }
 

@@ -62,6 +62,10 @@ internal static class RaftMessageCodec
                 wire.HeartbeatResponse =
                     new HeartbeatResponseMessage { Round = response.Round, Commit = response.Commit.Value };
                 wire.HeartbeatResponse.Applied = frame.Applied.Value;
+                wire.HeartbeatResponse.ReadLease = ToWire(frame.ReadLease);
+                break;
+            case EntriesReceived receipt:
+                wire.EntriesReceived = receipt.Index.Value;
                 break;
             case RequestVote vote:
                 wire.RequestVote = new RequestVoteMessage
@@ -95,6 +99,7 @@ internal static class RaftMessageCodec
                 break;
             case ReadIndexRequest request:
                 wire.ReadIndexRequest = new ReadIndexRequestMessage { RequestId = request.RequestId };
+                wire.ReadIndexRequest.WantsLease = request.WantsLease;
                 break;
             case ReadIndexResponse response:
                 wire.ReadIndexResponse = new ReadIndexResponseMessage
@@ -103,6 +108,7 @@ internal static class RaftMessageCodec
                     Index = response.Index.Value,
                     Rejected = response.Rejected,
                     IsDelegated = response.IsDelegated,
+                    LeaseFloor = response.LeaseFloor.Value,
                 };
                 break;
             case MemberRemoved removed:
@@ -130,7 +136,10 @@ internal static class RaftMessageCodec
             {
                 IsNotice = wire.AppendEntries.IsNotice,
                 Delegated = new LogIndex(wire.AppendEntries.Delegated),
+                WantsReceipt = wire.AppendEntries.WantsEntriesReceived,
             },
+            PeerFrameMessage.BodyOneofCase.EntriesReceived =>
+                new EntriesReceived(from, to, term, new LogIndex(wire.EntriesReceived)),
             PeerFrameMessage.BodyOneofCase.AppendEntriesResponse => new AppendEntriesResponse(
                 from, to, term, wire.AppendEntriesResponse.Success, new LogIndex(wire.AppendEntriesResponse.MatchIndex),
                 new LogIndex(wire.AppendEntriesResponse.ConflictIndex),
@@ -165,12 +174,16 @@ internal static class RaftMessageCodec
             },
             PeerFrameMessage.BodyOneofCase.TimeoutNow => new TimeoutNow(from, to, term),
             PeerFrameMessage.BodyOneofCase.ReadIndexRequest =>
-                new ReadIndexRequest(from, to, term, wire.ReadIndexRequest.RequestId),
+                new ReadIndexRequest(from, to, term, wire.ReadIndexRequest.RequestId)
+                {
+                    WantsLease = wire.ReadIndexRequest.WantsLease,
+                },
             PeerFrameMessage.BodyOneofCase.ReadIndexResponse => new ReadIndexResponse(
                 from, to, term, wire.ReadIndexResponse.RequestId, new LogIndex(wire.ReadIndexResponse.Index),
                 wire.ReadIndexResponse.Rejected)
             {
                 IsDelegated = wire.ReadIndexResponse.IsDelegated,
+                LeaseFloor = new LogIndex(wire.ReadIndexResponse.LeaseFloor),
             },
             PeerFrameMessage.BodyOneofCase.MemberRemoved =>
                 new MemberRemoved(from, to, term, new LogIndex(wire.MemberRemoved.ConfigurationIndex)),
@@ -188,6 +201,7 @@ internal static class RaftMessageCodec
                 ? new FullDiskReport(new LogIndex(full.Applied), full.RoomBytes, full.MaxSnapshotBytes)
                 : null,
             Applied = new LogIndex(wire.HeartbeatResponse?.Applied ?? 0),
+            ReadLease = FromWire(wire.HeartbeatResponse?.ReadLease),
             MayEvictThrough = new LogIndex(wire.Heartbeat?.MayEvictThrough ?? 0),
             IsAuthEnabled = wire.Heartbeat is { HasIsAuthEnabled: true } ? wire.Heartbeat.IsAuthEnabled : null,
             Receipt = wire.AppendEntries is { ReceiptIndex: > 0 } entries
@@ -208,13 +222,25 @@ internal static class RaftMessageCodec
                 IsDown = member.IsDown,
                 SupportedVersion = (uint)member.SupportedClusterVersion,
                 Snapshot = SnapshotCodec.ToWire(member.Snapshot),
+                ReadLease = ToWire(member.ReadLease),
             }),
         },
     };
 
     private static Client.MemberProgress FromWire(MemberProgressMessage wire) => Client.MemberProgress.FromWire(
         wire.MemberId, wire.Lag, wire.LastContactMs, wire.IsDown, wire.SupportedVersion,
-        SnapshotCodec.FromWire(wire.Snapshot));
+        SnapshotCodec.FromWire(wire.Snapshot), FromWire(wire.ReadLease));
+
+    private static ReadLeaseMessage? ToWire(Client.ReadLeaseStatus? status) => status is null ? null : new()
+    {
+        IsHolder = status.IsHolder,
+        LocalReads = status.LocalReads,
+        Fallbacks = status.Fallbacks,
+        CommitDelayTicks = status.CommitDelay.Ticks,
+    };
+
+    private static Client.ReadLeaseStatus? FromWire(ReadLeaseMessage? wire) =>
+        wire is null ? null : new(wire.IsHolder, wire.LocalReads, wire.Fallbacks, new TimeSpan(wire.CommitDelayTicks));
 
     private static AppendEntriesMessage ToWire(AppendEntries append)
     {
@@ -225,6 +251,7 @@ internal static class RaftMessageCodec
             LeaderCommit = append.LeaderCommit.Value,
             IsNotice = append.IsNotice,
             Delegated = append.Delegated.Value,
+            WantsEntriesReceived = append.WantsReceipt,
         };
         foreach (Entry entry in append.Entries)
         {

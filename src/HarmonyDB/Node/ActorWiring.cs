@@ -126,6 +126,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         {
             LateTickThreshold = Settings.Raft.ElectionTimeoutMinimum / 2,
             CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
+            Readers = node.LeaseReads,
             IsLeaderKnownAlive = () => node.IsLeaderKnownAlive(),
         });
     }

@@ -6,7 +6,7 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Node;
 
-/// <summary>What a member gives away before it stops: its vote to a spare, and its leadership.</summary>
+/// <summary>What a member gives away before it stops: its vote, its leadership and its read lease.</summary>
 /// <remarks>Thread-safe. After a timeout the node stops anyway, as if it had crashed.</remarks>
 internal sealed class GracefulLeave(LocalNode node)
 {
@@ -52,7 +52,9 @@ internal sealed class GracefulLeave(LocalNode node)
             await GiveVoteAsync().ConfigureAwait(false);
         }
 
+        Task leaseEnded = node.LeaseReads.LeaveAsync();
         await TransferLeadershipAsync().ConfigureAwait(false);
+        await leaseEnded.ConfigureAwait(false);
     }
 
     private async Task GiveVoteAsync()

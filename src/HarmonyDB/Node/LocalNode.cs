@@ -81,7 +81,7 @@ internal sealed class LocalNode
     /// <summary>Says when the store is recent enough for a read.</summary>
     public ReadBarrier Barrier { get; }
 
-    /// <summary>Says whether the leader lease allows a read.</summary>
+    /// <summary>Says whether a lease allows a read.</summary>
     public LeaseReads LeaseReads { get; }
 
     /// <summary>The way to the other members while the store is behind.</summary>

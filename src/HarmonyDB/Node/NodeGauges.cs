@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Text.Json;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Replication;
@@ -112,6 +113,25 @@ internal sealed class NodeGauges : IDisposable
             IEnumerable<Measurement<long>> () => ageSeconds() is { } age ? [new(age, _tags)] : [],
             "s",
             "Time since every page of the store was last verified on the disk.");
+    }
+
+    /// <summary>Reports this member's read lease.</summary>
+    public void ReportReadLeases(Func<ReplicaView> view, LeaseReads reads)
+    {
+        Gauge("harmonydb.read_lease.held", () => reads.IsHolder ? 1 : 0, null, "1 while this node holds a read lease.");
+        _meter.CreateObservableCounter(
+            "harmonydb.read_lease.reads",
+            () => Enum.GetValues<LeaseVerdict>().Select(verdict => new Measurement<long>(
+                reads.CountOf(verdict),
+                _tags.Append(new("outcome", JsonNamingPolicy.SnakeCaseLower.ConvertName($"{verdict}"))))),
+            "{read}",
+            "Linearizable reads that were local, and fallbacks by their cause.");
+        _meter.CreateObservableCounter(
+            "harmonydb.read_lease.commit_delay",
+            () => view().Progress.Where(member => member.MemberId == view().Identity.MemberId)
+                .Select(own => new Measurement<double>(own.ReadLease?.CommitDelay.TotalSeconds ?? 0, _tags)),
+            "s",
+            "Time that commits have waited for this node under the current leader.");
     }
 
     /// <inheritdoc/>

@@ -40,6 +40,11 @@ internal sealed class NodeLifecycle
         _gauges = new NodeGauges(
             Settings.Name, () => View, () => Incarnation.OpenFiles, () => node.Gateway.FailedWrites, log.Metrics);
         _gauges.ReportQuota(Settings.Store.QuotaBytes);
+        if (Settings.Raft.ReadLeases is not null)
+        {
+            _gauges.ReportReadLeases(() => View, node.LeaseReads);
+        }
+
         _gauges.ReportScrub(Settings.HashCheck.ScanInterval, () => Incarnation.Scrub?.AgeSeconds);
     }
 
@@ -102,6 +107,7 @@ internal sealed class NodeLifecycle
             _node.Barrier.CatchUp(incarnation);
         }
 
+        _node.LeaseReads.Publishing(view);
         Volatile.Write(ref _view, view);
         incarnation.Follow(view);
         _node.Diversion.Follow(incarnation);

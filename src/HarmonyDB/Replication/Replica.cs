@@ -42,7 +42,9 @@ internal sealed partial class Replica
     private readonly MajorityWait _majority;
     private readonly StoreLag _lag;
     private readonly ReplayHandover _replay;
+    private readonly ReadLeaseSwitch _leaseSwitch;
 
+    private UnappliedWrites _unapplied = UnappliedWrites.Unknown;
     private NodeIdentity _identity;
     private RaftNode? _node;
     private bool _startsAlone;
@@ -78,7 +80,11 @@ internal sealed partial class Replica
         _space = new DiskSpace(Emit);
         _fullPeers = new FullPeers(2 * raft.ElectionTimeoutMaximum);
         _versions = new MemberVersions(Emit);
-        _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum, _sending.ProgressOf);
+        _leaseSwitch = new ReadLeaseSwitch(Emit, options.ReadLeases);
+        _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum, _sending.ProgressOf)
+        {
+            ReadLeaseOf = _leaseSwitch.StatusOf,
+        };
         _clientUrls = new ClientUrlPublisher(Emit);
         _permits = new EvictionPermits(2 * raft.ElectionTimeoutMaximum);
         _retirement = new Retirement(Emit, rejoinsWhenRemoved: options.Discovery is not null);
@@ -112,6 +118,7 @@ internal sealed partial class Replica
         QuorumRoomBytes = _fullPeers.QuorumRoom(_node, _now),
         IsAuthEnabledOnLeader = _isAuthEnabledOnLeader,
         LeaseUntil = _node?.LeaseUntil,
+        ReadLease = ReadLease,
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
         SupportedVersions = _versions.Supported,
         Progress = _monitor.Report(_node),
@@ -124,6 +131,9 @@ internal sealed partial class Replica
         Routes = _membership.Routes,
         Zones = _membership.Zones,
     };
+
+    /// <inheritdoc cref="ReplicaView.ReadLease"/>
+    public ReadLeaseView? ReadLease => _node?.HeldLease is { } lease && !IsHeld ? new(lease, _unapplied) : null;
 
     /// <summary>When the next <see cref="Tick"/> is due. A late tick is safe.</summary>
     public TimeSpan NextDeadline
@@ -206,6 +216,13 @@ internal sealed partial class Replica
         _node?.SetTime(now);
     }
 
+    /// <summary>Says whether this member's users read now. Only then does it ask for read leases.</summary>
+    public void WantReadLease(bool isWanted) => _node?.WantsReadLease = isWanted && _options.ReadLeases is not null;
+
+    /// <summary>Takes the counts of this member's linearizable reads, for the leader's report.</summary>
+    public void NoteReads(long local, long fallbacks) =>
+        _leaseSwitch.Announcement = _options.ReadLeases is null ? null : new(false, local, fallbacks, TimeSpan.Zero);
+
     /// <inheritdoc cref="RaftNode.KeepLeader"/>
     public void KeepLeader()
     {
@@ -258,6 +275,7 @@ internal sealed partial class Replica
             MemberChanges.Promote(_node, configuration);
             _versions.Tick(_node, configuration, _identity, now);
             _clientUrls.Tick(_node, configuration, _identity, now);
+            _leaseSwitch.Tick(_node, Configuration);
         }
 
         if (_majority.Tick(State, now) is { } reminder)
@@ -333,11 +351,11 @@ internal sealed partial class Replica
     /// Event: a read index is requested (Raft dissertation, section 6.4). The time is read from the monotonic clock
     /// after the request arrived: with lease reads on, a leader may respond from its lease (6.4.1).
     /// </summary>
-    public void ReadIndex(ulong requestId, TimeSpan now)
+    public void ReadIndex(ulong requestId, TimeSpan now, bool mayUseLease = true)
     {
         _now = now;
-        _clients.Accept(
-            requestId, _options.ReadsByLease ? _node?.ReadIndex(requestId, now) : _node?.ReadIndex(requestId));
+        mayUseLease &= _options.ReadsByLease;
+        _clients.Accept(requestId, mayUseLease ? _node?.ReadIndex(requestId, now) : _node?.ReadIndex(requestId));
         Pump();
     }
 
@@ -492,6 +510,7 @@ internal sealed partial class Replica
         _clients.Forwarded.Heard(frame, node);
         node.Step(message);
         _lag.Heard(frame);
+        _leaseSwitch.Heard(frame, node);
         _sending.Heard(frame, node, _now);
         _monitor.Heard(frame, node, Configuration, _now);
         _fullPeers.Heard(frame, node, _now);
@@ -547,6 +566,9 @@ internal sealed partial class Replica
             // A leader that removed itself steps down in the next call, so report its committed changes first.
             _changes.Settle(_node, Configuration);
             Ready ready = _node.TakeReady();
+            _unapplied = !_node.WantsReadLease || ready.Snapshot is not null ? UnappliedWrites.Unknown
+                : ready.Entries.Count > 0 ? _unapplied.With(ready.Entries, _node.Applied)
+                : _unapplied;
 
             // Messages that need not wait for the local write go first, since their path to a disk is longer (Raft
             // dissertation, section 10.2.1).
@@ -621,6 +643,7 @@ internal sealed partial class Replica
         Receipt = _clients.Forwarded.Attachment(message),
         FullDisk = ReportFullDisk(),
         Applied = message is HeartbeatResponse ? _node!.Applied : LogIndex.Zero,
+        ReadLease = message is HeartbeatResponse ? _leaseSwitch.Announcement : null,
         MayEvictThrough = PermitEviction(message),
         IsAuthEnabled = message is Heartbeat ? _isAuthEnabledOnLeader : null,
     };

@@ -34,6 +34,9 @@ internal sealed record ReplicaOptions(
     /// </summary>
     public bool ReadsByLease { get; init; } = true;
 
+    /// <summary>The read leases that this node wants all members to have; null for none.</summary>
+    public ReadLeaseTerms? ReadLeases { get; init; }
+
     /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
     public bool AutoUpgrade { get; init; } = true;
 

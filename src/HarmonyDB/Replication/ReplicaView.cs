@@ -41,6 +41,9 @@ internal sealed record ReplicaView(
     /// </summary>
     public TimeSpan? LeaseUntil { get; init; }
 
+    /// <summary>Its read lease, which may have ended; null without one.</summary>
+    public ReadLeaseView? ReadLease { get; init; }
+
     /// <summary>On a leader, the recent status of its peers; otherwise empty.</summary>
     public IReadOnlyList<PeerStatus> Peers { get; init; } = [];
 

@@ -11,10 +11,6 @@ namespace HarmonyDB.Telemetry;
 /// </summary>
 internal sealed class ApplicationCalls
 {
-    // Each processor counts in its own cache lines.
-    private const int Stripes = 32;
-    private const int StripeLength = 16;
-
     private static readonly string[] Kinds = ["read", "write"];
     private static readonly ConcurrentDictionary<string, ApplicationCalls> ByDatabase = new(StringComparer.Ordinal);
     private static readonly Meter Meter = new(NodeMetrics.MeterName);
@@ -28,7 +24,7 @@ internal sealed class ApplicationCalls
     private static readonly Histogram<double> Duration =
         Meter.CreateDuration("harmonydb.application.call.duration", "Time of a sample of the application's calls.");
 
-    private readonly long[] _counts = new long[Stripes * StripeLength];
+    private readonly StripedCounts _counts = new();
     private readonly KeyValuePair<string, object?>[] _tags;
     private long _lastTimed;
 
@@ -41,8 +37,7 @@ internal sealed class ApplicationCalls
     {
         if (Calls.Enabled)
         {
-            int stripe = Thread.GetCurrentProcessorId() & (Stripes - 1);
-            Interlocked.Increment(ref _counts[(stripe * StripeLength) + (isWrite ? 1 : 0)]);
+            _counts.Increment(isWrite ? 1 : 0);
         }
     }
 
@@ -75,6 +70,5 @@ internal sealed class ApplicationCalls
         TaskScheduler.Default);
 
     private IEnumerable<Measurement<long>> Totals() => Kinds.Select((kind, offset) => new Measurement<long>(
-        Enumerable.Range(0, Stripes).Sum(stripe => Volatile.Read(ref _counts[(stripe * StripeLength) + offset])),
-        _tags.Append(new("kind", kind))));
+        _counts.Sum(offset), _tags.Append(new("kind", kind))));
 }

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence.Query;
 using Akka.Remote.Hosting;
+using HarmonyDB.Benchmarks.Reads;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
@@ -33,6 +34,7 @@ internal sealed class MemberNode(IServiceProvider services, string name)
     private readonly ActorSystem _system = services.GetRequiredService<ActorSystem>();
     private readonly IHarmonyDb _database = services.GetRequiredService<IHarmonyDb>();
     private readonly HarmonyCollections _collections = services.GetRequiredService<HarmonyCollections>();
+    private readonly PacedCalls _paced = new();
     private long _sequence;
     private string _projection = "";
 
@@ -40,6 +42,13 @@ internal sealed class MemberNode(IServiceProvider services, string name)
 
     private HarmonyCollections Combining { get; } =
         new(services.GetRequiredService<IHarmonyDb>(), new CollectionOptions { CombineUpdates = true });
+
+    private IActorRef[] Writers =>
+        field ??= [.. Enumerable.Range(0, 100).Select(i => _system.ActorOf(Ledger.PropsOf($"{name}-{i}")))];
+
+    private HarmonyReads Customers => field ??= new(_database, ReadConsistency.Linearizable);
+
+    private Node.LeaseReads Leases => ((HarmonyDb)_database).LocalNode.LeaseReads;
 
     private HarmonyProjections Projections => field ??= new HarmonyProjections(_system);
 
@@ -85,11 +94,14 @@ internal sealed class MemberNode(IServiceProvider services, string name)
         "get" => GetAsync(),
         "put" => PutAsync(),
         "persist" => Writer.Ask<long>(Ledger.Command.Persist),
+        "persist-any" => Writers[Random.Shared.Next(Writers.Length)].Ask<long>(Ledger.Command.Persist),
         "enqueue" => _collections.Open(Backlog).EnqueueAsync(1).AsTask(),
         "cache-set" => services.GetRequiredService<IDistributedCache>()
             .SetAsync(name, Value, new() { SlidingExpiration = TimeSpan.FromHours(1) }),
         "set" => _collections.Open(Numbers).SetAsync(name, ++_sequence).AsTask(),
         "update" => IncrementAsync(name),
+        "update-any" => IncrementAsync($"any-{Random.Shared.Next(10_000)}"),
+        "read" => _collections.Open(Numbers).TryGetAsync(HotKey).AsTask(),
         "hot-key" => IncrementAsync(HotKey),
         "combined-hot-key" => Combining.Open(Numbers).AddOrUpdateAsync(HotKey, 1, (_, count) => count + 1).AsTask(),
         "counter-add" => _collections.Open(Counter).AddAsync(1).AsTask(),
@@ -105,11 +117,15 @@ internal sealed class MemberNode(IServiceProvider services, string name)
         _ => throw new FormatException($"'{operation}' is no operation."),
     };
 
-    private async Task<long> QueryAsync(string query) => query switch
+    private async Task<double> QueryAsync(string query) => query.Split(' ') switch
     {
-        "hot-key" => (await _collections.Open(Numbers).TryGetAsync(HotKey)).Value,
-        "leader-term" => await LeaderTermAsync(),
-        _ => throw new FormatException($"'{query}' is no query."),
+        ["hot-key"] => (await _collections.Open(Numbers).TryGetAsync(HotKey)).Value,
+        ["leader-term"] => await LeaderTermAsync(),
+        ["pace", var operation, var rate] => _paced.Add(() => CallAsync(operation), int.Parse(rate, provider: null)),
+        ["rest"] => await _paced.StopAsync(),
+        ["holds"] => Leases.IsHolder ? 1 : 0,
+        ["reads", var verdict] => Leases.CountOf(Enum.Parse<Replication.LeaseVerdict>(verdict)),
+        _ => (await Customers.RunAsync(query))[0],
     };
 
     // Returns 0 on a follower. The read waits until there is a leader.

@@ -28,7 +28,8 @@ internal sealed class PostgresNode(NpgsqlDataSource database, IActorRef writer)
         _ => throw new FormatException($"'{operation}' is no operation."),
     };
 
-    private Task<long> QueryAsync(string key) => ExecuteAsync("SELECT value FROM numbers WHERE key = $1", key);
+    private async Task<double> QueryAsync(string key) =>
+        await ExecuteAsync("SELECT value FROM numbers WHERE key = $1", key);
 
     private async Task<long> ExecuteAsync(string sql, params string[] parameters)
     {

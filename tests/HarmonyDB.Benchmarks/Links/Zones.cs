@@ -18,7 +18,7 @@ internal sealed class Zones : IDisposable
         try
         {
             _links = new DelayedLinks(Network, TimeSpan.Zero);
-            _flushes = new DelayedFlushes(1, TimeSpan.Zero);
+            _flushes = new DelayedFlushes(Servers + 1, TimeSpan.Zero);
         }
         catch
         {
@@ -29,11 +29,13 @@ internal sealed class Zones : IDisposable
 
     public NetworkNamespaces Network { get; } = NetworkNamespaces.Create(Servers + 1);
 
-    /// <summary>The command prefix that delays a program's flushes. All hosts have the same flush time.</summary>
+    /// <summary>The command prefix that delays a program's flushes as those of the first host.</summary>
     public IReadOnlyList<string> DiskWrapper => _flushes.Wrapper(0);
 
     /// <summary>The command prefix that runs a program on a host.</summary>
-    public IReadOnlyList<string> Wrapper(int host) => [.. Network.Wrapper(host), .. DiskWrapper];
+    public IReadOnlyList<string> Wrapper(int host) => [.. Network.Wrapper(host), .. _flushes.Wrapper(host)];
+
+    public void SetFlushTime(int host, TimeSpan time) => _flushes.SetFlushTime(host, time);
 
     public void SetDelays(int roundTripMs, int flushMs)
     {

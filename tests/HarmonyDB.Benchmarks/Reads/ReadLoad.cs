@@ -22,6 +22,11 @@ internal abstract class ReadLoad
                 return [Customers.Count];
             case ["rate", var callers, var milliseconds, var seed]:
                 return [await RateAsync(Number(callers), Number(milliseconds), Number(seed))];
+            case ["median-us", var milliseconds]:
+                var calls = await Links.Calls.MeasureAsync(
+                    () => ReadAsync(Customers[Random.Shared.Next(Customers.Count)].Id).AsTask(),
+                    TimeSpan.FromMilliseconds(Number(milliseconds)));
+                return [1000 * calls.MedianMilliseconds()];
             case ["compiling"]:
                 return [JitInfo.GetCompilationTime().TotalSeconds];
             default:

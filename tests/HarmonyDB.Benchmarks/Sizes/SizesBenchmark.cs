@@ -23,6 +23,7 @@ internal sealed class SizesBenchmark(
     [
         new("sizes-event-space", Verb, "worst store bytes of an event, over its size + 100", 1.35, IsCeiling: true),
         new("sizes-key-space", Verb, "the same for keys in random order, once compacted", 1.7, IsCeiling: true),
+        new("sizes-reads", Verb, "worst time of a read, over that of unsplit values", 1.25, IsCeiling: true),
         new("sizes-persist", Verb, "worst events/s of 100 and 1,000 actors, over replicated PostgreSQL's", 2),
         new("sizes-recover", Verb, "the same for a long recovery", 3),
     ];
@@ -41,6 +42,14 @@ internal sealed class SizesBenchmark(
         {
             (double bytes, double later) = KeySizes.Measure(EventShape.Of(shape), CountOf(shape));
             NoteSpace("sizes-key-space", shape, bytes, $"{later:N0} after overwrites");
+        }
+
+        foreach (string shape in Shapes("sizes-reads", "100,1000,2000,5000,12300,16000,100000"))
+        {
+            var reads = KeyReads.Measure(EventShape.Of(shape), CountOf(shape), _comparison.Rounds).ToList();
+            _values.AddRange(reads.Select(read => ("sizes-reads", read.Ratio)));
+            Console.WriteLine(
+                $"sizes-reads {shape,6}: {string.Join(", ", reads.Select(read => $"{read.Kind} {read.Ratio:F2}"))}");
         }
 
         if (Wants("sizes-event-space") || Wants("sizes-persist") || Wants("sizes-recover"))

@@ -16,6 +16,7 @@ internal static class HistoriesProgram
     private const int AnsweredPerMinute = 1_000;
     private const int EventsPerMinute = 2_000;
     private const int LeasesPerMinute = 3;
+    private const int LeaseReadsMinimum = 20;
     private const int ProblemsShown = 20;
     private const string Configuration = """
         harmony.watch.progress-interval = 500ms
@@ -30,7 +31,8 @@ internal static class HistoriesProgram
     /// <param name="nodes">How many members.</param>
     /// <param name="seed">Decides everything that chance does not.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    public static async Task<int> RunAsync(TimeSpan duration, int nodes, int seed, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        TimeSpan duration, int nodes, int seed, bool hasReadLeases, CancellationToken cancellationToken)
     {
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
@@ -50,7 +52,7 @@ internal static class HistoriesProgram
             Nodes = nodes,
             JoiningNodes = joining,
             Network = network,
-            ExtraConfiguration = Configuration,
+            ExtraConfiguration = Configuration + (hasReadLeases ? ReadLeaseWitness.Setting : ""),
         });
         await cluster.StartAsync(deadline.Token);
         var members = new MemberList(cluster.Nodes);
@@ -67,7 +69,9 @@ internal static class HistoriesProgram
         await using var compactor = new Compactor(members, seed);
         var random = new Random(seed);
         var faults = new FaultMix(new FaultInjector(cluster, members, network, random), calls, data.Writers, random);
-        await faults.RunAsync(duration, mayCut: network is not null, joining, deadline.Token);
+        var witness = new ReadLeaseWitness(cluster);
+        Task run = faults.RunAsync(duration, mayCut: network is not null, joining, deadline.Token);
+        await (hasReadLeases ? witness.FollowAsync(run, deadline.Token) : run);
         var calm = Stopwatch.GetTimestamp();
         await data.StopAsync();
         await leases.StopAsync();
@@ -87,7 +91,8 @@ internal static class HistoriesProgram
             verdict.Add(complaint);
         }
 
-        return Conclude(verdict, faults, compactor, duration, network is not null, () =>
+        var exitCode = hasReadLeases ? witness.Require(LeaseReadsMinimum) : 0;
+        return exitCode | Conclude(verdict, faults, compactor, duration, network is not null, () =>
             verdict.Save(seed, faults.Log, watches.Watches, leases.Leases));
     }
 

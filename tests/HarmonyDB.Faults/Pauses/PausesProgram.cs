@@ -27,7 +27,7 @@ internal static class PausesProgram
     private static readonly TimeSpan RegisterPause = TimeSpan.FromMilliseconds(10);
 
     public static async Task<int> RunAsync(
-        int pauses, int longestSeconds, int seed, CancellationToken cancellationToken)
+        int pauses, int longestSeconds, int seed, bool hasReadLeases, CancellationToken cancellationToken)
     {
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
@@ -40,7 +40,9 @@ internal static class PausesProgram
         var paused = new Durations();
         var leaders = 0;
         bool hasKeptLeader;
-        await using var cluster = new ClusterProcesses(new ClusterProcessesOptions());
+        await using var cluster = new ClusterProcesses(
+            new ClusterProcessesOptions { ExtraConfiguration = hasReadLeases ? ReadLeaseWitness.Setting : "" });
+        var witness = new ReadLeaseWitness(cluster);
         await cluster.StartAsync(deadline.Token);
         var began = Stopwatch.StartNew();
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, WriterPause))
@@ -51,8 +53,11 @@ internal static class PausesProgram
             for (var i = 1; i <= pauses; i++)
             {
                 await Task.Delay(random.Next(0, 500), deadline.Token);
+                await witness.SampleAsync(deadline.Token);
                 var leader = await Progress.TryFindLeaderAsync(cluster, deadline.Token);
-                var sleepers = Sleepers(random, cluster.Nodes, leader);
+                var sleepers = hasReadLeases && i % 2 == 0
+                    ? [cluster.Nodes.First(node => node != leader)]
+                    : Sleepers(random, cluster.Nodes, leader);
 
                 // As many short as long ones, in the sense of a logarithm: around an election timeout the interesting
                 // ones are short.
@@ -71,6 +76,7 @@ internal static class PausesProgram
 
             hasKeptLeader = await PauseAllAsync(cluster, deadline.Token);
             await Progress.WaitAsync(cluster.Nodes, history, WriterCount, deadline.Token);
+            await witness.SampleAsync(deadline.Token);
             await writers.StopAsync();
             await clients.StopAsync();
         }
@@ -82,6 +88,7 @@ internal static class PausesProgram
         figures.Add("pause-longest", paused.Milliseconds(1), "ms");
         figures.Add("pauses-seconds", began.Elapsed.TotalSeconds, "s");
         var exitCode = await Judgement.RunAsync(cluster, history, registers, figures, deadline.Token);
+        exitCode |= hasReadLeases ? witness.Require(10 * pauses) : 0;
         if (!hasKeptLeader)
         {
             Console.WriteLine("FAILED: all members stood still at once, and none had to give up its leader for that");

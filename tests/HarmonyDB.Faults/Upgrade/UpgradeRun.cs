@@ -68,6 +68,7 @@ internal sealed class UpgradeRun(
             if (release.ClusterVersion < NewVersion)
             {
                 await run.RaiseVersionAsync(order[0], order[2]);
+                await run.ExpectLeaseReadsAsync();
                 await run.TryOldNodesAsync(order[0]);
             }
             else
@@ -138,8 +139,7 @@ internal sealed class UpgradeRun(
 
         SystemCommand.TryRun("kill", ["-TERM", $"{member.ProcessId}"], out _);
         await member.EndedAsync(cancellationToken);
-        member.ProgramFolder = released;
-        member.Start();
+        Start(member, released);
         await ExpectStopAsync(member, $"The keyspace has format {Keyspace.KeyspaceLayout.NewestFormat}");
         await ReplaceAsync(member, _current);
     }
@@ -167,8 +167,7 @@ internal sealed class UpgradeRun(
             await OutrunLogAsync([.. cluster.Nodes.Except([node])]);
         }
 
-        node.ProgramFolder = program;
-        node.Start();
+        Start(node, program);
         await ProgressAsync();
         if (bySnapshot && CountSnapshots(node) == installed)
         {
@@ -193,6 +192,26 @@ internal sealed class UpgradeRun(
             await ((Task)client.PutAsync(ballast, cancellationToken))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    // The new release always wants read leases. The older ones do not know that value.
+    private void Start(NodeProcess node, string program)
+    {
+        string settings = File.ReadAllText(node.ConfigurationFile).Replace(ReadLeaseWitness.Setting, "");
+        File.WriteAllText(node.ConfigurationFile, settings + (program == _current ? ReadLeaseWitness.Setting : ""));
+        node.ProgramFolder = program;
+        node.Start();
+    }
+
+    private async Task ExpectLeaseReadsAsync()
+    {
+        Console.WriteLine("  followers must read under leases");
+        var witness = new ReadLeaseWitness(cluster);
+        while (witness.FollowerReads == 0)
+        {
+            await ProgressAsync();
+            await witness.SampleAsync(cancellationToken);
         }
     }
 

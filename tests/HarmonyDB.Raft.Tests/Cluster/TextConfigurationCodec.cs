@@ -18,7 +18,10 @@ internal sealed class TextConfigurationCodec : IConfigurationCodec
         var parts = Encoding.UTF8.GetString(payload.Span).Split('/')[0].Split('|');
         var learners = Members(parts, 1);
         var outgoing = Members(parts, 2);
-        return new Configuration(Members(parts, 0), outgoing, learners.Except(outgoing), learners.Intersect(outgoing));
+        return new Configuration(Members(parts, 0), outgoing, learners.Except(outgoing), learners.Intersect(outgoing))
+        {
+            ReadLeases = payload.Span.EndsWith("/leases"u8) ? new(Milliseconds: 150, DriftPercent: 5) : null,
+        };
     }
 
     public ReadOnlyMemory<byte> EncodeJoint(Configuration current, Configuration target) =>

@@ -16,6 +16,7 @@ namespace HarmonyDB.Simulation;
 internal sealed class ClusterChecks
 {
     private readonly ClusterSimulation _simulation;
+    private readonly LeaseChecks _leases;
     private readonly Dictionary<ulong, MemberId> _leaders = [];
     private readonly Dictionary<ulong, Guid> _folders = [];
     private readonly Dictionary<(ulong Index, ulong Term), (Entry Entry, ulong PreviousTerm)> _written = [];
@@ -29,6 +30,7 @@ internal sealed class ClusterChecks
     public ClusterChecks(ClusterSimulation simulation, CommittedLog committed)
     {
         _simulation = simulation;
+        _leases = new(simulation, (index, term) => _written.GetValueOrDefault((index.Value, term.Value)).Entry);
         CommittedLog = committed;
         OpenConfigurations = new OpenConfigurations(CommittedLog);
     }
@@ -94,9 +96,19 @@ internal sealed class ClusterChecks
             Leading(node, raft, record);
         }
 
+        LogIndex before = Commit;
         if ((_commits.Count == 0 || raft.Commit > _commits[^1].Index) && raft.Log.TryTermAt(raft.Commit, out Term term))
         {
             CommitAdvanced(raft, term);
+        }
+
+        // An event changes only its own node, and the commit index.
+        if (_simulation.Settings.TrustsReadLeases && _commits.Count > 0)
+        {
+            foreach (SimulatedNode each in Commit == before ? [node] : _simulation.Nodes.Where(n => n.Checks == this))
+            {
+                _leases.Check(each, Commit, _commits[^1].Entry);
+            }
         }
     }
 

@@ -2,6 +2,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 
@@ -52,6 +53,12 @@ internal sealed class ClientConnections(ClusterSimulation simulation, SimulatedN
                 {
                     Write(new Command { Stream = streams.Next() }, null, timeout);
                 }
+            }
+            else if (MayReadByLease())
+            {
+                simulation.LeaseReadCount++;
+                Read(operation);
+                _open.Remove(operation);
             }
             else
             {
@@ -130,6 +137,10 @@ internal sealed class ClientConnections(ClusterSimulation simulation, SimulatedN
             Load.Failed(operation);
         }
     }
+
+    // The history orders reads by their applied index, so they depend on the whole log.
+    private bool MayReadByLease() => simulation.Settings.TrustsReadLeases && LeaseVerdict.Local
+        == node.Replica!.ReadLease?.Judge(default, node.Files!.Keyspace.AppliedIndex, node.Clock.At(simulation.Now));
 
     private bool IsAnsweredByCanary(ClientOperation operation)
     {

@@ -72,6 +72,9 @@ internal sealed class ClusterSimulation : IDisposable
     /// <inheritdoc cref="SeedResult.Delegated"/>
     public int DelegatedCount { get; set; }
 
+    /// <inheritdoc cref="SeedResult.LeaseReads"/>
+    public int LeaseReadCount { get; set; }
+
     /// <summary>The settings of this seed.</summary>
     public SeedSettings Settings { get; }
 
@@ -221,6 +224,7 @@ internal sealed class ClusterSimulation : IDisposable
             Rejoins = RejoinCount,
             StreamResults = streamResults,
             Delegated = DelegatedCount,
+            LeaseReads = LeaseReadCount,
             Refused = Attempts.RefusedCount,
             Procedures = randomOperator.Completed,
         };
@@ -327,13 +331,15 @@ internal sealed class ClusterSimulation : IDisposable
     }
 
     // D2: a leader that can commit must emerge within ten election timeouts after all faults are healed.
+    // It may also have to wait for earlier read leases.
     private void AwaitLeader()
     {
         int count = Settings.Akka is not null ? ElectionTimeoutsInAkkaCluster
             : Settings.Raft.PreVote ? ElectionTimeoutsUntilLeader
             : ElectionTimeoutsWithoutPreVote;
+        TimeSpan leases = Settings.HasReadLeases ? Settings.LongestReadLeases.Wait : TimeSpan.Zero;
         if (!RunUntil(
-            Now + (count * Settings.Raft.ElectionTimeoutMaximum.Ticks),
+            Now + leases.Ticks + (count * Settings.Raft.ElectionTimeoutMaximum.Ticks),
             () => Nodes.Any(n => n.Raft is { Role: Role.Leader } raft && raft.Log.Matches(raft.Commit, raft.Term))))
         {
             throw new SimulationFailedException(

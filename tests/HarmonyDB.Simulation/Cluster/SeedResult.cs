@@ -40,4 +40,7 @@ internal sealed record SeedResult(
 
     /// <summary>What the <see cref="RandomOperator"/> did.</summary>
     public required IReadOnlyList<string> Procedures { get; init; }
+
+    /// <summary>How many reads a read lease served.</summary>
+    public required int LeaseReads { get; init; }
 }

@@ -82,6 +82,15 @@ internal sealed record SeedSettings
     /// <summary>Whether the writes come with commands for the event streams.</summary>
     public bool HasStreams { get; init; }
 
+    /// <summary>Whether most processes want read leases.</summary>
+    public bool HasReadLeases { get; init; }
+
+    /// <summary>The longest that a process can want.</summary>
+    public ReadLeaseTerms LongestReadLeases => new(900, (int)Math.Round(100 * Raft.ClockDriftBound));
+
+    /// <summary>Whether clients use them. With clocks that leap, only the writes must still be right.</summary>
+    public bool TrustsReadLeases => HasReadLeases && !Faults.Contains(FaultKind.ClockJump);
+
     /// <summary>Whether followers commit the batches that they forward.</summary>
     public bool DelegatesCommits => Seed % 7 < 5;
 
@@ -142,6 +151,18 @@ internal sealed record SeedSettings
                 : long.MaxValue,
         };
     }
+
+    /// <summary>This seed with read leases. Few of those have clocks that leap.</summary>
+    public SeedSettings WithReadLeases() => this with
+    {
+        HasReadLeases = true,
+        Faults = Faults.Where(kind => kind != FaultKind.ClockJump || Seed % 3 == 0).ToHashSet(),
+    };
+
+    /// <summary>The read leases that a new process wants. Long ones outlast an election.</summary>
+    public ReadLeaseTerms? DrawReadLeases(SimulatedRandom random) => !HasReadLeases || random.Chance(40)
+        ? null
+        : LongestReadLeases with { Milliseconds = random.Pick([100, 150, LongestReadLeases.Milliseconds]) };
 
     private static HashSet<FaultKind> DrawFaults(SimulatedRandom random, int nodes)
     {

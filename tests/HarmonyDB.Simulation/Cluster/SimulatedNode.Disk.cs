@@ -299,7 +299,8 @@ internal sealed partial class SimulatedNode
         Record.Inherited = restore.HardState.Commit;
         Identified(_files.Identity);
         Clock.Reset(_simulation.Now, _random.Ticks(0, 10_000));
-        _replica = new Replica(Options(restore.Identity), restore, _random.Fork(), Clock.At(_simulation.Now));
+        var options = Options(restore.Identity) with { ReadLeases = _simulation.Settings.DrawReadLeases(_random) };
+        _replica = new Replica(options, restore, _random.Fork(), Clock.At(_simulation.Now));
         _log = new SimulatedLogDevice(_simulation, this, _files, _random);
         _store = new SimulatedStore(_simulation, this, _files, _random);
         _snapshots = new SimulatedSnapshots(_simulation, this, _files, _random);

@@ -274,8 +274,10 @@ internal sealed partial class SimulatedNode : IDisposable
                     return;
                 }
 
+                // Its users read in seven seconds of eight.
                 _timerAt = long.MaxValue;
-                _replica!.Tick(Clock.At(_simulation.Now));
+                _replica!.WantReadLease(((_simulation.Now / TimeSpan.TicksPerSecond) + Number) % 8 != 0);
+                _replica.Tick(Clock.At(_simulation.Now));
                 break;
             case EventKind.HandOver or EventKind.BrokerTick or EventKind.SpaceChecked:
             case EventKind.Deliver when happening.Payload is BrokerMessage:

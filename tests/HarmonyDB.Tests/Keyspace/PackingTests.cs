@@ -45,6 +45,8 @@ public sealed class PackingTests
                 SortTarget = (RangeSortTarget)random.Next(5),
             };
             Assert.Equal(ValuesOf(plain.Range(range)), ValuesOf(packed.Range(range)));
+            range = range with { KeysOnly = true };
+            Assert.Equal(plain.Range(range).KeyValues.Select(Head), packed.Range(range).KeyValues.Select(Head));
             if (step % 50 == 49)
             {
                 packed.Repack();
@@ -162,6 +164,28 @@ public sealed class PackingTests
         Assert.Equal([bytes], ValuesOf(keyspace.Range(new RangeRequest(stored))));
     }
 
+    [Fact]
+    public void ReadWithoutValues_OfAnyRevision_JoinsFewValues()
+    {
+        using KeyspaceFixture keyspace = WithSplitValues();
+        for (int i = 0; i < 100; i++)
+        {
+            keyspace.Put("a", new string('a', 5_000));
+        }
+
+        using ReadTransaction read = keyspace.Store.BeginRead();
+        var view = new KeyspaceView(read, KeyspaceReader.State(read)) { OmitsValues = true };
+        int joined = 0;
+        for (int age = 0; age < 100; age++)
+        {
+            Assert.True(view.TryGet("a"u8, view.State.Revision - age, out KeyRecord record));
+            Assert.Equal((101, 5_000), (record.Version + age, record.ValueLength));
+            joined += record.OmittedBytes == 0 ? 1 : 0;
+        }
+
+        Assert.InRange(joined, 0, 10);
+    }
+
     private static KeyspaceFixture WithSplitValues()
     {
         var keyspace = new KeyspaceFixture();
@@ -170,6 +194,9 @@ public sealed class PackingTests
         keyspace.Put("b", new string('b', 2_000));
         return keyspace;
     }
+
+    private static (string, long, long, long, long) Head(KeyValue pair) =>
+        (Convert.ToHexString(pair.Key.Span), pair.CreateRevision, pair.ModRevision, pair.Version, pair.Lease);
 
     private static ByteString[] ValuesOf(RangeResult range) =>
         [.. range.KeyValues.Select(pair => ByteString.CopyFrom(pair.Value.Span))];

@@ -29,7 +29,7 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
             terminal.WriteLine(
                 $"cluster {_status.Header.ClusterId:x}: version {_status.ClusterVersion}, "
                 + $"term {_status.Header.RaftTerm}, revision {_status.Header.Revision}");
-            foreach (string line in members.Select(member => member.DescribeSnapshot(node.Members)).OfType<string>())
+            foreach (string line in members.SelectMany(member => member.Remarks(node.Members)))
             {
                 terminal.WriteLine(line);
             }
@@ -83,6 +83,16 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
             JsonReport.Number(json, "last_contact_ms", (long?)member.Progress.LastContact?.TotalMilliseconds ?? -1);
             json.WriteNumber("supported_cluster_version", member.Progress.SupportedClusterVersion);
             JsonReport.Strings(json, "alarms", Alarms(member));
+            if (member.Progress.ReadLease is { } lease)
+            {
+                json.WriteStartObject("read_lease");
+                json.WriteBoolean("held", lease.IsHolder);
+                JsonReport.Number(json, "local_reads", lease.LocalReads);
+                JsonReport.Number(json, "fallbacks", lease.Fallbacks);
+                JsonReport.Number(json, "commit_delay_ms", (long)lease.CommitDelay.TotalMilliseconds);
+                json.WriteEndObject();
+            }
+
             if (member.Progress.Snapshot is { } snapshot)
             {
                 json.WriteStartObject("snapshot");

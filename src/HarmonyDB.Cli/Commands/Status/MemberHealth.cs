@@ -74,8 +74,16 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
         ? $"the leader gets no response from {Member.RaftAddress}"
         : $"the leader last heard from {Member.RaftAddress} {LastContact}"));
 
-    /// <summary>A sentence about the snapshot that the member is receiving; null if there is none.</summary>
-    public string? DescribeSnapshot(IReadOnlyList<Member> members)
+    /// <summary>Sentences about its incoming snapshot and its read lease, if it has them.</summary>
+    public IEnumerable<string> Remarks(IReadOnlyList<Member> members) =>
+        new[] { DescribeSnapshot(members), DescribeReadLease() }.OfType<string>();
+
+    private string? DescribeReadLease() => Progress.ReadLease is not { } lease
+        ? null
+        : $"member {Name} holds {(lease.IsHolder ? "a" : "no")} read lease: {lease.LocalReads} local reads, "
+            + $"{lease.Fallbacks} fallbacks; commits have waited {(long)lease.CommitDelay.TotalMilliseconds} ms for it";
+
+    private string? DescribeSnapshot(IReadOnlyList<Member> members)
     {
         if (Progress.Snapshot is not { } snapshot)
         {

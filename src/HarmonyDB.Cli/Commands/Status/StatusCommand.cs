@@ -75,13 +75,12 @@ internal sealed class StatusCommand : ICommand
             _host.Terminal.WriteRemark($"warning: {member.DescribeDown()}");
         }
 
-        foreach (string snapshot in reports
+        foreach (string remark in reports
             .SelectMany(MemberHealth.ReportedBy, (report, member) => (report.Members, Health: member))
             .DistinctBy(reported => reported.Health.Member.Id)
-            .Select(reported => reported.Health.DescribeSnapshot(reported.Members))
-            .OfType<string>())
+            .SelectMany(reported => reported.Health.Remarks(reported.Members)))
         {
-            _host.Terminal.WriteRemark(snapshot);
+            _host.Terminal.WriteRemark(remark);
         }
 
         return reports.All(report => report.IsHealthy) ? ExitCode.Success : ExitCode.Unavailable;

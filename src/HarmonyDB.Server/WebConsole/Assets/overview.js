@@ -105,6 +105,8 @@ function memberTable(status) {
     ],
     Role: member => [role(status, member), snapshot(progressOf(status, member)?.snapshot)],
     ...cluster.members.some(member => member.zone) && { 'Zone.minor': member => visible(member.zone ?? '–') },
+    ...status.member_progress?.some(member => member.uses_read_leases)
+      && { 'Read lease.minor': member => readLease(progressOf(status, member) ?? {}) },
     'Client URL.mono.minor': member => visible((member.clientURLs ?? []).join(', ')),
     'Lag.number.minor': member => known(member, 'lag', count),
     'Last contact.number.minor': member => known(member, 'last_contact_ms', ms => `${duration(ms / 1000)} ago`),
@@ -112,6 +114,11 @@ function memberTable(status) {
       && !progressOf(status, member)?.down
       && button('Make leader', () => transferLeadership(member), { 'data-focus': member.ID }),
   }, cluster.members, 'This node has not joined a cluster yet.');
+}
+
+function readLease({ uses_read_leases, holds_read_lease, lease_reads = 0, lease_fallbacks = 0 }) {
+  const reads = `${count(lease_reads)} local reads, ${count(lease_fallbacks)} fallbacks`;
+  return uses_read_leases ? `${holds_read_lease ? 'Held' : 'Not held'}: ${reads}` : 'Off';
 }
 
 function role(status, member) {

@@ -1,54 +1,123 @@
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
+using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Checks the leader lease for reads, and knows whether callers rely on it.</summary>
-/// <remarks>Thread-safe.</remarks>
-internal sealed class LeaseReads(LocalNode node)
+/// <summary>Checks the leader lease or the read lease for reads, and knows whether callers rely on them.</summary>
+/// <remarks>
+/// Thread-safe. The clocks are read after the call began and after the view. A member publishes its view before it
+/// sends anything, so the view has all that can be committed while its lease runs.
+/// </remarks>
+internal sealed class LeaseReads(LocalNode node) : ILeaseReaders
 {
     private static readonly TimeSpan UsePeriod = TimeSpan.FromSeconds(10);
 
     // Readers on all CPUs share the time of the last use, so it is written rarely.
     private static readonly TimeSpan Resolution = TimeSpan.FromSeconds(1);
 
-    private long _usedUntilTicks;
+    private static readonly LeaseVerdict[] Fallbacks = Enum.GetValues<LeaseVerdict>()[1..];
 
-    /// <summary>Whether all reads are lease reads, or this node was lately asked for one as the leader.</summary>
-    public bool AreInUse(TimeSpan now) =>
-        node.Settings.Raft.LeaseReads == LeaseReadMode.On || now.Ticks < Volatile.Read(ref _usedUntilTicks);
+    private readonly LeaseReadMode _mode = node.Settings.Raft.LeaseReads;
+    private readonly TimeOfDayCheck _timeOfDay = new();
+    private readonly StripedCounts _counts = new();
+    private long _leaderLeaseUsedUntil;
+    private long _readLeaseUsedUntil;
+    private volatile bool _isLeaving;
 
-    /// <summary>Whether a snapshot that begins next is linearizable (Raft dissertation, section 6.4.1).</summary>
-    /// <remarks>
-    /// That needs a running lease and all commits applied. The clock is read after the call began and after the view,
-    /// so no other leader can have acknowledged anything earlier. This leader publishes its commit index in the view
-    /// before it sends it to any follower.
-    /// </remarks>
-    public bool TryUse()
+    /// <summary>The source of the time of day.</summary>
+    public TimeProvider Time { get; set; } = TimeProvider.System;
+
+    /// <summary>Whether the member has a read lease now.</summary>
+    public bool IsHolder => node.Clock() < node.View.ReadLease?.Lease.Until;
+
+    /// <inheritdoc/>
+    public (long Local, long Fallbacks) Counts =>
+        _mode == LeaseReadMode.Everywhere ? (CountOf(LeaseVerdict.Local), Fallbacks.Sum(CountOf)) : default;
+
+    public long CountOf(LeaseVerdict verdict) => _counts.Sum((int)verdict);
+
+    /// <summary>Counts a read, once.</summary>
+    public void Count(LeaseVerdict verdict)
     {
-        ReplicaView view = node.View;
-        if (!view.IsLeader)
+        if (_mode == LeaseReadMode.Everywhere)
         {
-            return false;
+            _counts.Increment((int)verdict);
         }
-
-        TimeSpan now = node.Clock();
-        if (now.Ticks + UsePeriod.Ticks - Volatile.Read(ref _usedUntilTicks) > Resolution.Ticks)
-        {
-            NoteUse(view, now);
-        }
-
-        return now < view.LeaseUntil && node.Incarnation.OpenFiles is { } files
-            && files.Keyspace.AppliedIndex >= view.Commit.Value;
     }
 
-    private void NoteUse(ReplicaView view, TimeSpan now)
+    /// <summary>Whether all reads use the leader lease, or this node was lately asked for it as the leader.</summary>
+    public bool AreInUse(TimeSpan now) =>
+        _mode == LeaseReadMode.On || now.Ticks < Volatile.Read(ref _leaderLeaseUsedUntil);
+
+    /// <inheritdoc/>
+    public bool WantReadLease(TimeSpan now) => now.Ticks < Volatile.Read(ref _readLeaseUsedUntil) && !_isLeaving;
+
+    /// <inheritdoc/>
+    public bool IsBefore(TimeSpan? end) => end is { } time && _timeOfDay.IsBefore(time, Time.GetUtcNow());
+
+    /// <summary>Call it on Raft's thread, before readers get a view.</summary>
+    public void Publishing(ReplicaView view) => _timeOfDay.Observe(
+        Time.GetUtcNow(),
+        node.Clock(),
+        node.Settings.Raft.ElectionTimeoutMinimum + (view.Configuration?.ReadLeases?.Duration ?? TimeSpan.Zero));
+
+    /// <summary>Stops asking for read leases, and waits until no commit can wait for this member.</summary>
+    public Task LeaveAsync()
     {
-        if (node.Settings.Raft.KeepsLeases
-            && Interlocked.Exchange(ref _usedUntilTicks, (now + UsePeriod).Ticks) == 0
+        _isLeaving = true;
+        return node.View.Configuration is { ReadLeases: { } terms, Members.Count: > 1 }
+            ? Task.Delay(terms.Wait + node.Settings.Raft.HeartbeatInterval)
+            : Task.CompletedTask;
+    }
+
+    /// <summary>Whether a snapshot that begins next is linearizable; null for a read that uses no lease.</summary>
+    public LeaseVerdict? Judge(ReadConsistency consistency, in ReadScope read)
+    {
+        // Health checks and other background work neither trust clocks nor make a member a holder.
+        ReplicaView view = node.View;
+        bool wantsLeaderLease = consistency == ReadConsistency.Lease || _mode == LeaseReadMode.On;
+        if (_mode == LeaseReadMode.Everywhere && read.Extent != ReadExtent.Quorum && !BackgroundWork.IsCurrent
+            && (!wantsLeaderLease || view.Configuration?.ReadLeases is not null))
+        {
+            return JudgeByReadLease(view.ReadLease, read);
+        }
+
+        return wantsLeaderLease && view.IsLeader && HasLeaderLease(view) ? LeaseVerdict.Local : null;
+    }
+
+    // Returns whether it is the first use.
+    private static bool NoteUse(ref long usedUntil, TimeSpan now) =>
+        (now + UsePeriod).Ticks - Volatile.Read(ref usedUntil) > Resolution.Ticks
+        && Interlocked.Exchange(ref usedUntil, (now + UsePeriod).Ticks) == 0;
+
+    private LeaseVerdict JudgeByReadLease(ReadLeaseView? lease, in ReadScope read)
+    {
+        (bool runsByTimeOfDay, TimeSpan now) = (IsBefore(lease?.Lease.Until), node.Clock());
+        NoteUse(ref _readLeaseUsedUntil, now);
+        if (node.Incarnation is not { Serving.Mode: ServingMode.Current, OpenFiles: { } files })
+        {
+            return LeaseVerdict.Behind;
+        }
+
+        LeaseVerdict verdict = lease?.Judge(read, files.Keyspace.AppliedIndex, now) ?? LeaseVerdict.NoLease;
+        return verdict == LeaseVerdict.Local && !runsByTimeOfDay ? LeaseVerdict.Clock : verdict;
+    }
+
+    // That needs all commits applied too (Raft dissertation, section 6.4.1).
+    private bool HasLeaderLease(ReplicaView view)
+    {
+        (bool runsByTimeOfDay, TimeSpan now) = (IsBefore(view.LeaseUntil), node.Clock());
+        if (node.Settings.Raft.KeepsLeases && NoteUse(ref _leaderLeaseUsedUntil, now)
             && node.Settings.Raft.DelegatesCommits && view.Configuration is { Members.Count: > 1 })
         {
             node.Log.LeaseReadsPauseDelegation(UsePeriod.TotalSeconds);
         }
+
+        return now < view.LeaseUntil && runsByTimeOfDay && node.Incarnation.OpenFiles is { } files
+            && files.Keyspace.AppliedIndex >= view.Commit.Value;
     }
 }

@@ -1,6 +1,6 @@
 using HarmonyDB.Client;
-using HarmonyDB.Configuration;
 using HarmonyDB.Raft;
+using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
@@ -19,29 +19,40 @@ internal sealed class ReadBarrier(LocalNode node)
     private bool CoversRemoteResponses => Volatile.Read(ref _remoteResponses) == Volatile.Read(ref _coveredResponses);
 
     /// <summary>Whether a read of the store may begin without waiting.</summary>
-    public bool IsOpen(ReadConsistency consistency, bool mayDivert, CancellationToken token) => consistency switch
+    public bool IsOpen(ReadConsistency consistency, in ReadScope scope, bool mayDivert, CancellationToken token)
     {
-        ReadConsistency.Serializable => node.Serving.IsReadable && (!mayDivert || CoversRemoteResponses),
-        ReadConsistency.Lease => node.LeaseReads.TryUse(),
-        ReadConsistency.Local => node.Freshness.IsCurrent && !token.IsCancellationRequested && TimeSlice.TryContinue(),
-        _ => node.Settings.Raft.LeaseReads == LeaseReadMode.On && node.LeaseReads.TryUse(),
-    };
+        switch (consistency)
+        {
+            case ReadConsistency.Serializable:
+                return node.Serving.IsReadable && (!mayDivert || CoversRemoteResponses);
+            case ReadConsistency.Local:
+                return node.Freshness.IsCurrent && MayContinue(token);
+            case var _ when node.LeaseReads.Judge(consistency, scope) == LeaseVerdict.Local && MayContinue(token):
+                node.LeaseReads.Count(LeaseVerdict.Local);
+                return true;
+            default:
+                return false;
+        }
+    }
 
     /// <summary>Waits until the store has all that was committed before the call.</summary>
     /// <inheritdoc cref="WaitAsync" path="/exception"/>
     public Task ConfirmAsync(TimeSpan timeout, CancellationToken token) =>
-        WaitAsync(new ReadTerms(ReadConsistency.Linearizable, timeout), token);
+        WaitAsync(new ReadTerms(ReadConsistency.Linearizable, timeout) { Scope = new(ReadExtent.Quorum) }, token);
 
     /// <summary>Waits until a read may begin, or should go to another member.</summary>
     /// <exception cref="HarmonyException">No leader confirmed the read in time, or the node has stopped.</exception>
     public Task<ReadOutcome> WaitAsync(ReadTerms terms, CancellationToken token)
     {
         node.ThrowIfStopped();
-        return IsOpen(terms.Consistency, terms.MayDivert, token) ? Passed : terms.Consistency switch
+        return terms.Consistency switch
         {
+            ReadConsistency.Serializable or ReadConsistency.Local
+                when IsOpen(terms.Consistency, default, terms.MayDivert, token) => Passed,
             ReadConsistency.Serializable => SerializableAsync(terms, token),
             ReadConsistency.Local when node.Freshness.IsCurrent => AfterAsync(TimeSlice.YieldAsync(token)),
             ReadConsistency.Local => node.Freshness.ConfirmAsync(terms.Timeout, terms.MayDivert, token),
+            _ when TryUseLease(terms) => MayContinue(token) ? Passed : AfterAsync(TimeSlice.YieldAsync(token)),
             _ when terms.Patience is { } patience => TryReadIndexAsync(terms, patience, token),
             _ => ReadIndexAsync(terms, token),
         };
@@ -89,6 +100,20 @@ internal sealed class ReadBarrier(LocalNode node)
     {
         await wait.ConfigureAwait(false);
         return ReadOutcome.Passed;
+    }
+
+    private static bool MayContinue(CancellationToken token) =>
+        !token.IsCancellationRequested && TimeSlice.TryContinue();
+
+    private bool TryUseLease(in ReadTerms terms)
+    {
+        LeaseVerdict? verdict = node.LeaseReads.Judge(terms.Consistency, terms.Scope);
+        if (verdict is not null)
+        {
+            node.LeaseReads.Count(verdict.Value);
+        }
+
+        return verdict == LeaseVerdict.Local;
     }
 
     // While there is a leader, the application's reads neither go back nor find a store without data.
@@ -165,7 +190,11 @@ internal sealed class ReadBarrier(LocalNode node)
 /// <param name="MayDivert">Whether it can go to another member.</param>
 /// <param name="Patience">Set for a linearizable read that takes the store as it is, if no quorum confirms it.</param>
 internal readonly record struct ReadTerms(
-    ReadConsistency Consistency, TimeSpan Timeout, bool MayDivert = false, Patience? Patience = null);
+    ReadConsistency Consistency, TimeSpan Timeout, bool MayDivert = false, Patience? Patience = null)
+{
+    /// <summary>What its result shows.</summary>
+    public ReadScope Scope { get; init; }
+}
 
 /// <summary>How long a read that needs no quorum waits for one, from when the store last applied an entry.</summary>
 internal sealed record Patience(TimeSpan WithLeader, TimeSpan WithoutLeader)

@@ -34,12 +34,12 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         });
 
     /// <inheritdoc cref="ReadBarrier.IsOpen"/>
-    public bool IsOpen(ReadConsistency consistency, CancellationToken token) =>
-        node.Barrier.IsOpen(consistency, _mayDivert, token);
+    public bool IsOpen(ReadConsistency consistency, in ReadScope scope, CancellationToken token) =>
+        node.Barrier.IsOpen(consistency, scope, _mayDivert, token);
 
     /// <inheritdoc cref="IHarmonyDb.ReadAsync"/>
     public ValueTask<TResult> ReadAsync<TState, TResult>(
-        ReadOnlyMemory<byte> key,
+        in ReadScope scope,
         TState state,
         KeyReader<TState, TResult> read,
         ReadConsistency consistency,
@@ -49,9 +49,9 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         NodeIncarnation? damaged = null;
         try
         {
-            if (IsOpen(consistency, token))
+            if (IsOpen(consistency, scope, token))
             {
-                return new(Local.Read(key.Span, state, read));
+                return new(Local.Read(scope.Key.Span, state, read));
             }
         }
         catch (RequestTimeoutException e) when (MayRepeat(e))
@@ -59,9 +59,10 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
             damaged = incarnation;
         }
 
+        byte[] key = scope.Key.ToArray();
         return new(RouteAsync(
-            consistency,
-            (Key: key.ToArray(), state, read),
+            Terms(consistency, scope with { Key = key }),
+            (Key: key, state, read),
             static (local, call) => local.Read(call.Key, call.state, call.read),
             static (remote, call, end) => remote.RangeAsync(new RangeRequest(call.Key), end),
             static (response, call) => CopyingReads.Read(response, call.state, call.read),
@@ -70,9 +71,10 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
     }
 
     /// <inheritdoc cref="IHarmonyDb.ReadRangeAsync"/>
-    public ValueTask<long> ReadAsync<TState>(RangeCall<TState> call) => IsOpen(call.Consistency, call.CancellationToken)
-        ? new(Local.Read(call))
-        : WaitAndReadAsync(call with { Key = call.Key.ToArray(), RangeEnd = call.RangeEnd.ToArray() });
+    public ValueTask<long> ReadAsync<TState>(RangeCall<TState> call) =>
+        IsOpen(call.Consistency, ReadScope.Revision, call.CancellationToken)
+            ? new(Local.Read(call))
+            : WaitAndReadAsync(call with { Key = call.Key.ToArray(), RangeEnd = call.RangeEnd.ToArray() });
 
     /// <inheritdoc cref="IHarmonyDb.RangeAsync"/>
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken token)
@@ -81,7 +83,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         NodeIncarnation? damaged = null;
         try
         {
-            if (IsOpen(request.Consistency, token))
+            if (IsOpen(request.Consistency, ScopeOf(request), token))
             {
                 return Task.FromResult(Local.Range(request));
             }
@@ -91,9 +93,10 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
             damaged = incarnation;
         }
 
+        request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
         return RouteAsync(
-            request.Consistency,
-            request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() },
+            Terms(request.Consistency, ScopeOf(request)),
+            request,
             static (local, range) => local.Range(range),
             static (remote, range, end) => remote.RangeAsync(range with { Consistency = Linearizable }, end),
             static (response, _) => response,
@@ -104,7 +107,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
     /// <summary>Runs a transaction that only reads.</summary>
     public Task<CommandResult> TxnAsync(
         TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken token) => RouteAsync(
-        consistency,
+        Terms(consistency, ReadScope.Revision),
         (txn, share),
         static (local, call) => local.Txn(call.txn, call.share),
         static (remote, call, end) => remote.TxnAsync(call.txn, Linearizable, end),
@@ -115,7 +118,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
     public Task<TResult> CallAsync<TRequest, TResult>(
         RemoteMethod<TRequest, TResult> method, TRequest request, Func<TResult> readHere, CancellationToken token) =>
         RouteAsync(
-            Linearizable,
+            Terms(Linearizable),
             (method, request, readHere),
             static (_, call) => call.readHere(),
             static (remote, call, end) => remote.Caller.CallAsync(call.method, call.request, end),
@@ -129,8 +132,9 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         request.ThrowIfOutOfRange();
         ReadOnlyMemory<byte> start = request.Key;
         IAsyncEnumerable<ScanPage> pages = BeforeLocalAsync(
-            request.Consistency,
+            Terms(request.Consistency, ReadScope.Revision),
             (remote, end) => remote.ScanAsync(request with { Consistency = Linearizable }, end),
+            canResume: true,
             token);
         await foreach (ScanPage page in pages.ConfigureAwait(false))
         {
@@ -240,7 +244,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
 
     // The caller's code runs once, in readLocal or convert, even if both places are tried.
     private async Task<TResult> RouteAsync<TCall, TResponse, TResult>(
-        ReadConsistency consistency,
+        ReadTerms terms,
         TCall call,
         Func<LocalReader, TCall, TResult> readLocal,
         Func<RemoteReader, TCall, CancellationToken, Task<TResponse>> readRemote,
@@ -251,17 +255,16 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         TimeSpan began = node.Clock();
         while (true)
         {
-            ReadTerms terms = Terms(consistency);
             if (damaged is not null)
             {
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(damaged.Ended, token);
                 await Task.Delay(terms.Timeout, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                terms = Remaining(Terms(consistency = Linearizable), began);
+                terms = Remaining(Terms(Linearizable), began);
             }
 
             if (await node.Barrier.WaitAsync(terms, token).ConfigureAwait(false) == ReadOutcome.Diverted)
             {
-                ReadTerms rest = Remaining(Terms(consistency), began);
+                ReadTerms rest = Remaining(Terms(terms.Consistency), began);
                 await foreach (TResponse response in DivertAsync(rest, call, readRemote, token).ConfigureAwait(false))
                 {
                     return convert(response, call);
@@ -302,7 +305,8 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
     private async ValueTask<long> WaitAndReadAsync<TState>(RangeCall<TState> call)
     {
         CancellationToken token = call.CancellationToken;
-        if (await node.Barrier.WaitAsync(Terms(call.Consistency), token).ConfigureAwait(false) != ReadOutcome.Diverted)
+        ReadTerms terms = Terms(call.Consistency, ReadScope.Revision);
+        if (await node.Barrier.WaitAsync(terms, token).ConfigureAwait(false) != ReadOutcome.Diverted)
         {
             return Local.Read(call);
         }
@@ -311,7 +315,11 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         return await CopyingReads.ReadAsync(ScanAsync(scan, token), call.State, call.Read, token).ConfigureAwait(false);
     }
 
-    private ReadTerms Terms(ReadConsistency consistency) => new(consistency, options.Timeout, _mayDivert);
+    private static ReadScope ScopeOf(RangeRequest request) =>
+        request.HidesRevision ? new ReadScope(ReadExtent.Keys, request.Key) : ReadScope.Revision;
+
+    private ReadTerms Terms(ReadConsistency consistency, ReadScope scope = default) =>
+        new(consistency, options.Timeout, _mayDivert) { Scope = scope };
 
     private ReadTerms Remaining(ReadTerms terms, TimeSpan began) =>
         terms with { Timeout = TimeSpan.FromTicks(Math.Max(0, (terms.Timeout - (node.Clock() - began)).Ticks)) };

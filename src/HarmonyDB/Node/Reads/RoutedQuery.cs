@@ -96,7 +96,7 @@ internal static class RoutedQuery
 
     private static bool HasAllThatWasSeen(
         LocalNode node, NodeIncarnation incarnation, ReadRouter router, StreamQuery query) =>
-        query.SeenIndex != 0 && !router.Diverts && router.IsOpen(ReadConsistency.Serializable, default)
+        query.SeenIndex != 0 && !router.Diverts && router.IsOpen(ReadConsistency.Serializable, default, default)
         && !incarnation.EndOfScans.IsCancellationRequested && node.View.Identity.ClusterId == query.SeenClusterId
         && node.Read(incarnation, static snapshot => snapshot.Mark) >= query.SeenIndex;
 }

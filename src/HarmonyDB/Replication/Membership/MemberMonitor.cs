@@ -21,6 +21,9 @@ internal sealed class MemberMonitor(
     private IReadOnlyList<MemberProgress> _report = [];
     private Term _reportTerm;
 
+    /// <summary>Returns the status of a member's read lease, on the leader.</summary>
+    public Func<MemberId, RaftNode, Client.ReadLeaseStatus?> ReadLeaseOf { get; init; } = (_, _) => null;
+
     /// <summary>The latest report of the current leader; empty if there is none.</summary>
     public IReadOnlyList<MemberProgress> Report(RaftNode? node) =>
         node is { Leader.IsNone: false } && node.Term == _reportTerm ? _report : [];
@@ -60,7 +63,8 @@ internal sealed class MemberMonitor(
             return;
         }
 
-        List<MemberProgress> report = [new(node.Leader.Value, 0, TimeSpan.Zero, IsDown: false, ownVersion)];
+        List<MemberProgress> report =
+            [new(node.Id.Value, 0, TimeSpan.Zero, false, ownVersion) { ReadLease = ReadLeaseOf(node.Id, node) }];
         foreach (PeerStatus peer in node.Peers)
         {
             if (configuration.Find(peer.Member) is not { } member)
@@ -76,6 +80,7 @@ internal sealed class MemberMonitor(
             report.Add(new MemberProgress(member.Id.Value, lag, isKnown ? now - last.At : null, isDown, last.Version)
             {
                 Snapshot = snapshotOf(member.Id),
+                ReadLease = ReadLeaseOf(member.Id, node),
             });
             _unsent.Add(member.Id);
             if (isDown ? _lost.Add(member.Id) : _lost.Remove(member.Id))
