@@ -5,7 +5,8 @@ public enum ReadConsistency
 {
     /// <summary>
     /// The read sees every write that completed before it began, by any client. The leader confirms its leadership with
-    /// a quorum or, with <c>harmony.raft.lease-reads = on</c>, by its lease.
+    /// a quorum or, with <c>harmony.raft.lease-reads = on</c>, by its lease. With <c>everywhere</c>, each member reads
+    /// under a lease of its own.
     /// </summary>
     Linearizable,
 
@@ -16,7 +17,7 @@ public enum ReadConsistency
     /// As strong as <see cref="Linearizable"/> while all members' clocks stay within
     /// <c>harmony.raft.max-clock-drift-percent</c>: a leader that holds a lease responds without a round trip. Falls
     /// back to <see cref="Linearizable"/> on followers, with <c>harmony.raft.lease-reads = off</c> or without
-    /// <c>check-quorum</c>, and over the network.
+    /// <c>check-quorum</c>, and over the network. With <c>everywhere</c>, the two are the same.
     /// </summary>
     Lease,
 
