@@ -6,6 +6,7 @@ namespace HarmonyDB.Client;
 public static class HarmonyDbExtensions
 {
     /// <summary>Reads a key; the result is a copy.</summary>
+    /// <remarks>Under a read lease, it does not bring the member up to date on other keys. A range does.</remarks>
     /// <param name="database">The database.</param>
     /// <param name="key">The key; at least 1 byte.</param>
     /// <param name="consistency">The read's consistency level.</param>

@@ -17,7 +17,7 @@ public enum ReadConsistency
     /// As strong as <see cref="Linearizable"/> while all members' clocks stay within
     /// <c>harmony.raft.max-clock-drift-percent</c>: a leader that holds a lease responds without a round trip. Falls
     /// back to <see cref="Linearizable"/> on followers, with <c>harmony.raft.lease-reads = off</c> or without
-    /// <c>check-quorum</c>, and over the network. With <c>everywhere</c>, the two are the same.
+    /// <c>check-quorum</c>, and over the network. With <c>everywhere</c>, both use the member's read lease.
     /// </summary>
     Lease,
 

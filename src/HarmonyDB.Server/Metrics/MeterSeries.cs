@@ -15,7 +15,8 @@ internal sealed class MeterSeries
         _tags = [.. instrument.Meter.Tags ?? [], .. tags];
         _histogram = instrument is Histogram<double> ? new DurationHistogram() : null;
         Type = _histogram is not null ? PrometheusText.Histogram
-            : instrument is Counter<long> or ObservableCounter<long> ? PrometheusText.Counter
+            : instrument is Counter<long> or ObservableCounter<long> or ObservableCounter<double>
+                ? PrometheusText.Counter
             : PrometheusText.Gauge;
         string unit = instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" };
         Name = instrument.Name.Replace('.', '_') + unit + (Type == PrometheusText.Counter ? "_total" : "");

@@ -413,10 +413,12 @@ public sealed partial record HarmonySettings
                 + "without it members vote against a leader whose lease still runs.");
         }
 
-        if (Raft.ReadLeases?.Duration < 2 * Raft.HeartbeatInterval)
+        if (Raft.ReadLeases?.Duration < 2 * Raft.HeartbeatInterval
+            && !problems.Any(problem => problem.Contains("read-lease-duration", StringComparison.Ordinal)))
         {
             problems.Add("harmony.raft.read-lease-duration must be at least twice harmony.raft.heartbeat-interval, "
-                + "since each heartbeat renews the lease. Raise it to three intervals, or lower the interval.");
+                + $"since each heartbeat renews the lease. Set it to {3 * Raft.HeartbeatInterval.TotalMilliseconds}ms, "
+                + "or lower the interval.");
         }
 
         if (Raft.InflightBytesMaximum < Raft.AppendBytesMaximum)

@@ -123,10 +123,10 @@ internal sealed class LeasesBenchmark(Arguments arguments, string[] only, Cancel
     {
         if (Wants("leases-local"))
         {
-            await on.SumAsync("pace read 200");
-            await on.SumAsync("pace persist-any 334");
-            await on.SumAsync("pace update-any 167");
+            await StartLoadAsync();
             await _comparison.WarmUpAsync((_, _) => LocalPercentAsync(), on.Hosts);
+            await on.SumAsync("rest");
+            await on.RunAsync(_ => StartLoadAsync());
             await MedianAsync("leases-local", "%", LocalPercentAsync);
             _figures.Add("leases-local-load", await on.SumAsync("rest"), "calls/s");
         }
@@ -136,6 +136,13 @@ internal sealed class LeasesBenchmark(Arguments arguments, string[] only, Cancel
             double before = await on.SumAsync("leader-term");
             await on.SumAsync($"rate 100 {5 * _time.TotalMilliseconds} 0");
             _figures.Add("leases-elections", await on.SumAsync("leader-term") - before, "terms");
+        }
+
+        async Task<double> StartLoadAsync()
+        {
+            await on.SumAsync("pace persist-any 334");
+            await on.SumAsync("pace update-any 167");
+            return await on.SumAsync("pace read 200");
         }
 
         Task<double> LocalPercentAsync() => on.LocalPercentAsync(() => Task.Delay(3 * _time, cancellationToken));

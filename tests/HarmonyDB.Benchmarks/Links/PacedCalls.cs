@@ -5,6 +5,10 @@ namespace HarmonyDB.Benchmarks.Links;
 /// <summary>Loads in the background, whose calls begin at random moments without waiting for earlier ones.</summary>
 internal sealed class PacedCalls
 {
+    // Beyond these, calls are left out. The backlog of a cold start would otherwise stay.
+    private const int MaxInFlight = 50;
+    private const int MaxLateMilliseconds = 100;
+
     private readonly List<Task<double>> _loads = [];
     private volatile bool _isStopping;
 
@@ -30,13 +34,19 @@ internal sealed class PacedCalls
     {
         (var clock, var random) = (Stopwatch.StartNew(), new Random(perSecond));
         List<Task> calls = [];
+        long completed = 0;
         for (double due = 0; !_isStopping; due -= Math.Log(1 - random.NextDouble()) * 1000 / perSecond)
         {
             Thread.Sleep((int)Math.Max(0, Math.Ceiling(due - clock.Elapsed.TotalMilliseconds)));
-            calls.Add(call());
+            completed += calls.RemoveAll(each => each.IsCompletedSuccessfully);
+            due = Math.Max(due, clock.Elapsed.TotalMilliseconds - MaxLateMilliseconds);
+            if (calls.Count < MaxInFlight)
+            {
+                calls.Add(call());
+            }
         }
 
         Task.WaitAll(calls);
-        return calls.Count / clock.Elapsed.TotalSeconds;
+        return (completed + calls.Count) / clock.Elapsed.TotalSeconds;
     }
 }

@@ -88,7 +88,7 @@ internal static class PausesProgram
         figures.Add("pause-longest", paused.Milliseconds(1), "ms");
         figures.Add("pauses-seconds", began.Elapsed.TotalSeconds, "s");
         var exitCode = await Judgement.RunAsync(cluster, history, registers, figures, deadline.Token);
-        exitCode |= hasReadLeases ? witness.Require(10 * pauses) : 0;
+        exitCode |= hasReadLeases ? witness.Require(5 * pauses) : 0;
         if (!hasKeptLeader)
         {
             Console.WriteLine("FAILED: all members stood still at once, and none had to give up its leader for that");

@@ -34,6 +34,9 @@ public sealed class LeaseReadEndToEndTests
                 long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
                 return read.IsCompletedSuccessfully && read.Result == 1 && allocated == 0;
             });
+            await Poll.UntilAsync("such a read ignores a cancelled token", async () => await Record.ExceptionAsync(
+                async () => await (await cluster.LeaderAsync()).Database.GetAsync(key, consistency, new(true)))
+                is null);
             RangeResult range = await (await cluster.LeaderAsync())
                 .Database.RangeAsync(new RangeRequest(key) { Consistency = consistency });
             Assert.Equal("1", Text(range.KeyValues[0].Value));

@@ -7,7 +7,7 @@ namespace HarmonyDB.Tests.Node;
 public sealed class TimeOfDayCheckTests
 {
     [Fact]
-    public void Suspend_AtAnyMoment_EndsEarlierLeases_AndLaterOnesRunAgain() => Assert.All(Enumerable.Range(1, 40), at =>
+    public void Suspend_AtAnyMoment_EndsEarlierLeases_AndLaterOnesRun() => Assert.All(Enumerable.Range(1, 40), at =>
     {
         var check = new TimeOfDayCheck();
         (TimeSpan tick, TimeSpan lease) = (TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(150));

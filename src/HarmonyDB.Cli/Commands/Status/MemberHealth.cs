@@ -36,7 +36,12 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
     public static IEnumerable<MemberHealth> ReportedBy(EndpointReport node) =>
         from member in node.Members
         join progress in node.Status?.ToProgress() ?? [] on member.Id equals progress.MemberId
-        select new MemberHealth(member, progress, node.Status!.Leader);
+        select new MemberHealth(member, progress, node.Status!.Leader)
+        {
+            OthersUseReadLeases = node.Status.MemberProgress.Any(other => other.UsesReadLeases),
+        };
+
+    private bool OthersUseReadLeases { get; init; }
 
     /// <summary>
     /// All members that a node knows. Those without a report from the leader, as during an election or with a leader
@@ -79,7 +84,9 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
         new[] { DescribeSnapshot(members), DescribeReadLease() }.OfType<string>();
 
     private string? DescribeReadLease() => Progress.ReadLease is not { } lease
-        ? null
+        ? OthersUseReadLeases && !Progress.IsDown
+            ? $"member {Name} lacks harmony.raft.lease-reads = everywhere, so read leases are off"
+            : null
         : $"member {Name} holds {(lease.IsHolder ? "a" : "no")} read lease: {lease.LocalReads} local reads, "
             + $"{lease.Fallbacks} fallbacks; commits have waited {(long)lease.CommitDelay.TotalMilliseconds} ms for it";
 

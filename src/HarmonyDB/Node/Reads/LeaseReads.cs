@@ -80,10 +80,10 @@ internal sealed class LeaseReads(LocalNode node) : ILeaseReaders
         // Health checks and other background work neither trust clocks nor make a member a holder.
         ReplicaView view = node.View;
         bool wantsLeaderLease = consistency == ReadConsistency.Lease || _mode == LeaseReadMode.On;
-        if (_mode == LeaseReadMode.Everywhere && read.Extent != ReadExtent.Quorum && !BackgroundWork.IsCurrent
-            && (!wantsLeaderLease || view.Configuration?.ReadLeases is not null))
+        if (_mode == LeaseReadMode.Everywhere && (!wantsLeaderLease || view.Configuration?.ReadLeases is not null))
         {
-            return JudgeByReadLease(view.ReadLease, read);
+            bool needsQuorum = read.Extent == ReadExtent.Quorum || (BackgroundWork.IsCurrent && !wantsLeaderLease);
+            return needsQuorum ? null : JudgeByReadLease(view.ReadLease, read);
         }
 
         return wantsLeaderLease && view.IsLeader && HasLeaderLease(view) ? LeaseVerdict.Local : null;

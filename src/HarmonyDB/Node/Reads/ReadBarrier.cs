@@ -52,7 +52,7 @@ internal sealed class ReadBarrier(LocalNode node)
             ReadConsistency.Serializable => SerializableAsync(terms, token),
             ReadConsistency.Local when node.Freshness.IsCurrent => AfterAsync(TimeSlice.YieldAsync(token)),
             ReadConsistency.Local => node.Freshness.ConfirmAsync(terms.Timeout, terms.MayDivert, token),
-            _ when TryUseLease(terms) => MayContinue(token) ? Passed : AfterAsync(TimeSlice.YieldAsync(token)),
+            _ when TryUseLease(terms) => UnderLeaseAsync(token),
             _ when terms.Patience is { } patience => TryReadIndexAsync(terms, patience, token),
             _ => ReadIndexAsync(terms, token),
         };
@@ -104,6 +104,13 @@ internal sealed class ReadBarrier(LocalNode node)
 
     private static bool MayContinue(CancellationToken token) =>
         !token.IsCancellationRequested && TimeSlice.TryContinue();
+
+    // A read under the leader lease ignores its token. One under a read lease replaces a wait, which would not.
+    private Task<ReadOutcome> UnderLeaseAsync(CancellationToken token)
+    {
+        token = node.Settings.Raft.LeaseReads == Configuration.LeaseReadMode.Everywhere ? token : default;
+        return MayContinue(token) ? Passed : AfterAsync(TimeSlice.YieldAsync(token));
+    }
 
     private bool TryUseLease(in ReadTerms terms)
     {
