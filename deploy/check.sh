@@ -198,6 +198,7 @@ check_dashboard() {
 import json
 panels = json.load(open("grafana/dashboard.json"))["panels"]
 queries = [target["expr"].replace("$__rate_interval", "5m") for panel in panels for target in panel["targets"]]
+assert all("$database" in query for query in queries if "harmonydb_" in query)
 rules = [{"record": f"query{i}", "expr": query} for i, query in enumerate(queries)]
 print(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
 PYTHON

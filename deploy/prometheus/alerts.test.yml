@@ -108,3 +108,17 @@ tests:
         eval_time: 28m
         exp_samples:
           - { labels: '{alertname="HarmonyDBClusterUnreachable",job="stopped"}', value: 1 }
+
+  # A healthy database hides nothing about another in the same job.
+  - interval: 1m
+    input_series:
+      - { series: 'harmonydb_backup_age_seconds{job="shop"}', values: 60x30 }
+      - { series: 'harmonydb_backup_age_seconds{job="shop",database="billing"}', values: 9000x30 }
+      - { series: 'harmonydb_raft_has_leader{job="shop"}', values: 1x30 }
+      - { series: 'harmonydb_raft_has_leader{job="shop",database="billing"}', values: 1x10 }
+    promql_expr_test:
+      - expr: count by (alertname, database) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="HarmonyDBBackupTooOld",database="billing"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBClusterUnreachable",database="billing"}', value: 1 }

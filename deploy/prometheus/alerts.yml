@@ -1,14 +1,17 @@
 # Alert rules for Prometheus. They take each job for one cluster: servers, or an application with OpenTelemetry.
+# Each named database has alerts of its own, with the label "database".
 # HarmonyDBBackupTooOld assumes the default harmony.backup.interval of 1h.
 groups:
   - name: harmonydb
     rules:
       - alert: HarmonyDBMemberDown
-        expr: max by (job) (harmonydb_cluster_members_down) > 0
+        expr: max by (job, database) (harmonydb_cluster_members_down) > 0
         for: 3m
         labels: { severity: warning }
         annotations:
-          summary: "The leader of {{ $labels.job }} has lost {{ $value }} of its members."
+          summary: >-
+            The leader of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} has lost
+            {{ $value }} of its members.
           description: harmony status --cluster names them.
 
       - alert: HarmonyDBNoLeader
@@ -23,19 +26,20 @@ groups:
       - alert: HarmonyDBClusterUnreachable
         expr: |
           max by (job) (up{job=~".*harmony.*"}) == 0
-          or (count by (job) (last_over_time(harmonydb_raft_has_leader[6h])) unless on (job) harmonydb_raft_has_leader)
+          or (count by (job, database) (last_over_time(harmonydb_raft_has_leader[6h]))
+            unless on (job, database) harmonydb_raft_has_leader)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No member of {{ $labels.job }} reports metrics."
+          summary: "No member of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} reports metrics."
           description: Check that the nodes are running.
 
       - alert: HarmonyDBFrequentLeaderChanges
-        expr: max by (job) (increase(harmonydb_raft_leader_changes_total[15m])) > 4
+        expr: max by (job, database) (increase(harmonydb_raft_leader_changes_total[15m])) > 4
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The leader of {{ $labels.job }} changes often."
+          summary: "The leader of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} changes often."
           description: Look for a slow disk, a slow network or a lack of CPU.
 
       - alert: HarmonyDBSlowFlushes
@@ -120,11 +124,13 @@ groups:
           description: New connections with peers fail once it has expired. Replace it; see docs/security.md.
 
       - alert: HarmonyDBBackupTooOld
-        expr: min by (job) (harmonydb_backup_age_seconds) > 2 * 3600
+        expr: min by (job, database) (harmonydb_backup_age_seconds) > 2 * 3600
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "No member of {{ $labels.job }} has a backup from the last two hours."
+          summary: >-
+            No member of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} has a backup from
+            the last two hours.
           description: The log says why backups fail.
 
       - alert: HarmonyDBBackupsFailing
@@ -141,7 +147,9 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The archive of {{ $labels.job }} has no restorable point from the last five minutes."
+          summary: >-
+            The archive of {{ $labels.job }}{{ with $labels.database }}/{{ . }}{{ end }} has no restorable point
+            from the last five minutes.
           description: Later writes would be lost with the volumes. The leader's /health and log say why.
 
       - alert: HarmonyDBArchiveDegraded
@@ -153,7 +161,7 @@ groups:
           description: Its /health says why; see docs/backups.md.
 
       - alert: HarmonyDBProjectionLags
-        expr: max by (job, projection, version) (harmonydb_projection_lag_seconds) > 60
+        expr: max by (job, database, projection, version) (harmonydb_projection_lag_seconds) > 60
         for: 5m
         labels: { severity: warning }
         annotations:

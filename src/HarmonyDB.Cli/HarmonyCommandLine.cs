@@ -93,6 +93,7 @@ internal sealed class HarmonyCommandLine
         AddGroup(new Command("jobs", "Inspect and control recurring jobs."), JobCommand.All(host, _globals));
         Add(_root, new SqlCommand(host, _globals));
         Add(_root, new StatusCommand(host, _globals));
+        Add(_root, new DatabasesCommand(host, _globals));
         var member = new Command("member", "Manage the members of the cluster.");
         _root.Add(member);
         Add(member, new MemberListCommand(host, _globals));
@@ -267,6 +268,7 @@ internal sealed class HarmonyCommandLine
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, readerGone);
         try
         {
+            await _globals.SelectDatabaseAsync(arguments, stopping.Token);
             return await command.RunAsync(arguments, stopping.Token);
         }
         catch (CommandException exception)

@@ -19,6 +19,10 @@ internal sealed class DefaultCompaction
     /// <summary>Asks for the default in a database that is known only once all settings are.</summary>
     public void Request(Func<ActorSystem, string?> database, string user) => _requested.Add((database, user));
 
+    /// <summary>Asks for the default in a database that has started.</summary>
+    public static void TurnOn(ActorSystem system, string? database, string user) =>
+        (HarmonyDb.Connect(system, database) as HarmonyDb)?.LocalNode.TurnOnCompaction(user);
+
     /// <summary>Finds the databases of the requests.</summary>
     public void Apply(ActorSystem system) =>
         _applied = _requested.ConvertAll(request => (request.Database(system), request.User));

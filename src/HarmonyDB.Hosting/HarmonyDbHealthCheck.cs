@@ -32,6 +32,9 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         _shortage = shortage;
     }
 
+    /// <summary>A problem of the node's settings, which counts as an alarm does; null for none.</summary>
+    public string? Warning { get; init; }
+
     private Readiness Readiness => _member?.Readiness
         ?? (RestoreState.IsAwaitedBy(_database) ? Readiness.Plain with { IfReadable = Restoring } : Readiness.Plain);
 
@@ -51,7 +54,7 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
 
             HealthVerdict report = Readiness.IfReadable;
             if (report.Level != HealthLevel.Unhealthy
-                && await FindAlarmAsync(cancellationToken).ConfigureAwait(false) is { } alarm)
+                && (await FindAlarmAsync(cancellationToken).ConfigureAwait(false) ?? Warning) is { } alarm)
             {
                 report = new(HealthLevel.Degraded, $"{alarm} {report.Text}".TrimEnd());
             }

@@ -52,6 +52,12 @@ public sealed class HarmonyDbOptions
     public bool AllowBootstrap { get; set; } = true;
 
     /// <summary>
+    /// Whether the split brain resolver keeps the side with this database's quorum. Set it for the same database on
+    /// every node. Its members must come from Akka.Cluster. Default: the first such database that a node adds decides.
+    /// </summary>
+    public bool DecidesSplitBrain { get; set; }
+
+    /// <summary>
     /// <c>cluster.zone</c>: this node's zone or rack; 1 to 63 ASCII letters, digits, '-', '_' and '.', or <c>off</c>
     /// for none. Voters are spread over the zones. It is ignored with a warning unless the members come from
     /// Akka.Cluster. Default: NAME, if the node has exactly one Akka.Cluster role <c>zone-NAME</c>.

@@ -37,7 +37,8 @@ internal sealed class HostedDatabases : Setup, IExtension
         _builder = builder;
         Defaults = new SystemSettings(builder);
         var setup = new HostSetup(Prepare, ShutdownOrder.StopDatabases) { CompactionCause = Compaction.CauseOf };
-        var starter = new LastBuilderStep(typeof(Starter), () => Defaults.Apply(Names));
+        var starter = new LastBuilderStep(
+            typeof(Starter), () => Defaults.Apply([.. Deciders.Union(Names)]));
         builder.AddSetup(this).AddSetup(setup).WithExtensions(starter);
     }
 
@@ -49,6 +50,8 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     /// <summary>The databases whose history is compacted in the mode <c>auto</c>.</summary>
     public DefaultCompaction Compaction { get; } = new();
+
+    private string?[] Deciders => [.. _databases.Where(options => options.DecidesSplitBrain).Select(o => o.Name)];
 
     /// <summary>Those of a builder.</summary>
     public static HostedDatabases Of(AkkaConfigurationBuilder builder) =>
@@ -93,7 +96,8 @@ internal sealed class HostedDatabases : Setup, IExtension
             (system, _, cancellationToken) =>
             {
                 OpenDatabase open = DatabaseRegistry.Open(system, name, null);
-                return new HarmonyDbHealthCheck(open.Database, open.Shortage.Describe)
+                string? warning = DeciderCheck.ProblemOf(system);
+                return new HarmonyDbHealthCheck(open.Database, open.Shortage.Describe) { Warning = warning }
                     .CheckHealthAsync(new HealthCheckContext(), cancellationToken);
             },
             tags: ["akka", "harmonydb", "ready"]);
@@ -171,7 +175,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
         var conflicts = new SettingConflicts(system, setups);
         Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
-        Array.ForEach([.. conflicts.Warnings()], host.Warn);
+        Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
         host.WarnOfUnusedKeys(system.Settings.Config, _databases, [.. _sections.Select(read => read.Section)]);
         _sections.ForEach(read => host.WarnOfEmptyMembers(read.Section, read.Options));
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
@@ -184,12 +188,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                where !Names.Contains(need.Name)
                select $"{need.User} needs {Describe(need.Name)}. Add it with WithHarmonyDb.",
             .. setups.SelectMany(setup => NodeRequirements.ProblemsOf(system, setup)),
-            .. from setup in setups
-               where setup is { WhyDataless: null, Settings: { IsTemporary: false, DataDirectory.Length: > 0 } }
-               group $"{HarmonyDbOptions.SectionOf(setup.Settings.DatabaseName)}.data-dir"
-                   by Path.TrimEndingDirectorySeparator(setup.Settings.DataDirectory) into same
-               where same.Count() > 1
-               select $"{string.Join(" and ", same)} are the same, {same.Key}. Give each database its own directory.",
+            .. DatabaseConflicts.Problems(setups, Deciders),
             .. conflicts.Problems(),
         ];
         return [.. problems.Distinct()];

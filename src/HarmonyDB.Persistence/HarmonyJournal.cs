@@ -72,6 +72,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
                 await pacer.BeforePageAsync().ConfigureAwait(false);
                 foreach (StoredEvent stored in page)
                 {
+                    await pacer.BeforeEventAsync(stored.Data.Span).ConfigureAwait(false);
                     Replay(stored);
                 }
 

@@ -26,6 +26,12 @@ public sealed class HarmonyJournalOptions(
     /// </summary>
     public string? JournalName { get; set; }
 
+    /// <summary>
+    /// <c>compress</c>: whether new payloads of 512 bytes or more are stored compressed. Every program that reads them
+    /// needs release 0.7.0 or later, and no setting. Default: false, which leaves it to the HOCON setting.
+    /// </summary>
+    public bool Compress { get; set; }
+
     /// <summary>The path of its read journal.</summary>
     public string QueryPluginId => $"akka.persistence.query.journal.{Identifier}";
 
@@ -33,8 +39,9 @@ public sealed class HarmonyJournalOptions(
     protected override Config InternalDefaultConfig => PluginSettings.Defaults.GetConfig(HarmonyPersistence.JournalId);
 
     /// <summary>The settings of those options that are set.</summary>
-    internal static string Hocon(string? database, string? journalName) =>
-        (database is null ? "" : $"database = {HarmonyDbOptions.Quote(database)}\n")
+    internal static string Hocon(string? database, string? journalName, bool compress) =>
+        (compress ? "compress = on\n" : "")
+        + (database is null ? "" : $"database = {HarmonyDbOptions.Quote(database)}\n")
         + (journalName is null ? "" : $"journal-name = {HarmonyDbOptions.Quote(journalName)}\n");
 
     /// <inheritdoc/>
@@ -46,7 +53,7 @@ public sealed class HarmonyJournalOptions(
               write-plugin = "{{PluginId}}"
             }
             """;
-        return base.Build(sb.Append(Hocon(Database, JournalName))).AppendLine(readJournal);
+        return base.Build(sb.Append(Hocon(Database, JournalName, Compress))).AppendLine(readJournal);
     }
 }
 
@@ -66,11 +73,14 @@ public sealed class HarmonySnapshotOptions(
     /// <inheritdoc cref="HarmonyJournalOptions.JournalName"/>
     public string? JournalName { get; set; }
 
+    /// <inheritdoc cref="HarmonyJournalOptions.Compress"/>
+    public bool Compress { get; set; }
+
     /// <inheritdoc/>
     protected override Config InternalDefaultConfig =>
         PluginSettings.Defaults.GetConfig(HarmonyPersistence.SnapshotStoreId);
 
     /// <inheritdoc/>
     protected override StringBuilder Build(StringBuilder sb) =>
-        base.Build(sb.Append(HarmonyJournalOptions.Hocon(Database, JournalName)));
+        base.Build(sb.Append(HarmonyJournalOptions.Hocon(Database, JournalName, Compress)));
 }

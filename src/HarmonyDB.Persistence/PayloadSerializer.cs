@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
@@ -14,6 +15,9 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
 {
     private Func<StoredPayload, object>? _deserialize;
 
+    /// <summary>Whether the next payload is to be compressed.</summary>
+    public Func<bool> Compresses { get; init; } = () => false;
+
     /// <summary>Serializes an event, with a timestamp in UTC ticks.</summary>
     public StreamEvent ToEvent(IPersistentRepresentation message, long now)
     {
@@ -24,7 +28,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
             Manifest = message.Manifest ?? "",
             WriterGuid = message.WriterGuid ?? "",
         };
-        return new StreamEvent(message.SequenceNr, stored.Encode())
+        return new StreamEvent(message.SequenceNr, Encode(stored))
         {
             Timestamp = now,
             Tags = tags ?? [],
@@ -40,7 +44,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
 
     /// <summary>Serializes a snapshot.</summary>
     public StreamSnapshot ToSnapshot(SnapshotMetadata metadata, object state) =>
-        new(metadata.SequenceNr, metadata.Timestamp.Ticks, Serialize(state).Encode());
+        new(metadata.SequenceNr, metadata.Timestamp.Ticks, Encode(Serialize(state)));
 
     /// <summary>Deserializes a snapshot.</summary>
     /// <exception cref="UnreadableEventException">That failed.</exception>
@@ -96,6 +100,8 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         }
     }
 
+    private byte[] Encode(StoredPayload payload) => Compresses() ? payload.Compress() : payload.Encode();
+
     private StoredPayload Serialize(object value) => value is RawPayload raw
         ? new StoredPayload(raw.SerializerId, raw.SerializerManifest, raw.Bytes)
         : SerializeObject(value);
@@ -110,9 +116,14 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
 
     private object Deserialize(StoredPayload payload)
     {
-        // ToArray would clear the array first.
-        byte[] bytes = GC.AllocateUninitializedArray<byte>(payload.Bytes.Length);
-        payload.Bytes.CopyTo(bytes);
+        // Only inflated bytes fill an array of their own. ToArray would clear the new one first.
+        MemoryMarshal.TryGetArray(payload.Bytes, out ArraySegment<byte> segment);
+        if (segment.Array is not { } bytes || bytes.Length != segment.Count)
+        {
+            bytes = GC.AllocateUninitializedArray<byte>(payload.Bytes.Length);
+            payload.Bytes.CopyTo(bytes);
+        }
+
         return system.Serialization.Deserialize(bytes, payload.SerializerId, payload.SerializerManifest);
     }
 }

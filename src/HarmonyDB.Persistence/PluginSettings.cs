@@ -34,6 +34,9 @@ internal sealed record PluginSettings(
     /// <summary>Whether the application has not set <see cref="CallTimeout"/>.</summary>
     public bool HasDefaultTimeout { get; init; }
 
+    /// <summary>Whether new payloads are compressed.</summary>
+    public bool Compress { get; init; }
+
     /// <summary>Reads a section.</summary>
     public static PluginSettings From(string pluginId, Config section)
     {
@@ -55,6 +58,12 @@ internal sealed record PluginSettings(
             timeout > TimeSpan.Zero && timeout < TimeSpan.FromDays(1) ? timeout : TimeSpan.FromDays(1))
         {
             HasDefaultTimeout = isDefault,
+            Compress = section.GetString("compress", "off")?.ToLowerInvariant() switch
+            {
+                "on" or "true" or "yes" => true,
+                "off" or "false" or "no" or null => false,
+                var other => throw new ConfigurationException($"{pluginId}.compress is \"{other}\"; use on or off."),
+            },
         };
     }
 

@@ -41,7 +41,10 @@ internal sealed class PluginStore
             settings, () => database.IsValueCreated && RestoreState.IsAwaitedBy(database.Value), TimeProvider.System);
         open ??= timeout => database.Value.WithTimeout(timeout).Streams(settings.JournalName);
         _streams = new(() => (((IFencedStreams)open(settings.CallTimeout)).Unordered(), open(HealthTimeout)));
-        Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer);
+        Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer)
+        {
+            Compresses = () => settings.Compress && ClusterFeatures.HasCompression(system, settings.Database),
+        };
         Telemetry = new PluginTelemetry(settings.PluginId);
     }
 

@@ -14,14 +14,22 @@ internal sealed class ReplayPacer(IActorRef? actor)
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
 
     private Task? _handled;
+    private long _inflatedBytes;
 
     /// <summary>Call before each page. It completes when the actor has only the previous page left.</summary>
     public Task BeforePageAsync()
     {
+        _inflatedBytes = 0;
         Task? earlier = _handled;
         _handled = earlier is not null && actor is ActorRefWithCell ? HandledAsync(actor) : Task.CompletedTask;
         return earlier ?? Task.CompletedTask;
     }
+
+    /// <summary>Call before each event. A page of compressed events can count as many pages.</summary>
+    public Task BeforeEventAsync(ReadOnlySpan<byte> data) =>
+        (_inflatedBytes += StoredPayload.InflatedLength(data) ?? 0) > (1 << 20)
+            ? BeforePageAsync()
+            : Task.CompletedTask;
 
     private static async Task HandledAsync(IActorRef receiver)
     {

@@ -18,25 +18,46 @@ public readonly record struct StoredPayload(
 {
     private const byte WriterIsText = 1;
     private const byte WriterIsGuid = 2;
+    private const byte AddedIfCompressed = 2;
     private const int FixedBytes = 1 + sizeof(int);
     private const int GuidBytes = 16;
 
-    /// <summary>Whether data begins as this plugin's does.</summary>
+    /// <summary>Whether data begins as this plugin's does without compression.</summary>
     internal static bool HasKnownFormat(ReadOnlySpan<byte> data) => data is [WriterIsText or WriterIsGuid, ..];
 
-    /// <summary>Decodes stored data. <see cref="Bytes"/> is a slice of it.</summary>
-    /// <exception cref="InvalidDataException">It was not written by this plugin.</exception>
+    /// <summary>The length of the original bytes; null unless the data has the form of a compressed payload.</summary>
+    internal static uint? InflatedLength(ReadOnlySpan<byte> data)
+    {
+        if (!IsCompressed(data))
+        {
+            return null;
+        }
+
+        bool isGuid = data[0] == WriterIsGuid + AddedIfCompressed;
+        int at = FixedBytes;
+        for (int texts = isGuid ? 2 : 3; texts > 0 && at + sizeof(ushort) <= data.Length; texts--)
+        {
+            at += sizeof(ushort) + BinaryPrimitives.ReadUInt16LittleEndian(data[at..]);
+        }
+
+        return PayloadCompression.LengthOf(data[Math.Min(data.Length, at + (isGuid ? GuidBytes : 0))..]);
+    }
+
+    /// <summary>Decodes stored data. <see cref="Bytes"/> is a slice of it, unless it was compressed.</summary>
+    /// <exception cref="InvalidDataException">It was not written by this plugin, or is damaged.</exception>
     public static StoredPayload Decode(ReadOnlyMemory<byte> data)
     {
         ReadOnlySpan<byte> rest = data.Span;
-        byte format = HasKnownFormat(rest) ? Take(ref rest, 1)[0] : throw Invalid();
+        bool isCompressed = IsCompressed(rest);
+        byte format = HasKnownFormat(rest) || isCompressed ? Take(ref rest, 1)[0] : throw Invalid();
         int serializer = BinaryPrimitives.ReadInt32LittleEndian(Take(ref rest, sizeof(int)));
         string serializerManifest = ReadText(ref rest);
         string manifest = ReadText(ref rest);
-        string writer = format == WriterIsGuid
+        string writer = format is WriterIsGuid or (WriterIsGuid + AddedIfCompressed)
             ? new Guid(Take(ref rest, GuidBytes), bigEndian: true).ToString()
             : ReadText(ref rest);
-        return new StoredPayload(serializer, serializerManifest, data[^rest.Length..], manifest, writer);
+        data = isCompressed ? PayloadCompression.Inflate(data[^rest.Length..]) : data[^rest.Length..];
+        return new StoredPayload(serializer, serializerManifest, data, manifest, writer);
     }
 
     /// <summary>Encodes it into a new array, as docs/format.md describes.</summary>
@@ -66,6 +87,22 @@ public readonly record struct StoredPayload(
         Bytes.CopyTo(data.AsMemory(header));
         return data;
     }
+
+    /// <summary>As <see cref="Encode"/>, but compressed if that is worthwhile.</summary>
+    internal byte[] Compress()
+    {
+        if (PayloadCompression.TryDeflate(Bytes.Span) is not { IsEmpty: false } deflated)
+        {
+            return Encode();
+        }
+
+        byte[] data = (this with { Bytes = deflated }).Encode();
+        data[0] += AddedIfCompressed;
+        return data;
+    }
+
+    private static bool IsCompressed(ReadOnlySpan<byte> data) =>
+        data is [WriterIsText + AddedIfCompressed or WriterIsGuid + AddedIfCompressed, ..];
 
     private static int SizeOf(string text) => sizeof(ushort) + Encoding.UTF8.GetByteCount(text);
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Actor;
 using Akka.Hosting;
@@ -9,6 +10,8 @@ namespace HarmonyDB.Hosting;
 /// <summary>Serves an embedded database to etcd's clients.</summary>
 public static class EtcdApiHostingExtensions
 {
+    private static readonly ConditionalWeakTable<OpenDatabase, IReadOnlyList<string>> Urls = [];
+
     /// <summary>
     /// Serves a database of <c>WithHarmonyDb</c> to <c>etcdctl</c>, <c>harmony</c> and all other etcd v3 clients, on a
     /// node with or without data. Its settings under <c>server</c> apply: an address other than loopback needs TLS, or
@@ -36,11 +39,29 @@ public static class EtcdApiHostingExtensions
         return builder.AddStartup((system, _) => ServeAsync(system, database));
     }
 
+    private static Server.Etcd.NodeDatabase Describe(ActorSystem system, string? name, string? served)
+    {
+        OpenDatabase open = DatabaseRegistry.Open(system, name, null);
+        return new()
+        {
+            Name = name ?? "",
+            Urls = { Urls.TryGetValue(open, out IReadOnlyList<string>? urls) ? urls : [] },
+            IsCurrent = name == served,
+            HoldsData = open.Database is HarmonyDb,
+        };
+    }
+
     private static async Task ServeAsync(ActorSystem system, string? database)
     {
         OpenDatabase open = DatabaseRegistry.Open(system, database, null);
-        HarmonyServer server = await HarmonyServer
-            .StartAsync(open.Database, HarmonyServerOptions.From(open.Settings, open.Loggers)).ConfigureAwait(false);
+        var options = HarmonyServerOptions.From(open.Settings, open.Loggers) with
+        {
+            Databases = () => HostedDatabases.Of(system)!.Names.Select(name => Describe(system, name, database)),
+        };
+        HarmonyServer server = await HarmonyServer.StartAsync(open.Database, options).ConfigureAwait(false);
+        Urls.AddOrUpdate(open, open.Settings.Self.ClientUrls is [_, ..] advertised && options.Port != 0
+            ? advertised
+            : [.. server.Urls.Select(url => url.GetLeftPart(UriPartial.Authority))]);
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceUnbind, "harmony-etcd-api", async () =>
         {
             await server.DisposeAsync().ConfigureAwait(false);

@@ -90,7 +90,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         var methods = EtcdApi.CreateMethods(
             database, new AnswerBudget(options.MaxAnswerBytes) { CountedIn = Budgets.Buffers.Part() },
             options.SendTimeout, options.MaxWatches, options.Auth,
-            options.Tls);
+            options.Tls, options.Databases);
         return StartAsync(database, methods, options, cancellationToken);
     }
 

@@ -157,6 +157,9 @@ public sealed record HarmonyServerOptions
     /// </summary>
     internal TimeSpan SendTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>Lists the databases of this process; null if only the served one is known.</summary>
+    internal Func<IEnumerable<Etcd.NodeDatabase>>? Databases { get; init; }
+
     /// <summary>The clock for polling the files of <see cref="Tls"/>.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -44,6 +44,15 @@ internal sealed class ClusterLayout : IDisposable
         (_options, _given) = (options, HarmonyConfig.Parse(options.Hocon));
         _founders = [.. Enumerable.Range(0, options.Members).Select(_ => ReserveMember())];
         _withoutData = [.. Enumerable.Range(1, options.NodesWithoutData).Select(i => Reserve($"c{i}"))];
+        foreach ((string database, string[] nodes) in options.DatabaseMembers)
+        {
+            Array.ForEach(nodes, node => PortOf(node));
+            if (nodes.Length is not (1 or 3 or 5 or 7) || nodes.Distinct().Count() < nodes.Length)
+            {
+                throw new ArgumentException($"Give {database} 1, 3, 5 or 7 different members.", nameof(options));
+            }
+        }
+
         _root = Directory.CreateTempSubdirectory("harmony-test-").FullName;
     }
 
@@ -63,13 +72,14 @@ internal sealed class ClusterLayout : IDisposable
 
     public string AddressOf(string name) => $"127.0.0.1:{PortOf(name)}";
 
-    public string DirectoryOf(string name) => Path.Combine(_root, name);
+    public string DirectoryOf(string name, string? database = null) =>
+        Path.Combine(_root, database is null ? name : $"{name}-{database}");
 
     /// <summary>A node's settings, except those of its remoting.</summary>
     public Config ConfigOf(string name)
     {
-        IEnumerable<string> databases = _options.Databases.Select(database =>
-            $"{DatabaseSetup.Databases}.{database} {SectionOf(name, DirectoryOf($"{name}-{database}"))}");
+        IEnumerable<string> databases = _options.NamedDatabases.Select(database =>
+            $"{DatabaseSetup.Databases}.{database} {SectionOf(name, database)}");
         string cluster = !_options.HasAkkaCluster ? "" : $$"""
             akka.actor.provider = cluster
             akka.cluster {
@@ -84,7 +94,7 @@ internal sealed class ClusterLayout : IDisposable
             {{(_options.MembersFromAkkaCluster ? QuickResolver : "")}}
             """;
         return _given.WithFallback(HarmonyConfig.Parse(
-            string.Join('\n', [$"harmony {SectionOf(name, DirectoryOf(name))}", cluster, .. databases])));
+            string.Join('\n', [$"harmony {SectionOf(name, null)}", cluster, .. databases])));
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
@@ -95,16 +105,18 @@ internal sealed class ClusterLayout : IDisposable
             "Listed members have neither spares nor zones. Set MembersFromAkkaCluster.",
         { MembersFromAkkaCluster: true } when options.Members % 2 == 0 =>
             "With MembersFromAkkaCluster, Members must be odd. Add other nodes as Spares.",
+        _ when options.DatabaseMembers.ContainsKey("harmony") => "The role harmony is taken. Use another name.",
         _ when options.Zones.Any(string.IsNullOrWhiteSpace) => "A zone is empty. Give each a name.",
-        _ => options.Databases.Select(DatabaseSetup.ProblemOfName).FirstOrDefault(problem => problem is not null),
+        _ => options.NamedDatabases.Select(DatabaseSetup.ProblemOfName).FirstOrDefault(text => text is not null),
     };
 
     private string[] RolesOf(string name)
     {
         int index = int.Parse(name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
-        return _withoutData.Contains(name) ? []
-            : _options.Zones is [] ? ["harmony"]
-            : ["harmony", $"zone-{_options.Zones[index % _options.Zones.Count]}"];
+        string[] own = [.. _options.DatabaseMembers.Where(pair => pair.Value.Contains(name)).Select(pair => pair.Key)];
+        return _withoutData.Contains(name) ? own
+            : _options.Zones is [] ? ["harmony", .. own]
+            : ["harmony", .. own, $"zone-{_options.Zones[index % _options.Zones.Count]}"];
     }
 
     private string Reserve(string name)
@@ -114,22 +126,26 @@ internal sealed class ClusterLayout : IDisposable
     }
 
     // The timings suit a busy machine, and a process whose code is not compiled yet.
-    private string SectionOf(string name, string directory)
+    private string SectionOf(string name, string? database)
     {
-        bool joins = !_founders.Contains(name) && !_withoutData.Contains(name);
-        IEnumerable<string> members = (joins ? _founders.Append(name) : _founders)
+        string[]? own = _options.DatabaseMembers.GetValueOrDefault(database ?? "");
+        bool holdsData = own?.Contains(name) ?? !_withoutData.Contains(name);
+        string[] founders = own ?? _founders;
+        bool joins = holdsData && !founders.Contains(name);
+        IEnumerable<string> members = (joins ? founders.Append(name) : founders)
             .Select(member => $$"""{ name = {{member}}, raft-address = "{{AddressOf(member)}}" }""");
         string membership = _options.MembersFromAkkaCluster
-            ? $"members-from-akka-cluster = on, expected-members = {_options.Members}"
+            ? $"members-from-akka-cluster = on, expected-members = {founders.Length}"
             : $"join = {(joins ? "on" : "off")}, members = [{string.Join(", ", members)}]";
         return $$"""
             {
-              name = "{{(_options.MembersFromAkkaCluster || _withoutData.Contains(name) ? "" : name)}}"
-              data-dir = {{HoconText.Quote(directory)}}
+              name = "{{(_options.MembersFromAkkaCluster || !holdsData ? "" : name)}}"
+              data-dir = {{HoconText.Quote(DirectoryOf(name, database))}}
               cluster {
                 actor-system = {{HoconText.Quote(_options.SystemName)}}
                 birth-probe-interval = 50ms
                 {{membership}}
+                {{(own is null ? "" : $"role = {HoconText.Quote(database!)}")}}
               }
               raft { election-timeout-min = 500ms, election-timeout-max = 1s }
               log.segment-bytes = 4MiB

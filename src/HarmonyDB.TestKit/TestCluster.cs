@@ -66,11 +66,18 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>The data directory of a member's unnamed database. Delete it to simulate the loss of a disk.</summary>
-    public string DataDirectoryOf(string name)
+    public string DataDirectoryOf(string name) => DataDirectoryOf(name, null);
+
+    /// <summary>The same for a database; null is the unnamed one.</summary>
+    public string DataDirectoryOf(string name, string? database)
     {
         _ = Layout.PortOf(name);
-        return Layout.DirectoryOf(name);
+        return Layout.DirectoryOf(name, database);
     }
+
+    /// <summary>The running nodes that hold a database's data, ordered by name; null is the unnamed one.</summary>
+    public IReadOnlyList<TestNode> MembersOf(string? database) =>
+        [.. Nodes.Where(node => node.IsRunning && HarmonyDb.Connect(node.System, database) is HarmonyDb)];
 
     /// <summary>
     /// Splits the network, replacing any earlier partition. The nodes of a group reach only each other, and so do the
@@ -188,7 +195,7 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds a member to all databases and starts it. It votes once it has caught up. With
+    /// Adds a member to the databases without members of their own, and starts it. It votes once it has caught up. With
     /// <see cref="TestClusterOptions.MembersFromAkkaCluster"/> it joins later by itself, as a spare.
     /// </summary>
     /// <exception cref="HarmonyException">The cluster rejected the change, or has no quorum.</exception>
@@ -201,7 +208,7 @@ public sealed class TestCluster : IAsyncDisposable
         }
 
         TestNode leader = await LeaderAsync().ConfigureAwait(false);
-        foreach (string? database in _options.Databases.Prepend<string?>(null))
+        foreach (string? database in _options.Databases.Except(_options.DatabaseMembers.Keys).Prepend<string?>(null))
         {
             await HarmonyDb.Connect(leader.System, database)
                 .AddMemberAsync(new AddMemberRequest(Layout.AddressOf(name))).ConfigureAwait(false);
@@ -238,15 +245,19 @@ public sealed class TestCluster : IAsyncDisposable
     /// <param name="memberId">The voter that is to lead; 0 for any other.</param>
     /// <returns>The former leader.</returns>
     /// <exception cref="MembershipException">That member cannot lead.</exception>
-    public async Task<TestNode> MoveLeaderAsync(ulong memberId = 0)
+    public Task<TestNode> MoveLeaderAsync(ulong memberId = 0) => MoveLeaderAsync(null, memberId);
+
+    /// <summary>The same for a database; null is the unnamed one.</summary>
+    [System.Diagnostics.CodeAnalysis.SuppressMessage("ApiDesign", "RS0026", Justification = "No call fits both.")]
+    public async Task<TestNode> MoveLeaderAsync(string? database, ulong memberId = 0)
     {
         TestNode? leader = null;
         await UntilAsync("leadership is transferred", async () =>
         {
-            leader = await LeaderAsync().ConfigureAwait(false);
+            leader = await LeaderAsync(database).ConfigureAwait(false);
             try
             {
-                await leader.Database.MoveLeaderAsync(memberId).ConfigureAwait(false);
+                await HarmonyDb.Connect(leader.System, database).MoveLeaderAsync(memberId).ConfigureAwait(false);
                 return true;
             }
             catch (HarmonyException e) when (e is OutcomeUnknownException
@@ -355,7 +366,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     private void StartApplication(TestNode node, Address[] seeds)
     {
-        foreach (string? database in _options.Databases.Prepend<string?>(null))
+        foreach (string? database in _options.NamedDatabases.Prepend<string?>(null))
         {
             LeaderKeeper.Add(HarmonyDb.Connect(node.System, database), Layout.PortOf(node.Name));
         }
@@ -370,7 +381,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     private async Task AllServeAsync()
     {
-        foreach (string? database in _options.Databases.Prepend<string?>(null))
+        foreach (string? database in _options.NamedDatabases.Prepend<string?>(null))
         {
             await LeaderAsync(database).ConfigureAwait(false);
             if (_options.MembersFromAkkaCluster)
@@ -393,8 +404,7 @@ public sealed class TestCluster : IAsyncDisposable
     private bool Connects(TestNode first, TestNode second) =>
         _network.Connects(Layout.PortOf(first.Name), Layout.PortOf(second.Name));
 
-    private Task<(TestNode, NodeStatus)[]> StatusesAsync(string? database) => Task.WhenAll(Members
-        .Where(node => node.IsRunning)
+    private Task<(TestNode, NodeStatus)[]> StatusesAsync(string? database) => Task.WhenAll(MembersOf(database)
         .Select(
             async node => (node, await HarmonyDb.Connect(node.System, database).StatusAsync().ConfigureAwait(false))));
 

@@ -46,6 +46,13 @@ public sealed record TestClusterOptions
     /// <summary>Named databases, which every node has beside the unnamed one. Default: none.</summary>
     public IReadOnlyList<string> Databases { get; init; } = [];
 
+    /// <summary>
+    /// Named databases that only some nodes hold, each with 1, 3, 5 or 7 of n1, n2, c1, c2 and so on. Those nodes get
+    /// its name as a role, and the others use it without data. It need not be in <see cref="Databases"/>.
+    /// </summary>
+    public IReadOnlyDictionary<string, string[]> DatabaseMembers { get; init; } =
+        System.Collections.ObjectModel.ReadOnlyDictionary<string, string[]>.Empty;
+
     /// <summary>Settings of all nodes, as HOCON. They take precedence over the kit's.</summary>
     public string Hocon { get; init; } = "";
 
@@ -57,6 +64,8 @@ public sealed record TestClusterOptions
 
     /// <summary>How long the cluster's methods wait for a condition. Default: 50 s.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(50);
+
+    internal IEnumerable<string> NamedDatabases => Databases.Union(DatabaseMembers.Keys);
 
     internal bool HasAkkaCluster => UsesAkkaCluster || MembersFromAkkaCluster;
 }

@@ -70,7 +70,7 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 
     private OpenDatabase Start(DatabaseSetup setup, ILoggerFactory? loggers, ILoggerFactory factory, NodeLog log)
     {
-        (IHarmonyDb started, Func<long, ResponseHeader> header) =
+        (IHarmonyDb started, Func<long, ResponseHeader> header, Func<int> version) =
             setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
         var shortage = new MemberShortage(
             system, setup, () => header(0).ClusterId != 0 || started is HarmonyDb { Readiness.KnowsDatabase: true });
@@ -80,10 +80,11 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         }
 
         shortage.Remind(log);
-        return new OpenDatabase(started, setup.Settings, factory, shortage);
+        return new OpenDatabase(started, setup.Settings, factory, shortage, version);
     }
 
-    private (IHarmonyDb, Func<long, ResponseHeader>) StartMember(DatabaseSetup setup, ILoggerFactory? loggers)
+    private (IHarmonyDb, Func<long, ResponseHeader>, Func<int>) StartMember(
+        DatabaseSetup setup, ILoggerFactory? loggers)
     {
         var node = LocalNode.Start(system, loggers, setup);
         var database = new HarmonyDb(node);
@@ -105,10 +106,11 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
             node.Completion.ContinueWith(_ => server.Tell(PoisonPill.Instance), TaskScheduler.Default);
         }
 
-        return (database, node.Header);
+        return (database, node.Header, () => node.Versions.KnownVersion);
     }
 
-    private (IHarmonyDb, Func<long, ResponseHeader>) StartDataless(DatabaseSetup setup, ILoggerFactory? loggers)
+    private (IHarmonyDb, Func<long, ResponseHeader>, Func<int>) StartDataless(
+        DatabaseSetup setup, ILoggerFactory? loggers)
     {
         HarmonySettings settings = setup.Settings;
         NodeLog log = NodeRequirements.Prepare(system, setup, loggers);
@@ -121,7 +123,7 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
                 .Where(member => member.HasRole(settings.Discovery.Role) && member.Status != MemberStatus.Down)
                 .Select(member => PeerAddress.Normalize($"{member.Address.Host}:{member.Address.Port}")));
         OnShutdown(_ => node.StopAsync());
-        return (new DatalessDatabase(node, settings.Limits.RequestTimeout), node.Header);
+        return (new DatalessDatabase(node, settings.Limits.RequestTimeout), node.Header, () => node.KnownVersion);
     }
 
     // In a late phase, so that shards, persistent actors and the application's own tasks can still read and write.
@@ -149,5 +151,7 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 /// <param name="Settings">The settings that it runs with.</param>
 /// <param name="Loggers">Where it logs.</param>
 /// <param name="Shortage">The members that it is waiting for.</param>
+/// <param name="KnownVersion">A cluster version that it has surely reached.</param>
 internal sealed record OpenDatabase(
-    IHarmonyDb Database, HarmonySettings Settings, ILoggerFactory Loggers, MemberShortage Shortage);
+    IHarmonyDb Database, HarmonySettings Settings, ILoggerFactory Loggers, MemberShortage Shortage,
+    Func<int> KnownVersion);

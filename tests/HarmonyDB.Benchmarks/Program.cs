@@ -78,7 +78,7 @@ const string Usage = """
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
                 --peer postgres|none (postgres)  --warm-up N (75) seconds at most  --dir DIR (temporary)  --check
       sizes     space and speed for values from 100 bytes to 100 KB, against the same peer (30 GiB of disk)
-                --only event-space,key-space,reads,persist,recover  --of SHAPE,... such as 2000,mix,json
+                --only event-space,key-space,reads,persist,recover,compression  --of SHAPE,... such as 2000,mix,json
                 --rounds N (5)  --warm-up N (75)  --peer postgres|none (postgres)  --dir DIR (temporary)  --check
                 --seconds N (1)  --hocon SETTINGS for the nodes
       guest     a new node's disk space, and a host's time to its first event against Akka.Persistence.Sql on SQLite

@@ -163,6 +163,27 @@ public sealed partial class JournalTests
     }
 
     [Fact]
+    public async Task CompressedEvents_ArePrintedAndExportedAsPlainOnes_AndDamageIsNamed()
+    {
+        var payload = new StoredPayload(1, "", Encoding.UTF8.GetBytes($"{{\"Note\":\"{new string('x', 999)}\"}}"));
+        await cluster.Database.Streams("plain").AppendAsync(new("s", [new(1, payload.Encode())]));
+        await cluster.Database.Streams("packed").AppendAsync(new("s", [new(1, payload.Compress())]));
+        await cluster.Database.Streams("cut").AppendAsync(new("s", [new(1, payload.Compress().AsMemory(..^9))]));
+
+        string[][] commands = [["journal", "events"], ["journal", "export"], ["sql", "select * from events"]];
+        foreach (string[] command in commands)
+        {
+            CommandRun plain = await cluster.RunAsync([.. command, "--journal", "plain"]);
+            CommandRun packed = await cluster.RunAsync([.. command, "--journal", "packed"]);
+            CommandRun cut = await cluster.RunAsync([.. command, "--journal", "cut"]);
+
+            Assert.Equal((0, plain.Output), (packed.ExitCode, packed.Output));
+            Assert.Equal(plain.Bytes.ToArray(), packed.Bytes.ToArray());
+            Assert.Contains(command[1] == "export" ? "" : "payload is damaged", cut.Error, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task IdsEventsAndStats_PrintTheJournal()
     {
         IEventStreams streams = cluster.Database.Streams();

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>Six nodes of one Akka.Cluster with two databases on separate roles, as in docs/akka-cluster.md.</summary>
+/// <summary>Six nodes of one Akka.Cluster with two databases on separate roles, as in docs/scaling.md.</summary>
 public sealed class TwoDatabasesTests
 {
     private static readonly string[] Names = ["orders", "billing"];
@@ -47,6 +47,36 @@ public sealed class TwoDatabasesTests
         await Task.WhenAll(orders[1..].Select(system => ((HarmonyDb)HarmonyDb.Connect(system, "orders")).StopAsync()));
         Assert.Equal(7, await PersistAsync(orders[0], "billing", "invoice"));
         Assert.False(await ResolverKeepsAsync(billing[0]));
+    }
+
+    [Fact]
+    public async Task Split_CopiesTheSelectedIdsWithTheirOffsets_AndAProjectionCompactsItsOwnDatabase()
+    {
+        await using var nodes = new TestNodes();
+        ActorSystem system = await nodes.StartAsync(akka => Names.Append("idle")
+            .Aggregate(akka, (all, name) => all.WithHarmonyDb(nodes.In(name, name: name))
+                .WithHarmonyPersistence(pluginIdentifier: name, database: name))
+            .WithHarmonyProjection(_ => new Chain("split") { JournalPluginId = "akka.persistence.journal.billing" }));
+        (Plugins orders, Plugins billing) = (new(system, "orders"), new(system, "billing"));
+        foreach (string id in (string[])["order-1", "invoice-1", "order-2", "invoice-2"])
+        {
+            await orders.WriteAsync(id, 1, id);
+            await orders.SaveAsync(id, 1, id);
+        }
+
+        var copy = new JournalCopy(system, new(orders.Queries, orders.JournalId)
+        {
+            SnapshotPluginId = orders.SnapshotStoreId,
+            TargetJournalPluginId = billing.JournalId,
+            TargetSnapshotPluginId = billing.SnapshotStoreId,
+            Include = id => id.StartsWith("invoice-", StringComparison.Ordinal),
+        });
+
+        Assert.Equal(new JournalCopyProgress(2, 2, 2, 0, OffsetsKept: true), await copy.RunAsync());
+        Assert.Equal(2, await copy.VerifyAsync());
+        Assert.Equal([2L, 4L], (await billing.Streams.ReadAsync(new()).SingleAsync()).Select(e => e.Position));
+        Assert.Equal(TimeSpan.FromMinutes(10), HarmonyDb.GetNamed(system, "billing").Settings.Compaction.Retention);
+        Assert.Equal(TimeSpan.Zero, HarmonyDb.GetNamed(system, "idle").Settings.Compaction.Retention);
     }
 
     private static AkkaConfigurationBuilder Configure(

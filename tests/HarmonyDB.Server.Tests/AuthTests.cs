@@ -46,7 +46,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         string[] guarded =
         [
             .. paths.Where(path => !path.StartsWith("/grpc.health.v1.", StringComparison.Ordinal))
-                .Except([EtcdMethods.Authenticate, EtcdMethods.AuthStatus, EtcdMethods.Watch]),
+                .Except([EtcdMethods.Authenticate, EtcdMethods.AuthStatus, EtcdMethods.Watch])
+                .Except([EtcdMethods.NodeDatabases]),
         ];
 
         foreach (string path in guarded)
@@ -82,7 +83,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
             "/etcdserverpb.KV/", "/etcdserverpb.Lease/", "/etcdserverpb.Watch/", "/v3lockpb.", "/v3electionpb.",
             "/grpc.health.",
             EtcdMethods.MemberList, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.Authenticate,
-            EtcdMethods.AuthStatus,
+            EtcdMethods.AuthStatus, EtcdMethods.NodeDatabases,
         ];
         foreach (string path in EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), WaitLimit)
             .ServedPaths

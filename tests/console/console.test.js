@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { readFile, rename } from 'node:fs/promises';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import { deflateSync } from 'node:zlib';
 import { chromium } from 'playwright-core';
 import { Cluster, HARMONY, base64, until } from './cluster.js';
 import { Samples } from './samples.js';
@@ -555,6 +556,31 @@ describe('web console', () => {
     ]);
     await press('Text');
     assert.equal(await page.getByLabel('Value').textContent(), stored);
+  });
+
+  test('a compressed event is shown as a plain one, and a wrong length as damage', async () => {
+    const json = `{"$type":"Shop.Sold, Shop","Note":"${'sold '.repeat(2000)}"}`;
+    const events = [json.length, 600, 2 ** 31].map((length, i) => {
+      const head = Buffer.from([3, 1, ...Array(13).fill(0)]);
+      head.writeUInt32LE(length, 11);
+      return { sequence_number: i + 1, timestamp, data: Buffer.concat([head, deflateSync(json)]).toString('base64') };
+    });
+    await node.call('journal/write', { stream: 'compressed', append: { events } });
+    await open('journal?id=compressed');
+    await event(1).click();
+    await press('Text');
+    assert.equal(await page.getByLabel('Value').textContent(), json);
+    assert.deepEqual(await page.locator('.browser .stack td.mono').allTextContents(), ['–', '–', 'Sold']);
+    await event(2).click();
+    await page.getByText('damaged or too large').waitFor();
+  });
+
+  test('the overview links to the node\'s other databases', async () => {
+    const databases = [{ is_current: true }, { name: 'orders', urls: ['http://0.0.0.0:9'] }, { name: 'billing' }];
+    await page.route('**/node/databases', route => route.fulfill({ json: { databases } }), { times: 1 });
+    await open('overview');
+    assert.equal(await page.getByRole('link', { name: 'orders' }).getAttribute('href'), 'http://127.0.0.1:9/console/');
+    await page.getByText('billing (no client port)').waitFor();
   });
 
   describe('on the data of the samples', () => {

@@ -26,6 +26,15 @@ internal sealed class GlobalOptions
     private readonly LoginOptions _login;
     private readonly Dictionary<Command, Option[]> _refused = [];
 
+    private readonly Option<string> _database = new("--database")
+    {
+        Description = "A named database of the nodes, or of an archive command's --config file. '' is the unnamed one.",
+        HelpName = "NAME",
+        Recursive = true,
+    };
+
+    private Uri[]? _selected;
+
     public GlobalOptions(CommandHost host)
     {
         _host = host;
@@ -58,12 +67,13 @@ internal sealed class GlobalOptions
         _writeOut.CompletionSources.Add("table", "json");
     }
 
-    private Option[] ClusterOptions => [_endpoints, _timeout, .. _tls.All, .. _login.All];
+    private Option[] ClusterOptions => [_endpoints, _database, _timeout, .. _tls.All, .. _login.All];
 
     /// <summary>Adds the options to the root command, from where every subcommand inherits them.</summary>
     public void AddTo(RootCommand root)
     {
         root.Add(_endpoints);
+        root.Add(_database);
         root.Add(_timeout);
         root.Add(_writeOut);
         foreach (var option in _tls.All.Concat(_login.All))
@@ -77,7 +87,8 @@ internal sealed class GlobalOptions
         Refuse(command, [_writeOut, .. ClusterOptions]);
 
     /// <summary>Makes a command that works on a file reject the options about a cluster.</summary>
-    public void RefuseClusterIn(Command command) => Refuse(command, ClusterOptions);
+    public void RefuseClusterIn(Command command, bool takesDatabase = false) =>
+        Refuse(command, [.. ClusterOptions.Where(option => option != _database || !takesDatabase)]);
 
     /// <summary>Makes a command reject the options about a cluster if an option names a file instead.</summary>
     public void RefuseClusterWith(Command command, Option file) => command.Validators.Add(result =>
@@ -102,12 +113,30 @@ internal sealed class GlobalOptions
     /// <summary>The options that a command rejects.</summary>
     public IReadOnlyList<Option> RefusedBy(Command command) => _refused.GetValueOrDefault(command, []);
 
+    /// <summary>The name that <c>--database</c> gives; null without it.</summary>
+    public string? Database(ParseResult result) => result.GetValue(_database);
+
+    /// <summary>Before a command runs, replaces the endpoints with those of <c>--database</c>.</summary>
+    public async Task SelectDatabaseAsync(ParseResult result, CancellationToken token)
+    {
+        _selected = null;
+        if (Database(result) is { } name && !RefusedBy(result.CommandResult.Command).Contains(_endpoints))
+        {
+            _selected = DatabaseLookup.Select(await ListDatabasesAsync(result, token), name);
+        }
+    }
+
+    /// <inheritdoc cref="DatabaseLookup.ListAsync"/>
+    public Task<ListedDatabase[]> ListDatabasesAsync(ParseResult result, CancellationToken token) =>
+        new DatabaseLookup(Endpoints(result), node => ConnectEtcd(result, [node], logsIn: false)).ListAsync(
+            node => _host.Terminal.WriteRemark($"warning: {node.Authority} did not list its databases"), token);
+
     /// <summary>The endpoints to use, at least one.</summary>
     /// <exception cref="CommandException">The environment variable names none.</exception>
     public IReadOnlyList<Uri> Endpoints(ParseResult result)
     {
         var scheme = _tls.Read(result) is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps;
-        return ParseEndpoints(
+        return _selected ?? ParseEndpoints(
             result.GetValue(_endpoints) ?? _host.EnvironmentVariable(EndpointsVariable)
                 ?? RunningPlayground.FindEndpoint(_host) ?? DefaultEndpoint,
             scheme,
@@ -132,12 +161,13 @@ internal sealed class GlobalOptions
 
     /// <summary>A client in etcd's messages, for all endpoints or for the given ones.</summary>
     /// <exception cref="CommandException">A file for TLS cannot be used.</exception>
-    public EtcdClient ConnectEtcd(ParseResult result, IReadOnlyList<Uri>? endpoints = null)
+    public EtcdClient ConnectEtcd(ParseResult result, IReadOnlyList<Uri>? endpoints = null, bool logsIn = true)
     {
         try
         {
             return _host.Connect(
-                endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result), _login.Read(result));
+                endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result),
+                logsIn ? _login.Read(result) : null);
         }
         catch (ArgumentException exception)
         {

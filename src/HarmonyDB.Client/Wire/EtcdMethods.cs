@@ -69,4 +69,5 @@ internal static class EtcdMethods
     public const string FinalizeUpgrade = "/harmonydb.Upgrade/Finalize";
     public const string ArchiveMark = "/harmonydb.Archive/Mark";
     public const string ArchiveBase = "/harmonydb.Archive/Base";
+    public const string NodeDatabases = "/harmonydb.Node/Databases";
 }

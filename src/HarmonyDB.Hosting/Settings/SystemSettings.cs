@@ -33,7 +33,7 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
         _hadCertificate |= Given.HasPath(Pkcs12File.Setting);
     }
 
-    /// <summary>Adds all defaults to the builder, once.</summary>
+    /// <summary>Adds all defaults to the builder, once. The resolver follows the first database that it can.</summary>
     public void Apply(IReadOnlyList<string?> databases)
     {
         if (AreApplied)

@@ -76,7 +76,11 @@ internal sealed class CopySource : IAsyncDisposable
     public IAsyncEnumerable<string> IdsAsync(CancellationToken cancellationToken) =>
         ListedIdsAsync(cancellationToken)
             .Concat(_options.AdditionalPersistenceIds.ToAsyncEnumerable())
-            .Concat(_ownSnapshots?.ListAsync(cancellationToken) ?? AsyncEnumerable.Empty<string>());
+            .Concat(_ownSnapshots?.ListAsync(cancellationToken) ?? AsyncEnumerable.Empty<string>())
+            .Where(Includes);
+
+    /// <summary>Whether the options select an id.</summary>
+    public bool Includes(string id) => _options.Include?.Invoke(id) ?? true;
 
     /// <summary>The events after an offset; without one order of all events, those of each id in turn.</summary>
     public IAsyncEnumerable<EventEnvelope> EventsAsync(Offset after, CancellationToken cancellationToken)
@@ -84,7 +88,7 @@ internal sealed class CopySource : IAsyncDisposable
         ActorSystem system = _rawQueries is null ? _plugins.System : _raw!.System;
         IReadJournal queries = _rawQueries ?? _options.Queries;
         return queries is ICurrentAllEventsQuery all
-            ? RunAsync(all.CurrentAllEvents(after), system, cancellationToken)
+            ? RunAsync(all.CurrentAllEvents(after), system, cancellationToken).Where(e => Includes(e.PersistenceId))
             : IdsAsync(cancellationToken).Distinct(StringComparer.Ordinal).SelectMany(id => RunAsync(
                 ((ICurrentEventsByPersistenceIdQuery)queries).CurrentEventsByPersistenceId(id, 0, long.MaxValue),
                 system,

@@ -236,6 +236,7 @@ public sealed class JournalCopy
         HashSet<string> ids = await source.IdsAsync(cancellationToken)
             .Concat(_journal.ListAsync(cancellationToken))
             .Concat(_snapshots?.ListAsync(cancellationToken) ?? AsyncEnumerable.Empty<string>())
+            .Where(source.Includes)
             .ToHashSetAsync(StringComparer.Ordinal, cancellationToken).ConfigureAwait(false);
         List<string> differences = [];
         long differentIds = 0;

@@ -12,8 +12,8 @@ public sealed class JournalCopyException : InvalidOperationException
         : base(
             $"The copy differs from the source in {ids} of {totals.PersistenceIds} persistence ids: "
             + $"{string.Join("; ", differences.Take(DifferencesInMessage))}. If a payload differs, bind its type to "
-            + "the serializer that the application uses, and copy into an empty journal. When moving to HarmonyDB, "
-            + "purge an id that the source no longer has.")
+            + "the serializer that the application uses, and copy into an empty journal. If the application still "
+            + "uses the source, purge an id that the source no longer has.")
     {
         Totals = totals;
         DifferentIds = ids;

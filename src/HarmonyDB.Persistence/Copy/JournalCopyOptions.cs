@@ -26,6 +26,12 @@ public sealed record JournalCopyOptions(IReadJournal Queries, string JournalPlug
     public IEnumerable<string> AdditionalPersistenceIds { get; init; } = [];
 
     /// <summary>
+    /// Selects the persistence ids to copy and compare, as for a move to another database. Their events keep their
+    /// offsets. It is called concurrently, and must select the same in all runs. Default: null, for all.
+    /// </summary>
+    public Func<string, bool>? Include { get; init; }
+
+    /// <summary>
     /// Whether events keep their offsets, if the source's are of type <see cref="Sequence"/> and from 1 to 2^62. Turn
     /// it off for a source whose events share offsets. It must be the same in all runs.
     /// </summary>

@@ -38,7 +38,13 @@ internal sealed class EventFeed : IAsyncDisposable
             _readyBytes += page.Sum(stored => (long)stored.Data.Length);
         }
 
-        return _ready[..Math.Min(limit, _ready.Count)];
+        int count = 0;
+        for (long inflated = 0; count < Math.Min(limit, _ready.Count) && inflated < MaxBatchBytes; count++)
+        {
+            inflated += StoredPayload.InflatedLength(_ready[count].Data.Span) ?? 0;
+        }
+
+        return _ready[..count];
     }
 
     /// <summary>Removes the first events.</summary>

@@ -12,7 +12,7 @@ public static class HarmonyProjectionHostingExtensions
     /// <summary>
     /// Adds a projection of a journal of <c>WithHarmonyPersistence</c>. Call it on every node, with or without data;
     /// one of them runs it at a time. It also adds the health check <c>akka.persistence.projections</c>, and turns
-    /// periodic compaction on in the default journal's database, unless the application has chosen a mode.
+    /// periodic compaction on in its journal's database and the default one's, unless a mode was chosen.
     /// </summary>
     /// <remarks>
     /// A projection that cannot be created, or whose name is taken, fails the host's start. One that takes scoped
@@ -46,6 +46,9 @@ public static class HarmonyProjectionHostingExtensions
             var instances = new ProjectionInstances(services, create, isService);
             try
             {
+                string journal = instances.First.JournalPluginId ?? ProjectionNode.DefaultJournalOf(system);
+                string? database = PluginSettings.From(system, journal).Database;
+                DefaultCompaction.TurnOn(system, database, nameof(WithHarmonyProjection));
                 ProjectionNode.Of(system).Start(instances, role);
             }
             catch
@@ -64,7 +67,6 @@ public static class HarmonyProjectionHostingExtensions
     private static IServiceProvider ServicesOf(ActorSystem system) =>
         DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
 
-    // Projections are created after the databases have started, too late to ask for their own journals.
     private static string? DatabaseOfDefaultJournal(ActorSystem system) =>
         ProjectionNode.DefaultJournalOf(system) is var journal && PluginSettings.IsOurs(system.Settings.Config, journal)
             ? PluginSettings.From(system, journal).Database

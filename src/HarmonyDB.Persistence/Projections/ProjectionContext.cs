@@ -39,7 +39,7 @@ internal sealed class ProjectionContext
             : null;
         NodeName = options.NodeName;
         Log = new ProjectionLog(Logging.GetLogger(system, projection.GetType()), projection.Keys);
-        Metrics = new ProjectionMetrics(projection.Keys);
+        Metrics = new ProjectionMetrics(projection.Keys, journal.Database);
     }
 
     public ProjectionInstances Instances { get; }

@@ -5,7 +5,7 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Persistence;
 
 /// <summary>One projection's instruments and spans, under <c>HarmonyDB</c>. docs/projections.md lists them.</summary>
-internal sealed class ProjectionMetrics(ProjectionKeys keys)
+internal sealed class ProjectionMetrics(ProjectionKeys keys, string? database)
 {
     private const string MeterName = "HarmonyDB";
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5);
@@ -18,15 +18,17 @@ internal sealed class ProjectionMetrics(ProjectionKeys keys)
     private static readonly Histogram<double> BatchDuration =
         Meter.CreateDuration("harmonydb.projection.batch.duration", "Time to handle and commit a batch.");
 
-    private readonly KeyValuePair<string, object?> _name = new("projection", keys.Name);
-    private readonly KeyValuePair<string, object?> _version = new("version", keys.Version);
+    private readonly KeyValuePair<string, object?>[] _tags = database is null
+        ? [new("projection", keys.Name), new("version", keys.Version)]
+        : [new("projection", keys.Name), new("version", keys.Version), new("database", database)];
+
     private volatile ProjectionStatus? _status;
 
-    public void CountEvent(string outcome) => Events.Add(1, _name, _version, new("outcome", outcome));
+    public void CountEvent(string outcome) => Events.Add(1, new TagList(_tags) { { "outcome", outcome } });
 
     /// <summary>Begins the span of a batch, which is the parent of the handler's own spans.</summary>
     public Activity? StartBatch() => Source.HasListeners()
-        ? Source.StartActivity(ActivityKind.Consumer, tags: [_name, _version], name: $"project {keys.Name}")
+        ? Source.StartActivity(ActivityKind.Consumer, tags: _tags, name: $"project {keys.Name}")
         : null;
 
     public void RecordBatch(Activity? span, SinkResult result, TimeSpan duration)
@@ -39,8 +41,8 @@ internal sealed class ProjectionMetrics(ProjectionKeys keys)
 
         if (result.Handled > 0)
         {
-            Events.Add(result.Handled, _name, _version, new("outcome", "handled"));
-            BatchDuration.Record(duration.TotalSeconds, _name, _version);
+            Events.Add(result.Handled, new TagList(_tags) { { "outcome", "handled" } });
+            BatchDuration.Record(duration.TotalSeconds, _tags);
         }
     }
 
@@ -82,5 +84,5 @@ internal sealed class ProjectionMetrics(ProjectionKeys keys)
     }
 
     private IEnumerable<Measurement<T>> Measure<T>(Func<ProjectionStatus, T> value)
-        where T : struct => _status is { } status ? [new(value(status), new TagList { _name, _version })] : [];
+        where T : struct => _status is { } status ? [new(value(status), _tags)] : [];
 }

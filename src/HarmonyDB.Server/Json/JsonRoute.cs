@@ -63,6 +63,7 @@ internal static class JsonRoute
         ["/upgrade/finalize"] = EtcdMethods.FinalizeUpgrade,
         ["/archive/mark"] = EtcdMethods.ArchiveMark,
         ["/archive/base"] = EtcdMethods.ArchiveBase,
+        ["/node/databases"] = EtcdMethods.NodeDatabases,
         ["/journal/write"] = JournalMethods.Write,
         ["/journal/get"] = JournalMethods.Get,
         ["/journal/stats"] = JournalMethods.Statistics,

@@ -22,13 +22,15 @@ internal static class EtcdApi
     /// <param name="maxWatches">The most watches of all streams together.</param>
     /// <param name="auth">Tokens and password hashes; null for the defaults.</param>
     /// <param name="tls">The port's TLS; null for clear text.</param>
+    /// <param name="databases">The databases of this process; null if only this one is known.</param>
     public static RpcMethodTable CreateMethods(
         IHarmonyDb database,
         AnswerBudget responses,
         TimeSpan sendTimeout,
         int maxWatches = int.MaxValue,
         ServerAuthSettings? auth = null,
-        ServerTlsSettings? tls = null)
+        ServerTlsSettings? tls = null,
+        Func<IEnumerable<NodeDatabase>>? databases = null)
     {
         var access = AccessControl.For(database, auth ?? new ServerAuthSettings(), tls);
 
@@ -41,6 +43,12 @@ internal static class EtcdApi
         var turns = new WaiterQueue(database);
         var journal = new JournalService(database, sendTimeout);
         var peerScheme = (database as HarmonyDb)?.Settings.Peer.UrlScheme ?? "tcp";
+        var own = new NodeDatabase
+        {
+            Name = (database as HarmonyDb)?.Settings.DatabaseName ?? "",
+            IsCurrent = true,
+            HoldsData = database is HarmonyDb,
+        };
         var quotaBytes = (database as HarmonyDb)?.Settings.Store.QuotaBytes ?? 0;
         database = database is HarmonyDb node ? node.WithoutSession : database;
 
@@ -120,6 +128,10 @@ internal static class EtcdApi
                     FinalizeUpgrade, FinalizeUpgradeRequest.Parser, maintenance.FinalizeUpgradeAsync),
                 .. journal.Methods,
                 .. new ArchiveService(trusted).Methods,
+                new UnaryMethod<DatabasesRequest, DatabasesResponse>(
+                    NodeDatabases,
+                    DatabasesRequest.Parser,
+                    (_, _) => Task.FromResult(new DatabasesResponse { Databases = { databases?.Invoke() ?? [own] } })),
             ])
         {
             Gate = access.Gate,

@@ -116,7 +116,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         {
             (applied, state, alarms) = (read.Mark, KeyspaceReader.State(read), AlarmSet.Read(read));
             streamCommands = _streams.Due(now, read);
-            _upkeep.DetectCache(read);
+            _upkeep.TurnOnCompaction(read);
             space = new SpacePressure(_settings.Space(), _settings.QuotaBytes, _settings.Health().IsDiskFull);
             CheckSpace(now, read, space.Store, alarms);
         }

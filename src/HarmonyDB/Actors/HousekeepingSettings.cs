@@ -19,6 +19,9 @@ internal sealed record HousekeepingSettings(
     Func<ReadTransaction> BeginRead,
     Func<(ulong Self, IReadOnlyCollection<ulong> Voters)> Members)
 {
+    /// <summary><see cref="Compaction"/> as it is now, since a feature can turn it on.</summary>
+    public Func<CompactionSettings>? CurrentCompaction { get; init; }
+
     /// <summary>The health of this node.</summary>
     public Func<MemberHealth> Health { get; init; } = () => new MemberHealth(false, false, []);
 

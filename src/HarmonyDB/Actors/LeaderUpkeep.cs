@@ -41,11 +41,15 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
         Leader = leader;
     }
 
-    /// <summary>With <c>mode = auto</c>, turns on periodic compaction once the cache has an entry.</summary>
-    public void DetectCache(ReadTransaction read)
+    /// <summary>With <c>mode = auto</c>, turns on periodic compaction once a feature needs it.</summary>
+    public void TurnOnCompaction(ReadTransaction read)
     {
         bool isWaiting = !CompactsItself && settings.Compaction.AutoRetention is not null;
-        if (isWaiting && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
+        if (isWaiting && settings.CurrentCompaction?.Invoke() is { Mode: CompactionMode.Periodic } current)
+        {
+            _compaction = new(current);
+        }
+        else if (isWaiting && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
         {
             const string Cause = "An entry of the cache";
             CompactionSettings turnedOn = settings.Compaction.TurnOn(Cause);

@@ -32,10 +32,17 @@ public sealed record CompactionSettings
     /// <summary>What has turned on <c>mode = auto</c>, for the log. Null if nothing has.</summary>
     internal string? Cause { get; init; }
 
+    private bool HasDefaultRetention { get; init; }
+
     /// <summary>Makes <c>mode = auto</c> periodic, for a feature that rewrites keys all the time.</summary>
     internal CompactionSettings TurnOn(string cause) => AutoRetention is { } retention
         ? this with { Mode = CompactionMode.Periodic, Retention = retention, AutoRetention = null, Cause = cause }
         : this;
+
+    /// <summary>The same with the default retention of Akka.Hosting's features.</summary>
+    internal CompactionSettings TurnOnForHost(string cause) =>
+        (HasDefaultRetention && AutoRetention is not null ? this with { AutoRetention = HostedRetention } : this)
+            .TurnOn(cause);
 
     internal static CompactionSettings From(SettingsReader reader)
     {
@@ -69,7 +76,7 @@ public sealed record CompactionSettings
         string given = reader.Text(RetentionPath);
         bool isDefault = given == "auto";
         bool isTurnedOn = text == "auto" && reader.CompactionCause is not null;
-        TimeSpan retention = isTurnedOn ? HostedRetention : DefaultRetention;
+        TimeSpan retention = DefaultRetention;
         bool isTimed = mode == CompactionMode.Periodic || isTurnedOn;
         if (isTimed && SettingValues.IsBareNumber(given)
             && SettingValues.ParseTicks(given) < TimeSpan.TicksPerMinute)
@@ -89,9 +96,10 @@ public sealed record CompactionSettings
             Retention = mode == CompactionMode.Periodic ? retention : TimeSpan.Zero,
             RetentionRevisions = mode == CompactionMode.Revision ? revisions : 0,
             AutoRetention = text == "auto" ? retention : null,
+            HasDefaultRetention = isDefault,
             MayShortenRetention = reader.Text(ShortenPath) == "auto" ? isDefault : reader.Switch(ShortenPath),
         };
-        return reader.CompactionCause is { } cause ? settings.TurnOn(cause) : settings;
+        return reader.CompactionCause is { } cause ? settings.TurnOnForHost(cause) : settings;
     }
 }
 

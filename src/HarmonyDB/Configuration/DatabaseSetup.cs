@@ -104,11 +104,16 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         };
     }
 
-    // A named database inherits nothing of the unnamed one's but what belongs to the whole ActorSystem or process.
-    private static Config SectionOf(Config config, string database)
+    /// <summary>The named databases that have a section.</summary>
+    public static string[] NamesIn(Config config) =>
+        [.. config.GetValue(Databases)?.GetObject()?.Items.Keys.Where(name => ProblemOfName(name) is null) ?? []];
+
+    /// <summary>A named database's settings under <c>harmony</c>. It inherits only those of the process.</summary>
+    public static Config SectionOf(Config config, string database)
     {
         HoconValue? section = config.GetValue($"{Databases}.{database}");
-        Config own = (section?.AtKey("harmony") ?? Config.Empty).WithFallback(config.GetValue("akka").AtKey("akka"));
+        Config own = (section?.AtKey("harmony") ?? Config.Empty)
+            .WithFallback(config.GetValue("akka")?.AtKey("akka") ?? Config.Empty);
         foreach (string shared in (string[])["peer", "transport", "min-pool-threads"])
         {
             own = own.WithFallback(

@@ -32,7 +32,9 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
         Config lease = Context.System.Settings.Config.GetConfig(DowningDefaults.Lease);
         (_cluster, _reader) = (cluster, new ClusterReader(cluster));
         _quorumTimeout = lease.GetTimeSpan("lease-operation-timeout");
-        _probe = new QuorumProbe(cluster.System, lease.GetString("database", ""), _quorumTimeout);
+        string database = lease.GetString("database", "");
+        _probe = new QuorumProbe(cluster.System, database, _quorumTimeout);
+        Context.ActorOf(Props.Create(() => new DeciderCheck(cluster, database)), "decider");
         _timer = new DowningTimer(settings.DowningStableAfter, settings.DownAllWhenUnstable, _quorumTimeout);
         _tickInterval = TimeSpan.FromSeconds(Math.Clamp(settings.DowningStableAfter.TotalSeconds / 20, 0.1, 1));
 

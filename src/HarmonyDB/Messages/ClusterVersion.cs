@@ -21,7 +21,7 @@ internal static class ClusterVersion
     /// <summary>Release 0.6.0: values that are stored in fragments.</summary>
     public const int V5 = 5;
 
-    /// <summary>Release 0.7.0: commands that carry their class, and read leases.</summary>
+    /// <summary>Release 0.7.0: commands that carry their class, read leases, and compressed events.</summary>
     public const int V6 = 6;
 
     /// <summary>The newest version that this build supports.</summary>

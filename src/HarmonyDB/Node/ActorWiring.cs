@@ -90,6 +90,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         var settings = new HousekeepingSettings(
             Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, node.Clock, _files.BeginRead, Voters)
         {
+            CurrentCompaction = () => node.Settings.Compaction,
             Health = Health,
             Space = _files.MeasureSpace,
             QuotaBytes = Settings.Store.QuotaBytes,

@@ -26,6 +26,9 @@ internal sealed class SizesBenchmark(
         new("sizes-reads", Verb, "worst time of a read, over that of unsplit values", 1.25, IsCeiling: true),
         new("sizes-persist", Verb, "worst events/s of 100 and 1,000 actors, over replicated PostgreSQL's", 2),
         new("sizes-recover", Verb, "the same for a long recovery", 3),
+        new("compression-space", Verb, "store bytes of compressed JSON events, over PostgreSQL's", 1, IsCeiling: true),
+        new("compression-persist", Verb, "events/s of 100 actors, with compression over without", 0.8),
+        new("compression-recover", Verb, "the same for a long recovery", 0.7),
     ];
 
     private readonly RateComparison _comparison = new(arguments, "events/s", defaultRounds: 5);
@@ -61,6 +64,11 @@ internal sealed class SizesBenchmark(
             await MeasureSpeedAsync(cluster.Hosts, peer?.Hosts);
         }
 
+        if (Targets.Any(target => target.Name.Split('-')[0] == "compression" && Wants(target.Name)))
+        {
+            await MeasureCompressionAsync(hasPeer);
+        }
+
         foreach (IGrouping<string, double> figure in _values.GroupBy(v => v.Figure, v => v.Value))
         {
             bool isCeiling = Targets.Single(target => target.Name == figure.Key).IsCeiling;
@@ -80,6 +88,46 @@ internal sealed class SizesBenchmark(
         return (await storedBytes() - before) / events;
     }
 
+    private static Task<double> BytesPerEventAsync(LoadHost node, string shape) =>
+        BytesPerEventAsync(node, shape, async () =>
+        {
+            // A linearizable read, after which this node has applied all.
+            await node("events");
+            return (await node("used-bytes"))[0];
+        });
+
+    private static Task<double> BytesPerEventAsync(SqlJournal peer, string shape) =>
+        BytesPerEventAsync(peer.Hosts[0], shape, () => Task.FromResult<double>(peer.StoredBytes()));
+
+    private static RateLoad Recovery(string shape) => async (hosts, _) =>
+        (await hosts[0]($"recover {(int)Math.Min(100_000, RecoveryBytes / EventShape.Of(shape).MeanBytes)}"))[0];
+
+    private RateLoad Persisting(int actors) => (hosts, round) =>
+        RateComparison.SpreadAsync(hosts, round, share => $"rate {share(actors)} {_milliseconds}");
+
+    private async Task MeasureCompressionAsync(bool hasPeer)
+    {
+        using var on = new JournalCluster(_directory, network, cancellationToken);
+        await on.StartAsync(3, hocon: "\nakka.persistence.journal.harmony.compress = on");
+        if (hasPeer && Wants("compression-space"))
+        {
+            await using var peer = new SqlJournal(_directory, network, standbys: 0);
+            double ours = await BytesPerEventAsync(on.Hosts[0], "json");
+            _figures.Add("compression-event-bytes", ours, "bytes");
+            _figures.Add("compression-space", ours / await BytesPerEventAsync(peer, "json"), "x");
+        }
+
+        using var off = new JournalCluster(_directory, network, cancellationToken);
+        await off.StartAsync(3);
+        await Task.WhenAll(on.Hosts.Concat(off.Hosts).Select(host => host("shape json")));
+        (string Figure, RateLoad Load)[] rates =
+            [("compression-persist", Persisting(100)), ("compression-recover", Recovery("json"))];
+        foreach ((string figure, RateLoad load) in rates.Where(rate => Wants(rate.Figure)))
+        {
+            await _comparison.RunAsync(_figures, figure, load, on.Hosts, [("", off.Hosts)]);
+        }
+    }
+
     private bool Wants(string figure) => only.Length == 0 || only.Any(part => ClusterFigure.Selects(part, figure));
 
     private string[] Shapes(string figure, string all) => Wants(figure) ? arguments.Text("--of", all).Split(',') : [];
@@ -95,15 +143,8 @@ internal sealed class SizesBenchmark(
     {
         foreach (string shape in Shapes("sizes-event-space", SpaceShapes))
         {
-            double ours = await BytesPerEventAsync(node, shape, async () =>
-            {
-                // A linearizable read, after which this node has applied all.
-                await node("events");
-                return (await node("used-bytes"))[0];
-            });
-            double? theirs = peer is null
-                ? null
-                : await BytesPerEventAsync(peer.Hosts[0], shape, () => Task.FromResult<double>(peer.StoredBytes()));
+            double ours = await BytesPerEventAsync(node, shape);
+            double? theirs = peer is null ? null : await BytesPerEventAsync(peer, shape);
             NoteSpace("sizes-event-space", shape, ours, theirs is null ? "no peer" : $"{theirs:N0} in PostgreSQL");
         }
     }
@@ -114,16 +155,13 @@ internal sealed class SizesBenchmark(
         {
             foreach (int actors in (int[])[1000, 100])
             {
-                await CompareAsync("sizes-persist", shape, $"-{actors}", (hosts, round) =>
-                    RateComparison.SpreadAsync(hosts, round, share => $"rate {share(actors)} {_milliseconds}"));
+                await CompareAsync("sizes-persist", shape, $"-{actors}", Persisting(actors));
             }
         }
 
         foreach (string shape in Shapes("sizes-recover", SpeedShapes))
         {
-            int events = (int)Math.Min(100_000, RecoveryBytes / EventShape.Of(shape).MeanBytes);
-            await CompareAsync(
-                "sizes-recover", shape, "", async (hosts, _) => (await hosts[0]($"recover {events}"))[0]);
+            await CompareAsync("sizes-recover", shape, "", Recovery(shape));
         }
 
         async Task CompareAsync(string figure, string shape, string suffix, RateLoad load)

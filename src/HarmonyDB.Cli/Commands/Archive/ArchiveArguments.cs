@@ -8,11 +8,16 @@ using HarmonyDB.Configuration;
 namespace HarmonyDB.Cli.Commands.Archive;
 
 /// <summary>Finds an archive and its keys: in the options, else in a node's file, else in the environment.</summary>
-internal sealed class ArchiveArguments(CommandHost host)
+internal sealed class ArchiveArguments(CommandHost host, GlobalOptions globals)
 {
     public const string KeyRemedy = $"--key-file FILE with one key on each line, {KeyVariable}, or --unencrypted";
 
     private const string KeyVariable = "HARMONY_ARCHIVE_KEY";
+
+    private const string AnyNode = """
+        harmony { name = any, data-dir = unused, cluster { join = off, members-from-akka-cluster = off } }
+        harmony.cluster.members = [{ name = any, raft-address = "127.0.0.1:4053" }]
+        """;
 
     private readonly Argument<string> _url = new("URL")
     {
@@ -48,7 +53,9 @@ internal sealed class ArchiveArguments(CommandHost host)
     {
         if (arguments.GetValue(_config) is not { } file)
         {
-            return new GivenArchive(Complete(new ArchiveOptions(), arguments), null);
+            return globals.Database(arguments) is null
+                ? new GivenArchive(Complete(new ArchiveOptions(), arguments), null)
+                : throw new ArgumentException("--database needs --config FILE. A URL names one database's archive.");
         }
 
         // Nothing listens here, so a file that is started with --insecure needs no such option.
@@ -58,13 +65,32 @@ internal sealed class ArchiveArguments(CommandHost host)
             ("harmony.server.insecure", "on"),
             ("harmony.archive.key-file", arguments.GetValue(_keyFile) is null ? null : ""),
         ];
-        Config config = HarmonyConfig.LoadForNode(
-            file,
+        Config config = HarmonyConfig.WithOverrides(
+            Select(HarmonyConfig.LoadForNode(file, [], Warn), globals.Database(arguments)),
             [.. from setting in overrides where setting.Value is not null select $"{setting.Path}={setting.Value}"],
-            text => host.Terminal.WriteRemark($"warning: {text}"));
+            Warn);
+
+        // In an application, the ActorSystem says which node it is.
+        bool namesNode = globals.Database(arguments) is null || config.HasPath("harmony.name");
+        config = namesNode ? config : HarmonyConfig.Parse(AnyNode).WithFallback(config);
         var node = HarmonySettings.From(config, options => Complete(options, arguments));
-        return new GivenArchive(node.Archive!, node);
+        return new GivenArchive(node.Archive!, namesNode ? node : null);
     }
+
+    private Config Select(Config file, string? database)
+    {
+        string[] names = DatabaseSetup.NamesIn(file);
+        if (database is null && names is not [])
+        {
+            Warn($"this is about the unnamed database. --database selects one of: {string.Join(", ", names)}");
+        }
+
+        return database is null or "" ? file
+            : names.Contains(database) ? DatabaseSetup.SectionOf(file, database)
+            : throw new ArgumentException($"The file has no section {DatabaseSetup.Databases}.{database}.");
+    }
+
+    private void Warn(string text) => host.Terminal.WriteRemark($"warning: {text}");
 
     private ArchiveOptions Complete(ArchiveOptions options, ParseResult arguments)
     {

@@ -12,7 +12,7 @@ namespace HarmonyDB.Cli.Commands.Archive;
 /// <summary>What the commands that open an archive themselves share: the URL, the keys, and their errors.</summary>
 internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
-    private readonly ArchiveArguments _archive = new(host);
+    private readonly ArchiveArguments _archive = new(host, globals);
 
     /// <inheritdoc/>
     public abstract string[] Examples { get; }
@@ -46,7 +46,7 @@ internal abstract class ArchiveCommand(CommandHost host, GlobalOptions globals) 
     {
         Command command = DescribeOwn();
         _archive.AddTo(command);
-        globals.RefuseClusterIn(command);
+        globals.RefuseClusterIn(command, takesDatabase: true);
         return command;
     }
 

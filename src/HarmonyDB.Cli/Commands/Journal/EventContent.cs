@@ -1,3 +1,5 @@
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 using HarmonyDB.Persistence;
 
@@ -9,14 +11,37 @@ internal static class EventContent
     /// <summary>The payload; all of the data if the event was written without Akka.Persistence.</summary>
     public static StoredPayload Payload(this StoredEvent e)
     {
+        bool isCompressed = StoredPayload.InflatedLength(e.Data.Span) is not null;
         try
         {
             // An exception for each event would make a large journal slow.
-            return StoredPayload.HasKnownFormat(e.Data.Span) ? StoredPayload.Decode(e.Data) : new(0, "", e.Data);
+            return isCompressed || StoredPayload.HasKnownFormat(e.Data.Span)
+                ? StoredPayload.Decode(e.Data)
+                : new(0, "", e.Data);
+        }
+        catch (InvalidDataException damage) when (isCompressed)
+        {
+            throw new CommandException(
+                ExitCode.Failed,
+                $"event {e.SequenceNumber} of {ByteText.ForLine(e.Stream)} at offset {e.Position}: {damage.Message}",
+                $"harmony journal events --after {e.Position}");
         }
         catch (InvalidDataException)
         {
             return new(0, "", e.Data);
+        }
+    }
+
+    /// <summary>Data without its compression, as every release reads it. Other data stays as it is.</summary>
+    public static ReadOnlyMemory<byte> Plain(ReadOnlyMemory<byte> data)
+    {
+        try
+        {
+            return StoredPayload.InflatedLength(data.Span) is null ? data : StoredPayload.Decode(data).Encode();
+        }
+        catch (InvalidDataException)
+        {
+            return data;
         }
     }
 

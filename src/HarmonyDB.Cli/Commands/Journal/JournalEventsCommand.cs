@@ -96,8 +96,13 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         bool isJson = IsJson(arguments);
         await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken))
         {
-            Host.Terminal.WriteLine(
-                string.Join('\n', page.Select(e => isJson ? JsonReport.Write(json => Write(json, e)) : Line(e))));
+            // A page of compressed events can be a thousand times its size.
+            bool isCompressed = page.Any(e => StoredPayload.InflatedLength(e.Data.Span) is not null);
+            foreach (StoredEvent[] some in page.Chunk(isCompressed ? 1 : int.MaxValue))
+            {
+                Host.Terminal.WriteLine(
+                    string.Join('\n', some.Select(e => isJson ? JsonReport.Write(json => Write(json, e)) : Line(e))));
+            }
         }
 
         return ExitCode.Success;

@@ -117,6 +117,7 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
 
     private void Write(ReadOnlyMemory<byte> content, JournalRecord record)
     {
+        content = EventContent.Plain(content);
         record = record with { Size = content.Length > JournalRecord.MaxDataBytes ? content.Length : null };
         do
         {

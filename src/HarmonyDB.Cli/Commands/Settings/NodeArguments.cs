@@ -113,6 +113,12 @@ internal sealed class NodeArguments(CommandHost host)
     // The archive's store rejects a URL with a credential, before a command can print it.
     private HarmonySettings Check(Config config)
     {
+        if (DatabaseSetup.NamesIn(config) is [_, ..] names)
+        {
+            Warn($"{DatabaseSetup.Databases} is ignored: a server runs one database. Start a server with its own file "
+                + $"for each of: {string.Join(", ", names)}.");
+        }
+
         HarmonySettings settings = HarmonyNode.Check(config);
         _ = settings.Archive is { } archive ? ArchiveStores.Open(archive) : null;
         if (settings.Archive is null && host.EnvironmentVariable("HARMONY_ARCHIVE_URL") is { Length: > 0 })

@@ -108,7 +108,7 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
     private static bool IsSame(StoredEvent a, StoredEvent b) =>
         (a.Stream, a.Position, a.SequenceNumber, a.Timestamp) == (b.Stream, b.Position, b.SequenceNumber, b.Timestamp)
         && a.Tags.SequenceEqual(b.Tags)
-        && a.Data.Span.SequenceEqual(b.Data.Span);
+        && EventContent.Plain(a.Data).Span.SequenceEqual(EventContent.Plain(b.Data).Span);
 
     private static CommandException OtherEvents(long position) => new(
         ExitCode.Failed,

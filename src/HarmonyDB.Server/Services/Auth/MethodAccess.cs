@@ -32,6 +32,7 @@ internal static class MethodAccess
     {
         [Authenticate] = Access.Open,
         [AuthStatus] = Access.Open,
+        [NodeDatabases] = Access.Open,
         ["/grpc.health.v1.Health/Check"] = Access.Open,
         ["/grpc.health.v1.Health/List"] = Access.Open,
         ["/grpc.health.v1.Health/Watch"] = Access.Open,

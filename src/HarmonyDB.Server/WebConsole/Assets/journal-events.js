@@ -3,7 +3,7 @@ import { call, collect, stream } from './api.js';
 import { address, badge, button, card, delay, el, fill, form, reveal, table } from './dom.js';
 import { count, fromBase64, ticks, visible } from './format.js';
 import { unwrap } from './journal-payload.js';
-import { messageView, shortType } from './message.js';
+import { TYPE_SEARCH_BYTES, messageView, shortType } from './message.js';
 
 const PAGE_EVENTS = 20;
 
@@ -16,8 +16,13 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
   const numberOf = event => BigInt(id ? event.sequence_number : event.position);
   const read = async bounds => {
     const responses = await collect(stream('journal/events', { ...source, ...bounds }, signal));
-    return { events: responses.flatMap(response => response.events ?? []), end: responses[0].through ?? '0' };
+    const events = responses.flatMap(response => response.events ?? []);
+    for (const event of events) {
+      event.type = shortType(await unwrap(fromBase64(event.data), TYPE_SEARCH_BYTES));
+    }
+    return { events, end: responses[0].through ?? '0' };
   };
+  const messageOf = async event => event && { event, ...await unwrap(fromBase64(event.data)) };
   const [list, controls, moves] = [el('div'), el('div.row'), el('div.row')];
   let page;
   let opened;
@@ -28,11 +33,12 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
     tail.abort();
     const mine = tail = new AbortController();
     const loaded = await read({ through: through?.toString(), last: PAGE_EVENTS + 1 });
+    const last = open && await messageOf(loaded.events.at(-1));
     if (mine.signal.aborted) {
       return;
     }
     page = loaded;
-    opened = open && page.events.at(-1);
+    opened = last;
     if (through === undefined) {
       follow(AbortSignal.any([signal, mine.signal]));
     } else {
@@ -68,8 +74,9 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
     draw();
   }
 
-  function toggle(event) {
-    opened = opened === event ? undefined : event;
+  async function toggle(event) {
+    tail.abort();
+    opened = opened?.event === event ? undefined : await messageOf(event);
     pause();
     reveal(list.querySelector('.details'));
   }
@@ -77,9 +84,9 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
   const idLink = ({ stream: name, sequence_number: number }) =>
     el('a', { href: address('journal', { journal, id: name, at: number }) }, `${visible(name)} #${count(number)}`);
   const tagLink = name => [el('a', { href: address('journal', { journal, tag: name }) }, badge(visible(name))), ' '];
-  const details = event => event === opened && [
+  const details = event => event === opened?.event && [
     el('p.muted', {}, `Offset ${count(event.position)}, ${ticks(event.timestamp)} UTC `, (event.tags ?? []).map(tagLink)),
-    messageView(unwrap(fromBase64(event.data))),
+    messageView(opened),
   ];
 
   function draw() {
@@ -89,11 +96,11 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
       [id ? '#.number' : 'Offset.number']: event => count(numberOf(event)),
       ...!id && { 'Persistence id.mono': idLink },
       'Time (UTC).number.minor': event => ticks(event.timestamp),
-      [id ? 'Type.mono' : 'Type.mono.minor']: event => shortType(unwrap(fromBase64(event.data))) || '–',
+      [id ? 'Type.mono' : 'Type.mono.minor']: event => event.type || '–',
       'Tags.minor': event => (event.tags ?? []).map(tagLink),
-      '.number': event => button(event === opened ? 'Hide' : 'View', () => toggle(event), {
+      '.number': event => button(event === opened?.event ? 'Hide' : 'View', () => toggle(event), {
         'aria-label': `View event ${numberOf(event)}`,
-        'aria-expanded': String(event === opened),
+        'aria-expanded': String(event === opened?.event),
         'data-focus': `event ${numberOf(event)}`,
       }),
     }, page.events.slice(-PAGE_EVENTS).reverse(), 'There are no events here.', details));

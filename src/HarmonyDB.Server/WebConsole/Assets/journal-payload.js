@@ -1,17 +1,50 @@
 // The envelope that HarmonyDB.Persistence puts around an event or a snapshot (docs/format.md).
 import { toText } from './format.js';
 
-/** Separates the serializer's id, manifest and bytes. Other data is left whole. */
-export function unwrap(data) {
+const MAX_INFLATED_BYTES = 128 << 20;
+
+/**
+ * Separates the serializer's id, manifest and bytes. Other data is left whole.
+ * @param wanted How many of the bytes are enough, if they are compressed.
+ */
+export async function unwrap(data, wanted = Infinity) {
   const end = start => start + 2 + (data[start] ?? data.length) + 256 * (data[start + 1] ?? 0);
   const writer = end(end(5));
-  const start = data[0] === 1 ? end(writer) : data[0] === 2 ? writer + 16 : Infinity;
-  if (start > data.length) {
+  const start = [1, 3].includes(data[0]) ? end(writer) : [2, 4].includes(data[0]) ? writer + 16 : Infinity;
+  const isCompressed = data[0] > 2;
+  if (start > data.length || (isCompressed && data[start + 4] !== 0x78)) {
     return { manifest: '', payload: data };
   }
-  return {
-    serializer: new DataView(data.buffer, data.byteOffset).getInt32(1, true),
+  const numbers = new DataView(data.buffer, data.byteOffset);
+  const message = {
+    serializer: numbers.getInt32(1, true),
     manifest: toText(data.subarray(7, end(5))) ?? '',
     payload: data.subarray(start),
   };
+  return !isCompressed ? message : inflate(data.subarray(start + 4), numbers.getUint32(start, true), wanted).then(
+    payload => ({ ...message, payload }),
+    () => ({ ...message, error: 'The compressed payload is damaged or too large. These are its stored bytes.' }));
+}
+
+async function inflate(stored, length, wanted) {
+  // The browser inflates each piece whole, so small pieces bound its memory.
+  let at = 0;
+  const pieces = new ReadableStream({
+    pull: source => (at < stored.length ? source.enqueue(stored.subarray(at, at += 1024)) : source.close()),
+  });
+  const reader = pieces.pipeThrough(new DecompressionStream('deflate')).getReader();
+  const parts = [];
+  let size = 0;
+  while (size < wanted) {
+    const { value, done } = await reader.read();
+    size += value?.length ?? 0;
+    if (length > MAX_INFLATED_BYTES || size > length || (done && size < length)) {
+      throw new RangeError('The length is wrong.');
+    }
+    if (done) {
+      break;
+    }
+    parts.push(value);
+  }
+  return new Uint8Array(await new Blob(parts).slice(0, Math.min(size, wanted)).arrayBuffer());
 }

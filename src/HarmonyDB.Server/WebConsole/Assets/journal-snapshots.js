@@ -13,7 +13,7 @@ export async function snapshotList(journal, id, signal) {
   let opened;
 
   async function toggle(snapshot) {
-    opened = opened?.snapshot === snapshot ? undefined : { snapshot, ...unwrap(await load(snapshot)) };
+    opened = opened?.snapshot === snapshot ? undefined : { snapshot, ...await unwrap(await load(snapshot)) };
     draw();
     reveal(list.querySelector('.details'));
   }

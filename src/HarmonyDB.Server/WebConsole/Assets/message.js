@@ -1,11 +1,11 @@
-// Shows what an Akka.NET serializer wrote. A message is { serializer, manifest, payload }.
-import { el } from './dom.js';
+// Shows what an Akka.NET serializer wrote. A message is { serializer, manifest, payload, error }.
+import { el, notice } from './dom.js';
 import { visible } from './format.js';
 import { valueView } from './value.js';
 
 /** Akka.NET's default serializer. It keeps the type in the JSON, and writes no manifest. */
 const JSON_SERIALIZER = 1;
-const TYPE_SEARCH_BYTES = 4096;
+export const TYPE_SEARCH_BYTES = 4096;
 const LEADING_TYPE = /^{(?:"\$id":"\d+",)?"\$type":"([^"\\]*)"/;
 
 const TOKENS = new RegExp([
@@ -24,6 +24,7 @@ export function shortType(message) {
 }
 
 export const messageView = message => [
+  message.error && notice(message.error),
   el('p.mono', {}, visible(withoutAssemblies(storedType(message)))),
   valueView(message.payload, message.serializer === JSON_SERIALIZER ? plainJson : undefined),
 ];

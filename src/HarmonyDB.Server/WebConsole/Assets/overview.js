@@ -3,6 +3,7 @@ import { call } from './api.js';
 import { applicationCard } from './application.js';
 import { chart } from './chart.js';
 import { cluster, memberName, onUpdate } from './cluster.js';
+import { databaseLinks } from './databases.js';
 import { badge, button, card, delay, dialog, el, fill, notice, table, tile, toast } from './dom.js';
 import { count, duration, rate, size, visible } from './format.js';
 import { countKeys } from './key-folders.js';
@@ -41,7 +42,7 @@ export default function overviewPage(signal) {
         chart('Store size', samples, { file: 'file', 'in use': 'used' }, size, 2));
     }
   }, signal);
-  return [problems, tiles, application, card('Members', members), archive, charts];
+  return [databaseLinks(signal), problems, tiles, application, card('Members', members), archive, charts];
 }
 
 const progressOf = (status, member) => status.member_progress?.find(progress => progress.ID === member.ID);
