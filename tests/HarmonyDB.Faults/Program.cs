@@ -4,6 +4,7 @@ using HarmonyDB.Faults.BitFlips;
 using HarmonyDB.Faults.ClockSteps;
 using HarmonyDB.Faults.Collections;
 using HarmonyDB.Faults.CrashImages;
+using HarmonyDB.Faults.Databases;
 using HarmonyDB.Faults.Dataless;
 using HarmonyDB.Faults.Day;
 using HarmonyDB.Faults.Day.Shop;
@@ -74,6 +75,9 @@ const string Usage = """
       journal       sharded actors and a projection under kills, pauses and partitions; no event may be lost,
                     repeated or skipped
                     --rounds N (30)  --seed N (random)
+      databases     two databases in one Akka.Cluster of six under kills and partitions; no event may be lost, and
+                    one must work while the other has no quorum (needs root and iproute2)
+                    --rounds N (6)  --seed N (random)
       collections   random transactions over all types, and a queue whose consumers' clocks are an hour apart, under
                     kills, pauses and partitions; then without each kind of guard, which its checker must notice
                     --rounds N (20)  --seed N (random)
@@ -192,6 +196,10 @@ try
             return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), seed, stopping.Token);
         case "journal":
             return await JournalRun.RunAsync(arguments.Number("--rounds", 30, 1, 1_000), seed, stopping.Token);
+        case "databases":
+            return await DatabasesRun.RunAsync(arguments.Number("--rounds", 6, 1, 1_000), seed, stopping.Token);
+        case DatabasesNode.Verb:
+            return await DatabasesNode.RunAsync(arguments, transport, seed);
         case JournalNode.Verb:
             return await JournalNode.RunAsync(
                 arguments.Text("--members", "").Split(','),

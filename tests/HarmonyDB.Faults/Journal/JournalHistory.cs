@@ -47,13 +47,7 @@ internal sealed class JournalHistory
         string last = tag.Aggregate(HashChain.Empty, (hash, e) => chain[e[0]] = HashChain.Fold(hash, e[3]));
         return
         [
-            .. Of("error").Select(words => string.Join(' ', words)),
-            .. from ack in Of("ack")
-               where states[ack[0]].ElementAtOrDefault((int)Number(ack[1]) - 1) != ack[2]
-               select $"Event {ack[2]} was acknowledged as number {ack[1]} of {ack[0]}, and was not recovered as that.",
-            .. from name in states.Values.SelectMany(names => names).CountBy(name => name)
-               where name.Value > 1
-               select $"Event {name.Key} was recovered {name.Value} times.",
+            .. RecoveryViolations(),
             .. from state in states
                where !state.Value.SequenceEqual(tagged[state.Key])
                select $"The tag has other events of {state.Key} than it recovered.",
@@ -72,6 +66,22 @@ internal sealed class JournalHistory
                where final[0] != last
                select "After WaitAsync the projection differed from the journal.",
             .. OutboxViolations(tag),
+        ];
+    }
+
+    /// <summary>What is wrong with the entities' states alone.</summary>
+    public IEnumerable<string> RecoveryViolations()
+    {
+        Dictionary<string, string[]> states = Of("state").ToDictionary(state => state[0], state => state[1..]);
+        return
+        [
+            .. Of("error").Select(words => string.Join(' ', words)),
+            .. from ack in Of("ack")
+               where states[ack[0]].ElementAtOrDefault((int)Number(ack[1]) - 1) != ack[2]
+               select $"Event {ack[2]} was acknowledged as number {ack[1]} of {ack[0]}, and was not recovered as that.",
+            .. from name in states.Values.SelectMany(names => names).CountBy(name => name)
+               where name.Value > 1
+               select $"Event {name.Key} was recovered {name.Value} times.",
         ];
     }
 

@@ -195,16 +195,16 @@ internal static class JournalNode
     }
 
     /// <summary>Reports the state of each entity.</summary>
-    public static Task DumpEntitiesAsync(IActorRef region, int count) =>
+    public static Task DumpEntitiesAsync(IActorRef region, int count, string prefix = "e") =>
         Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 50 }, async (entity, _) =>
         {
             string? state;
             do
             {
-                state = await TryAskAsync(region, $"e{entity}", Dump) as string;
+                state = await TryAskAsync(region, $"{prefix}{entity}", Dump) as string;
             }
             while (state is null);
-            Report($"state e{entity}{state}");
+            Report($"state {prefix}{entity}{state}");
         });
 
     /// <summary>The response of an entity; null if none comes in time.</summary>
@@ -224,6 +224,14 @@ internal static class JournalNode
     public sealed class Entity(string id) : UntypedPersistentActor
     {
         private string _state = "";
+
+        /// <summary>An entity that persists with the plugins of an identifier.</summary>
+        public Entity(string id, string plugins)
+            : this(id)
+        {
+            JournalPluginId = $"akka.persistence.journal.{plugins}";
+            SnapshotPluginId = $"akka.persistence.snapshot-store.{plugins}";
+        }
 
         public override string PersistenceId => id;
 
