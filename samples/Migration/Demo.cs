@@ -68,7 +68,7 @@ internal sealed class Demo(NpgsqlDataSource database, string directory)
             await AddItemsAsync(app.System, carts: 8);
         }
 
-        Check(await Move.InAsync(oldPostgres, data), "The copy is incomplete.");
+        Check(await Move.InAsync(new(oldPostgres, data)), "The copy is incomplete.");
 
         string archive = Directory.CreateDirectory(Path.Combine(directory, "archive")).FullName;
         long savedOffset;
@@ -85,7 +85,7 @@ internal sealed class Demo(NpgsqlDataSource database, string directory)
         // A member's directory opens only in its cluster, so the tool reads a restored copy.
         string restored = Path.Combine(directory, "restored");
         await new HarmonyArchive(new() { Url = archive, Unencrypted = true }).RestoreAsync(restored, new());
-        await Move.OutAsync(newPostgres, restored);
+        await Move.OutAsync(new(newPostgres, restored));
 
         await using (AkkaHost app = await StartAsync("PostgreSQL", akka => akka.WithPostgres(newPostgres)))
         {

@@ -1,83 +1,136 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Query;
-using Akka.Persistence.Sql.Config;
 using Akka.Persistence.Sql.Query;
+using Akka.Serialization;
+using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
-using Npgsql;
 
 namespace HarmonyDB.Samples.Migration;
 
 /// <summary>The tool: a single local node with both journals, and without the application's actors or types.</summary>
 internal static class Move
 {
-    /// <summary>Copies what the directory lacks, and verifies it. False if PostgreSQL got events meanwhile.</summary>
-    public static async Task<bool> InAsync(string postgres, string directory)
+    /// <summary>Copies what the directory lacks, and verifies it. False if PostgreSQL has changed meanwhile.</summary>
+    public static async Task<bool> InAsync(MoveOptions options)
     {
-        TagMode tags = await Preconditions.FindTagModeAsync(postgres);
-        await using AkkaHost tool = await StartAsync(postgres, directory, tags);
-        JournalCopy copy = await PrepareAsync(tool.System, postgres);
-        JournalCopyProgress totals = await copy.RunAsync();
-        Console.WriteLine($"Copied to HarmonyDB, and verified: {totals}");
-        return totals.IdsBehind == 0;
+        await using SqlTables tables = await OpenSourceAsync(options);
+        string before = await tables.FingerprintAsync();
+        await using AkkaHost tool = await StartAsync(options, tables.Layout, await SerializersAsync(tables));
+        JournalCopyProgress totals = await (await PrepareAsync(tool.System, tables)).RunAsync(ShowProgress);
+        Console.WriteLine($"{(Console.IsOutputRedirected ? "" : "\r")}Copied to HarmonyDB: {totals}");
+        try
+        {
+            await CompareAsync(tool, tables);
+            return true;
+        }
+        catch (InvalidDataException)
+        {
+            if (before == await tables.FingerprintAsync())
+            {
+                throw;
+            }
+
+            Console.WriteLine("PostgreSQL has changed meanwhile. Stop the application, and run this again.");
+            return false;
+        }
     }
 
-    /// <summary>Copies the directory's journal into an empty database or schema, and verifies it.</summary>
-    public static async Task OutAsync(string postgres, string directory)
+    /// <summary>Copies one of the directory's journals into empty tables, and verifies it.</summary>
+    public static async Task OutAsync(MoveOptions options)
     {
-        Preconditions.RequireDatabase(directory);
-        await Preconditions.RequireSchemaAsync(postgres);
-        await using AkkaHost tool = await StartAsync(postgres, directory, TagMode.TagTable);
+        Preconditions.RequireDatabase(options.Directory);
+        await using var tables = new SqlTables(options.Postgres, SqlLayout.Read(options));
+        await Preconditions.RequireSchemasAsync(tables);
+        await using AkkaHost tool = await StartAsync(options, tables.Layout, [], createsTables: true);
+        IHarmonyDb database = HarmonyDb.Connect(tool.System);
+        await Preconditions.CheckJournalsAsync(database, options.Journal);
 
         // The plugins create their tables before they serve a recovery.
         await tool.System.ActorOf(Props.Create<EmptyActor>()).Ask<string>("recovered?", TimeSpan.FromMinutes(1));
-
-        await PostgresExport.RunAsync(
-            HarmonyPersistence.Get(tool.System).Streams(HarmonyPersistence.JournalId), postgres);
-        JournalCopy copy = await PrepareAsync(tool.System, postgres);
-        Console.WriteLine($"Copied to PostgreSQL, and verified: {await copy.VerifyAsync()} persistence ids");
+        await tables.SurveyAsync();
+        await PostgresExport.RunAsync(StreamsOf(tool), options, tables.Layout);
+        await CompareAsync(tool, tables);
+        if (await database.RangeAsync(new(new byte[1], new byte[1]) { CountOnly = true }) is { Count: > 0 } keys)
+        {
+            Console.WriteLine($"Not copied: {keys.Count} keys, such as those of collections and read models.");
+        }
     }
 
     /// <summary>Compares the two, and changes neither.</summary>
-    public static async Task VerifyAsync(string postgres, string directory)
+    public static async Task VerifyAsync(MoveOptions options)
     {
-        Preconditions.RequireDatabase(directory);
-        TagMode tags = await Preconditions.FindTagModeAsync(postgres);
-        await using AkkaHost tool = await StartAsync(postgres, directory, tags);
-        JournalCopy copy = await PrepareAsync(tool.System, postgres);
-        Console.WriteLine($"All {await copy.VerifyAsync()} persistence ids are equal.");
-    }
-
-    // Add your own serializers here, but no event adapters. Those of Akka.NET's modules are not needed.
-    private static Task<AkkaHost> StartAsync(string postgres, string directory, TagMode tags) =>
-        AkkaHost.StartAsync(akka => akka
-            .WithPostgres(postgres, tags)
-            .WithHarmonyDb(db => db.DataDirectory = directory)
-            .WithHarmonyPersistence(isDefaultPlugin: false));
-
-    private static async Task<JournalCopy> PrepareAsync(ActorSystem system, string postgres)
-    {
-        // The read journal omits ids whose events are all deleted.
-        List<string> ids = [];
-        await using var database = NpgsqlDataSource.Create(postgres);
-        await using NpgsqlDataReader rows = await database
-            .CreateCommand("SELECT persistence_id FROM journal UNION SELECT persistence_id FROM snapshot")
-            .ExecuteReaderAsync();
-        while (await rows.ReadAsync())
+        Preconditions.RequireDatabase(options.Directory);
+        await using SqlTables tables = await OpenSourceAsync(options);
+        await using AkkaHost tool = await StartAsync(options, tables.Layout, await SerializersAsync(tables));
+        await Preconditions.CheckJournalsAsync(HarmonyDb.Connect(tool.System), options.Journal ?? "");
+        if (await Preconditions.TypesWithoutSerializerAsync(tables) is not [])
         {
-            ids.Add(rows.GetString(0));
+            await (await PrepareAsync(tool.System, tables)).VerifyAsync();
         }
 
+        await CompareAsync(tool, tables);
+    }
+
+    private static async Task<SqlTables> OpenSourceAsync(MoveOptions options)
+    {
+        var tables = new SqlTables(options.Postgres, SqlLayout.Read(options));
+        await tables.SurveyAsync();
+        await Preconditions.CheckSourceAsync(tables, options.Skipped);
+        return tables;
+    }
+
+    private static async Task CompareAsync(AkkaHost tool, SqlTables tables) => Console.WriteLine(
+        $"Equal, as verified against the tables: {await new TableComparison(tables, StreamsOf(tool)).RunAsync()}");
+
+    private static IEventStreams StreamsOf(AkkaHost tool) =>
+        HarmonyPersistence.Get(tool.System).Streams(HarmonyPersistence.JournalId);
+
+    private static void ShowProgress(JournalCopyProgress done) =>
+        Console.Write(Console.IsOutputRedirected ? "" : $"\r{done.Events:N0} events, {done.PersistenceIds:N0} ids");
+
+    // The ids of the application's own serializers.
+    private static ValueTask<int[]> SerializersAsync(SqlTables tables) => tables.WithPayloads.ToAsyncEnumerable()
+        .SelectMany(each => tables.RowsAsync($"SELECT DISTINCT {each.Table[each.Serializer]} FROM {each.Table}"))
+        .Select(row => row[0]).OfType<int>().Where(id => id is < 0 or >= 100).Distinct().ToArrayAsync();
+
+    private static Task<AkkaHost> StartAsync(
+        MoveOptions options, SqlLayout layout, int[] serializers, bool createsTables = false) =>
+        AkkaHost.StartAsync(akka => serializers
+            .Aggregate(akka, (all, id) => all.WithCustomSerializer($"own{id}", [], system => new StandIn(system, id)))
+            .WithPostgres(options.Postgres, layout, createsTables)
+            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (options.Directory, "cluster.auto-upgrade = off"))
+            .WithHarmonyPersistence(
+                new HarmonyJournalOptions(false) { JournalName = options.Journal, Compress = options.Compress },
+                new HarmonySnapshotOptions(false) { JournalName = options.Journal, Compress = options.Compress }));
+
+    private static async Task<JournalCopy> PrepareAsync(ActorSystem system, SqlTables tables)
+    {
         // The read journal waits only 5 s for the journal's start, so wait for an empty replay first.
         await Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(SqlPlugins.Journal)
             .Ask<object>(replyTo => new ReplayMessages(1, 0, 0, "none", replyTo), TimeSpan.FromMinutes(1), default);
         var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
         return new JournalCopy(system, new JournalCopyOptions(queries, SqlPlugins.Journal)
         {
-            SnapshotPluginId = SqlPlugins.SnapshotStore,
-            AdditionalPersistenceIds = ids,
+            SnapshotPluginId = tables.Layout.Snapshots is null ? null : SqlPlugins.SnapshotStore,
+
+            // The read journal omits ids whose events are all deleted.
+            AdditionalPersistenceIds = await tables.StreamsAsync().Select(stream => stream.Id).ToListAsync(),
+            VerifyEvents = await Preconditions.TypesWithoutSerializerAsync(tables) is not [],
         });
+    }
+
+    // JournalCopy keeps the bytes of every serializer whose id it knows.
+    private sealed class StandIn(ExtendedActorSystem system, int id) : Serializer(system)
+    {
+        public override int Identifier => id;
+
+        public override bool IncludeManifest => false;
+
+        public override object FromBinary(byte[] bytes, Type type) => ToBinary(bytes);
+
+        public override byte[] ToBinary(object obj) => throw new NotSupportedException($"Add the serializer {id}.");
     }
 
     private sealed class EmptyActor : ReceivePersistentActor

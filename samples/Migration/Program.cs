@@ -2,21 +2,27 @@ using HarmonyDB.Samples.Migration;
 
 try
 {
+    MoveOptions? options = args is [_, var connection, var directory, .. var rest]
+        ? new MoveOptions(connection, directory).With(rest)
+        : null;
     switch (args)
     {
         case ["demo", var postgres]:
             await Demo.RunAsync(postgres);
             return 0;
-        case ["in", var postgres, var directory]:
-            return await Move.InAsync(postgres, directory) ? 0 : 1;
-        case ["out", var postgres, var directory]:
-            await Move.OutAsync(postgres, directory);
+        case ["in", ..] when options is not null:
+            return await Move.InAsync(options) ? 0 : 1;
+        case ["out", ..] when options is not null:
+            await Move.OutAsync(options);
             return 0;
-        case ["verify", var postgres, var directory]:
-            await Move.VerifyAsync(postgres, directory);
+        case ["verify", ..] when options is not null:
+            await Move.VerifyAsync(options);
+            return 0;
+        case ["--help" or "-h"]:
+            Console.WriteLine(MoveOptions.Usage);
             return 0;
         default:
-            Console.Error.WriteLine("usage: demo CONNECTION | in|out|verify CONNECTION DIRECTORY");
+            Console.Error.WriteLine(MoveOptions.Usage);
             return 2;
     }
 }

@@ -44,25 +44,44 @@ refuses 'not a data directory' out "$postgres" empty
 refuses 'no table "journal"' in "$postgres" new
 [ ! -e new ]
 
-# The plugin's Csv mode has the tags in a column. They must arrive, and return in the tag table.
+# Tags in a column with the application's separator, its own serializer, and a number that only the metadata has.
 sql "
   CREATE TABLE journal (
     ordering bigserial PRIMARY KEY, deleted boolean NOT NULL, persistence_id varchar(255) NOT NULL,
     sequence_number bigint NOT NULL, created bigint NOT NULL, tags varchar(100), message bytea NOT NULL,
-    identifier integer, manifest varchar(500), writer_uuid varchar(128));
-  CREATE TABLE snapshot (
+    identifier integer, manifest varchar(500));
+  CREATE TABLE journal_metadata (persistence_id varchar(255), sequence_number bigint);
+  CREATE TABLE \"States\" (
     persistence_id varchar(255) NOT NULL, sequence_number bigint NOT NULL, created bigint NOT NULL, snapshot bytea,
     manifest varchar(500), serializer_id integer, PRIMARY KEY (persistence_id, sequence_number));
-  INSERT INTO journal VALUES (1, false, 'a', 1, 1, ';paid;', 'x', 4, '', 'writer')"
-
-# The SQL journal starts by creating what is missing. That takes longer here than the 5 s that its read journal waits.
+  INSERT INTO journal VALUES (1, false, 'a', 1, 1, ',paid,a;b,', repeat('x', 999)::bytea, 7001, 'own');
+  INSERT INTO journal_metadata VALUES ('emptied', 7);
+  INSERT INTO \"States\" VALUES ('a', 1, 1, 'state', 'own', 7001);
+  CREATE TABLE progress AS SELECT persistence_id, sequence_number FROM journal;
+  CREATE ROLE reader LOGIN IN ROLE pg_read_all_data"
+refuses 'States.*table-name' in "$postgres" new
+echo 'akka.persistence.snapshot-store.sql.default.snapshot.table-name = States' >app.conf
+refuses tag-separator in "$postgres" new --config app.conf
+[ ! -e new ]
+echo 'akka.persistence.journal.sql.tag-separator = ","' >>app.conf
 sql "
-  CREATE SEQUENCE commands;
-  CREATE FUNCTION delay() RETURNS event_trigger LANGUAGE plpgsql AS
-    'BEGIN IF nextval(''public.commands'') = 1 THEN PERFORM pg_sleep(6); END IF; END';
-  CREATE EVENT TRIGGER slow_start ON ddl_command_start EXECUTE FUNCTION delay()"
-dotnet "$sample" in "$postgres" new
+  ALTER TABLE journal ADD labels text DEFAULT ';old;';
+  CREATE SCHEMA other CREATE TABLE meta (id int, persistence_id text, sequence_nr bigint);
+  INSERT INTO other.meta VALUES (1, 'a', 2)"
+refuses 'skip other.meta,journal.labels$' in "$postgres" new --config app.conf
+sql 'DROP TABLE other.meta'
+dotnet "$sample" in "$postgres;Username=reader" new --config app.conf --skip journal.labels --journal audit --compress
+
 refuses 'CREATE SCHEMA' out "$postgres;Search Path=moved" new
 sql 'CREATE SCHEMA moved'
-dotnet "$sample" out "$postgres;Search Path=moved" new
-[ "$(sql 'SELECT tag FROM moved.tags')" = paid ]
+refuses "further journals: 'audit'" out "$postgres;Search Path=moved" new
+echo 'akka.persistence.journal.sql { table-mapping = postgresql, postgresql.schema-name = moved }' >moved.conf
+moved=("$postgres;Search Path=moved" new --config moved.conf)
+dotnet "$sample" out "${moved[@]}" --journal audit
+[ "$(sql "SELECT string_agg(tag, ' ' ORDER BY tag) FROM moved.tags")" = 'a;b paid' ]
+[ "$(sql "SELECT sequence_nr FROM moved.event_journal WHERE persistence_id = 'emptied'")" = 7 ]
+refuses "contains ';'" in "${moved[@]}"
+
+# A second run only compares.
+sql "DELETE FROM moved.tags WHERE tag = 'a;b'"
+refuses 'other tags' out "${moved[@]}" --journal audit
