@@ -17,7 +17,7 @@ UNUSED = re.compile(r"harmonydb_(job_|queue_|backup_|disk_full_)")
 
 
 def query(expression):
-    expression = expression.replace("$job", "shop").replace("$__rate_interval", "1m")
+    expression = expression.replace("$job", "shop").replace("$database", "()").replace("$__rate_interval", "1m")
     return json.loads(request("127.0.0.1", 9090, "/api/v1/query?" + urlencode({"query": expression})))["data"]["result"]
 
 
