@@ -29,8 +29,7 @@ internal sealed class SignalledStop(ActorSystem system, Func<Type, object?> serv
 
     private IEnumerable<HostedWorker> Workers => Services.OfType<HostedWorker>();
 
-    private bool IsHostStopping =>
-        Services.Any(service => service is HostStop { HasBegun: true } or HostedWorker { IsStoppedByHost: true });
+    private bool IsHostStopping => HostStop.MayBeRunning(Services);
 
     private EndlessCalls[] Calls => [.. DatabaseRegistry.StartedIn(system).Select(EndlessCalls.Of)];
 

@@ -42,9 +42,10 @@ public sealed partial class SignalTests
             begun.SetResult();
             await Task.WhenAll(calls.Select(call => Assert.ThrowsAnyAsync<OperationCanceledException>(() => call)));
 
-            // The database still serves, but a watch ends at once.
-            await database.PutAsync(Key, Key);
-            var watch = database.WatchAsync(new WatchRequest(Key));
+            // A watch that begins late works, and is cancelled in its turn.
+            long revision = (await database.PutAsync(Key, Key)).Header.Revision;
+            var watch = database.WatchAsync(new WatchRequest(Key) { StartRevision = revision });
+            Assert.True(await watch.AnyAsync(response => response.Events.Count > 0));
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => ConsumeAsync(watch));
             Assert.NotNull((await projections.StatusAsync(Idle.Title)).Owner);
             return "done";
@@ -62,11 +63,14 @@ public sealed partial class SignalTests
     }
 
     [UnixTheory]
-    [InlineData(true)]
-    public async Task Deadline_LeavesTheDatabaseToAServiceThatTheHostIsStopping(bool hasServices)
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    public async Task Deadline_LeavesTheDatabaseToAServiceThatTheHostIsStopping(bool hasServices, bool stopsFirst)
     {
         await using var hosts = new TestHosts();
-        await using WebApplication web = BuildSite(hosts, hasServices, more => more.AddHostedService<SlowService>());
+        await using WebApplication web = BuildSite(hosts, hasServices, more =>
+            _ = stopsFirst ? more.AddHostedService<SlowLifecycleService>() : more.AddHostedService<SlowService>());
         await web.StartAsync();
         await HarmonyDb.Connect(web.Services.GetRequiredService<ActorSystem>()).PutAsync(Key, Key);
         Task main = web.StopAsync();
@@ -209,7 +213,7 @@ public sealed partial class SignalTests
         }
     }
 
-    public sealed class SlowService(ActorSystem system) : IHostedService
+    public class SlowService(ActorSystem system) : IHostedService
     {
         public int Writes { get; private set; }
 
@@ -218,7 +222,23 @@ public sealed partial class SignalTests
         public async Task StopAsync(CancellationToken cancellationToken)
         {
             await WriteLateAsync(HarmonyDb.Connect(system));
+
+            // The second watch outlasts a shutdown that the deadline would have begun.
+            await WriteLateAsync(HarmonyDb.Connect(system));
             Writes++;
         }
+    }
+
+    public sealed class SlowLifecycleService(ActorSystem system) : SlowService(system), IHostedLifecycleService
+    {
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppingAsync(CancellationToken cancellationToken) => StopAsync(cancellationToken);
+
+        Task IHostedService.StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }
