@@ -179,7 +179,11 @@ public sealed partial class JournalTests
 
             Assert.Equal((0, plain.Output), (packed.ExitCode, packed.Output));
             Assert.Equal(plain.Bytes.ToArray(), packed.Bytes.ToArray());
-            Assert.Contains(command[1] == "export" ? "" : "payload is damaged", cut.Error, StringComparison.Ordinal);
+
+            // An export keeps damaged data as it is stored.
+            bool fails = command[1] != "export";
+            Assert.Equal(fails, cut.ExitCode != 0);
+            Assert.Equal(fails, cut.Error.Contains("payload is damaged", StringComparison.Ordinal));
         }
     }
 
