@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the test projects, without analyzers, and runs them. docs/testing.md says how long that takes.
+# Builds the test projects, without analyzers, and runs them. docs/internals/testing.md says how long that takes.
 #
 #   tests/run.sh                      the build and the tests
 #   tests/run.sh --no-build           the tests of an earlier build

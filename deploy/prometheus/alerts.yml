@@ -73,7 +73,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} sees a NOSPACE alarm, so writes may be refused."
-          description: A disk or a quota is full. harmony alarm list names the member; see docs/disk-space.md.
+          description: A disk or a quota is full. harmony alarm list names the member; see docs/operate/capacity.md.
 
       - alert: HarmonyDBCorruptAlarm
         expr: harmonydb_alarm_corrupt == 1
@@ -81,7 +81,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} sees a CORRUPT alarm."
-          description: harmony alarm list names the member; see docs/recovery.md.
+          description: harmony alarm list names the member; see docs/operate/recovery.md.
 
       - alert: HarmonyDBScrubOverdue
         expr: harmonydb_store_scrub_age_seconds / harmonydb_store_scrub_interval_seconds > 2
@@ -89,7 +89,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has not finished a scrub of its store in two scan intervals."
-          description: Its disk may be too slow for harmony.hash-check.scan-interval; see docs/recovery.md.
+          description: Its disk may be too slow for harmony.hash-check.scan-interval; see docs/operate/recovery.md.
 
       - alert: HarmonyDBDiskNearlyFull
         expr: harmonydb_disk_free_bytes < 0.15 * harmonydb_store_size_bytes or harmonydb_disk_free_bytes < 32 * 2^20
@@ -112,7 +112,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has quarantined corrupt files since it started."
-          description: Check its disk and memory; see docs/recovery.md.
+          description: Check its disk and memory; see docs/operate/recovery.md.
 
       # Lower the threshold if certificates are renewed later than a week before their end.
       - alert: HarmonyDBPeerCertificateExpires
@@ -121,7 +121,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The certificate of {{ $labels.subject }} on {{ $labels.instance }} has less than a week left."
-          description: New connections with peers fail once it has expired. Replace it; see docs/security.md.
+          description: New connections with peers fail once it has expired. Replace it; see docs/operate/security.md.
 
       - alert: HarmonyDBBackupTooOld
         expr: min by (job, database) (harmonydb_backup_age_seconds) > 2 * 3600
@@ -158,7 +158,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The archive needs attention on {{ $labels.instance }}."
-          description: Its /health says why; see docs/backups.md.
+          description: Its /health says why; see docs/operate/backups.md.
 
       - alert: HarmonyDBProjectionLags
         expr: max by (job, database, projection, version) (harmonydb_projection_lag_seconds) > 60

@@ -6,7 +6,9 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Samples.ApiByExample;
 
-/// <summary>The examples of docs/api.md, in its order. Each continues with the keys that the last one left.</summary>
+/// <summary>
+/// The examples of docs/guide/api.md, in its order. Each continues with the keys that the last one left.
+/// </summary>
 internal static class Examples
 {
     public static async Task KeysAsync(IHarmonyDb db)

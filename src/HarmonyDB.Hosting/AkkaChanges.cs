@@ -5,7 +5,9 @@ using Akka.Event;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>Warns that Akka.NET has changed something in <c>docs/akka-internals.md</c>. Thread-safe.</summary>
+/// <summary>
+/// Warns that Akka.NET has changed something in <c>docs/internals/dependency-assumptions.md</c>. Thread-safe.
+/// </summary>
 internal static class AkkaChanges
 {
     /// <summary>The version of Akka.NET that the tests run on.</summary>

@@ -84,9 +84,10 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         {
             [] => null,
             [{ Kind: AlarmKind.NoSpace } full, ..] => $"Member {full.MemberId:x} has a NOSPACE alarm, so writes may be "
-                + "refused. Delete data and compact, or add space (docs/disk-space.md).",
+                + "refused. Delete data and compact, or add space (docs/operate/capacity.md).",
             [var corrupt, ..] =>
-                $"Member {corrupt.MemberId:x} has a CORRUPT alarm, so writes may be refused (docs/recovery.md).",
+                $"Member {corrupt.MemberId:x} has a CORRUPT alarm, so writes may be refused "
+                + "(docs/operate/recovery.md).",
         };
     }
 

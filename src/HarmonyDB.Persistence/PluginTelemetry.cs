@@ -5,7 +5,8 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Persistence;
 
 /// <summary>
-/// One plugin's instruments and spans, under the name <c>HarmonyDB</c>. docs/persistence.md lists them.
+/// One plugin's instruments and spans, under the name <c>HarmonyDB</c>. docs/reference/metrics-and-events.md lists
+/// them.
 /// </summary>
 internal sealed class PluginTelemetry(string pluginId)
 {

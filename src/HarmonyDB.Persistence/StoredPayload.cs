@@ -60,7 +60,7 @@ public readonly record struct StoredPayload(
         return new StoredPayload(serializer, serializerManifest, data, manifest, writer);
     }
 
-    /// <summary>Encodes it into a new array, as docs/format.md describes.</summary>
+    /// <summary>Encodes it into a new array, as docs/internals/format.md describes.</summary>
     /// <exception cref="OverflowException">A manifest or the writer has more than 65,535 bytes.</exception>
     public byte[] Encode()
     {

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-/// <summary>The commands under <c>harmony projections</c>, on keys as docs/format.md describes them.</summary>
+/// <summary>
+/// The commands under <c>harmony projections</c>, on keys as docs/internals/format.md describes them.
+/// </summary>
 public sealed class ProjectionCommandTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     private const string Checkpoint = """

@@ -48,7 +48,8 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     [Fact]
     public async Task QueryOfTheManual_PrintsWhatTheManualShows()
     {
-        string manual = await File.ReadAllTextAsync(Path.Combine(ConfigurationTests.RepositoryRoot(), "docs/sql.md"));
+        string manual = await File.ReadAllTextAsync(
+            Path.Combine(ConfigurationTests.RepositoryRoot(), "docs/reference/sql.md"));
         Match example = Regex.Match(manual, "harmony sql \"(.*?)\"\n```\n\n```\n(.*?)```", RegexOptions.Singleline);
 
         Assert.Equal(example.Groups[2].Value, (await RunAsync(ExitCode.Success, example.Groups[1].Value)).Output);

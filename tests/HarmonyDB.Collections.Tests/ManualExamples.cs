@@ -1,6 +1,6 @@
 namespace HarmonyDB.Collections.Tests;
 
-/// <summary>The examples of docs/collections.md and docs/queues.md, each followed by its checks.</summary>
+/// <summary>The examples of docs/guide/collections.md and docs/guide/queues.md, each followed by its checks.</summary>
 internal sealed class ManualExamples(IHarmonyDb db)
 {
     private readonly HarmonyCollections _collections = new(db);

@@ -13,7 +13,9 @@ using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>The warnings of docs/akka-internals.md. <see cref="TestNodes"/> fails a test with a false one.</summary>
+/// <summary>
+/// The warnings of docs/internals/dependency-assumptions.md. <see cref="TestNodes"/> fails a test with a false one.
+/// </summary>
 public sealed class AkkaInternalsTests
 {
     private static readonly IMessageExtractor Extractor = HashCodeMessageExtractor.Create(1, id => id as string);

@@ -13,7 +13,7 @@ using JsonSerializer = System.Text.Json.JsonSerializer;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>The examples and statements of docs/event-types.md.</summary>
+/// <summary>The examples and statements of docs/guide/persistence.md.</summary>
 public sealed class EventTypeTests
 {
     [Fact]

@@ -11,7 +11,9 @@ using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>Six nodes of one Akka.Cluster with two databases on separate roles, as in docs/scaling.md.</summary>
+/// <summary>
+/// Six nodes of one Akka.Cluster with two databases on separate roles, as in docs/operate/scaling.md.
+/// </summary>
 public sealed class TwoDatabasesTests
 {
     private static readonly string[] Names = ["orders", "billing"];

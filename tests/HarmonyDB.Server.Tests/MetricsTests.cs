@@ -50,7 +50,7 @@ public sealed class MetricsTests : IDisposable
         Assert.Contains(
             lines, l => l.StartsWith("harmonydb_store_apply_duration_seconds_count ", StringComparison.Ordinal));
 
-        var documented = File.ReadAllText(Path.Combine(FindRoot(), "docs", "monitoring.md"));
+        var documented = File.ReadAllText(Path.Combine(FindRoot(), "docs", "reference", "metrics-and-events.md"));
         var names = new ConcurrentBag<string>(); // Other tests' nodes add theirs, on their own threads.
         using var listener = new MeterListener
         {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests;
 
-/// <summary>The examples of docs/storage.md.</summary>
+/// <summary>The examples of docs/reference/storage.md.</summary>
 public sealed class ManualExamples : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("harmony-manual-");

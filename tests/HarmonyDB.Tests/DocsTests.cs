@@ -30,9 +30,11 @@ public sealed partial class DocsTests
     public void Index_OfTheManual_ListsEveryPage()
     {
         string index = Read("docs/README.md");
+        string docs = Path.Combine(Root, "docs");
 
         Assert.All(
-            Files("docs", "*.md").Select(Path.GetFileName).Except(["README.md"]),
+            Files("docs", "*.md").Select(file => Path.GetRelativePath(docs, file).Replace('\\', '/'))
+                .Except(["README.md"]),
             page => Assert.Contains($"]({page})", index, StringComparison.Ordinal));
     }
 
@@ -42,7 +44,7 @@ public sealed partial class DocsTests
         string tests = string.Concat(Files("tests", "*Tests.cs").Select(Read));
         string[] named =
         [
-            .. from row in Read("docs/akka-internals.md").Split('\n')
+            .. from row in Read("docs/internals/dependency-assumptions.md").Split('\n')
                where row.StartsWith("| `", StringComparison.Ordinal)
                from test in row.Split('|')[^2].Split(',')
                select test.Trim(' ', '`'),
@@ -56,7 +58,8 @@ public sealed partial class DocsTests
     public void Tutorial_FollowedToItsEnd_GivesTheFilesOfItsSample()
     {
         Dictionary<string, string> written = [];
-        foreach (var (language, file, code) in Blocks("docs/tutorial.md").Where(b => b.Language is "csharp" or "diff"))
+        var blocks = Blocks("docs/tutorial.md").Concat(Blocks("docs/operate/deployment.md"));
+        foreach (var (language, file, code) in blocks.Where(b => b.Language is "csharp" or "diff"))
         {
             written[file] = language == "diff" ? Patch(written[file], code) : code;
         }
@@ -70,15 +73,15 @@ public sealed partial class DocsTests
 
     [Theory]
     [InlineData("README.md")]
-    [InlineData("docs/api.md")]
-    [InlineData("docs/event-types.md", "tests/HarmonyDB.Persistence.Tests")]
-    [InlineData("docs/queues.md", "tests/HarmonyDB.Collections.Tests")]
-    public void Examples_OfAPage_AreLinesOfTheSamples(string page, string more = "samples")
+    [InlineData("docs/guide/api.md")]
+    [InlineData("docs/guide/persistence.md", "tests/HarmonyDB.Persistence.Tests", "## Changing an event's type")]
+    [InlineData("docs/guide/queues.md", "tests/HarmonyDB.Collections.Tests")]
+    public void Examples_OfAPage_AreLinesOfTheSamples(string page, string more = "samples", string start = "")
     {
         string[] samples = [.. Files("samples", "*.cs").Union(Files(more, "*.cs")).Select(f => Unindented(Read(f)))];
         string[] paragraphs =
         [
-            .. from block in Blocks(page)
+            .. from block in Blocks(page, start)
                where block.Language == "csharp"
                from paragraph in UsingDirective().Replace(block.Code, "").Split("\n\n")
                where paragraph.Trim() != ""
@@ -102,8 +105,9 @@ public sealed partial class DocsTests
         return string.Join(Without('-'), around);
     }
 
-    private static IEnumerable<(string Language, string File, string Code)> Blocks(string page) =>
-        from block in CodeBlock().Matches(Read(page))
+    /// <summary>The page's code blocks, from the text <paramref name="start"/> on.</summary>
+    private static IEnumerable<(string Language, string File, string Code)> Blocks(string page, string start = "") =>
+        from block in CodeBlock().Matches(Read(page), Read(page).IndexOf(start, StringComparison.Ordinal))
         select (block.Groups["language"].Value, block.Groups["file"].Value, block.Groups["code"].Value);
 
     /// <summary>The anchors that GitHub gives a page's headings.</summary>

@@ -6,7 +6,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The number of members, 1 to 7. Changing it later does not change the membership; see docs/deployment.md.
+# The number of members, 1 to 7. Changing it later does not change the membership; see docs/operate/deployment.md.
 replicas: 3
 
 # Whether a pod with an empty volume joins the running cluster. Leave it off for the first installation.
@@ -24,14 +24,14 @@ tls:
   validDays: 3650
 
 storage:
-  # Changing it later does not change the volumes; see docs/deployment.md.
+  # Changing it later does not change the volumes; see docs/operate/deployment.md.
   size: 8Gi
   # The data directory's name on each volume. Change it only for a restore, and keep the new name afterwards.
   directory: data
   # Default: the cluster's default class. Write latency is this volume's fsync latency.
   className: ""
 
-# The continuous archive; see docs/backups.md. The store's credentials come from envFrom or serviceAccount.
+# The continuous archive; see docs/operate/backups.md. The store's credentials come from envFrom or serviceAccount.
 archive:
   # s3://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or a directory on a volume that all pods share. Default: no archive.
   url: ""
@@ -53,7 +53,7 @@ archive:
   # maxBacklogBytes: 2GiB
 
 # While time, mark or index is set, the members are stopped, and a Job restores the archive into a new
-# storage.directory. See docs/deployment.md.
+# storage.directory. See docs/operate/deployment.md.
 restore:
   time: ""
   mark: ""

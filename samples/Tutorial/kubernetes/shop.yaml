@@ -1,4 +1,4 @@
-# The shop on Kubernetes 1.28 or later. docs/kubernetes.md says how to install it.
+# The shop on Kubernetes 1.28 or later. docs/operate/deployment.md says how to install it.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace HarmonyDB.Client;
 
-/// <summary>The keys of one version of a projection. docs/format.md describes them.</summary>
+/// <summary>The keys of one version of a projection. docs/internals/format.md describes them.</summary>
 internal sealed class ProjectionKeys
 {
     /// <summary>The prefix of all read models.</summary>

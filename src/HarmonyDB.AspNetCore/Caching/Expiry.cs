@@ -4,7 +4,7 @@ using static System.Buffers.Binary.BinaryPrimitives;
 
 namespace HarmonyDB.AspNetCore;
 
-/// <summary>The header of a cache entry. Times are UTC ticks; docs/format.md has the layout.</summary>
+/// <summary>The header of a cache entry. Times are UTC ticks; docs/internals/format.md has the layout.</summary>
 /// <param name="Deadline">The entry has expired from this time on.</param>
 /// <param name="Absolute">No read moves the deadline beyond this time.</param>
 /// <param name="Sliding">How long the entry lives after a read.</param>

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Cli.Errors;
 
 /// <summary>
-/// The exit codes of <c>harmony</c>. Documented in docs/operations.md; scripts depend on the numbers.
+/// The exit codes of <c>harmony</c>. Documented in docs/operate/servers.md; scripts depend on the numbers.
 /// </summary>
 internal static class ExitCode
 {

@@ -9,8 +9,8 @@ using System.Text.Json.Serialization;
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// The encoding of keys in docs/format.md. Bytes sort as their values do, and no key of a type is a prefix of another.
-/// Each part starts with a tag, so tools decode keys without the program's types.
+/// The encoding of keys in docs/internals/format.md. Bytes sort as their values do, and no key of a type is a prefix of
+/// another. Each part starts with a tag, so tools decode keys without the program's types.
 /// </summary>
 internal static class KeyEncoding
 {

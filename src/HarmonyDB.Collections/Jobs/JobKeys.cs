@@ -3,8 +3,8 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// The keys of one job; see docs/format.md. Its switches and its history are under the prefix of its queue, so every
-/// release deletes them with it, and a full store admits them.
+/// The keys of one job; see docs/internals/format.md. Its switches and its history are under the prefix of its queue,
+/// so every release deletes them with it, and a full store admits them.
 /// </summary>
 internal sealed class JobKeys(string name)
 {

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>The state of a job, stored as JSON. See docs/format.md.</summary>
+/// <summary>The state of a job, stored as JSON. See docs/internals/format.md.</summary>
 /// <param name="Declarations">The schedules that nodes declare. The last is in force.</param>
 /// <param name="Next">The occurrence that waits or runs.</param>
 /// <param name="Last">The latest attempt; null before the first.</param>

@@ -4,7 +4,7 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>An item of a queue, or a dead letter, with its encoding in docs/format.md.</summary>
+/// <summary>An item of a queue, or a dead letter, with its encoding in docs/internals/format.md.</summary>
 /// <param name="Id">The encoded id.</param>
 /// <param name="Due">UTC ticks: when it can be claimed, or when it became a dead letter.</param>
 /// <param name="Attempts">How often it was claimed.</param>

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>The keys of one collection, as docs/format.md lists them.</summary>
+/// <summary>The keys of one collection, as docs/internals/format.md lists them.</summary>
 internal sealed class CollectionKeys
 {
     /// <summary>The prefix of all collections outside of read models.</summary>

@@ -4,7 +4,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>Measures the attempts that this process makes. docs/monitoring.md lists the instruments.</summary>
+/// <summary>
+/// Measures the attempts that this process makes. docs/reference/metrics-and-events.md lists the instruments.
+/// </summary>
 internal static class WorkMetrics
 {
     /// <summary>The tag of a job's name. Prometheus has its own label <c>job</c>.</summary>

@@ -4,7 +4,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>One projection's instruments and spans, under <c>HarmonyDB</c>. docs/projections.md lists them.</summary>
+/// <summary>
+/// One projection's instruments and spans, under <c>HarmonyDB</c>. docs/reference/metrics-and-events.md lists them.
+/// </summary>
 internal sealed class ProjectionMetrics(ProjectionKeys keys, string? database)
 {
     private const string MeterName = "HarmonyDB";

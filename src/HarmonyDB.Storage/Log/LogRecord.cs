@@ -19,9 +19,9 @@ internal enum RecordType : byte
 }
 
 /// <summary>
-/// A record as it is stored in a segment (docs/format.md, "The log"). Its checksum is seeded by owner, segment and
-/// offset, so a record is valid only where it was written; it covers the checksum of the record before it, so a record
-/// belongs to one history only.
+/// A record as it is stored in a segment (docs/internals/format.md, "The log"). Its checksum is seeded by owner,
+/// segment and offset, so a record is valid only where it was written; it covers the checksum of the record before it,
+/// so a record belongs to one history only.
 /// </summary>
 internal readonly ref struct LogRecord
 {

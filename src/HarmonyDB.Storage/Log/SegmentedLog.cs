@@ -4,8 +4,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// The replicated log of one member on disk: entries and hard state in append-only segment files. docs/format.md has
-/// every byte.
+/// The replicated log of one member on disk: entries and hard state in append-only segment files.
+/// docs/internals/format.md has every byte.
 /// </summary>
 /// <remarks>
 /// For one thread at a time. What was appended is readable at once and durable after <see cref="Flush"/>. After any

@@ -9,7 +9,7 @@ public readonly record struct DumpSummary(long TreeCount, long RecordCount);
 
 /// <summary>
 /// A store as text that any program can read, and back: for moving between format versions and page sizes, for
-/// comparing, for the last resort. Described in docs/format.md.
+/// comparing, for the last resort. Described in docs/internals/format.md.
 /// </summary>
 public static class StoreDump
 {

@@ -191,7 +191,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
                 break;
             case HashVerdict.NoMajority:
                 Context.Parent.Tell(new StopNode("The members' states differ, and no majority agrees. Nothing is "
-                    + $"served until an operator chooses one (docs/recovery.md). {finding}"));
+                    + $"served until an operator chooses one (docs/operate/recovery.md). {finding}"));
                 break;
         }
     }

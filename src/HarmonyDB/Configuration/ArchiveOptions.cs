@@ -3,7 +3,7 @@ using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Archive;
 
-/// <summary>The settings of an archive, as in <c>harmony.archive</c>. docs/backups.md explains them.</summary>
+/// <summary>The settings of an archive, as in <c>harmony.archive</c>. docs/operate/backups.md explains them.</summary>
 /// <remarks>Not thread-safe. Do not change them once they are in use.</remarks>
 public sealed class ArchiveOptions
 {

@@ -2,7 +2,7 @@ namespace HarmonyDB.Messages;
 
 /// <summary>
 /// The cluster version says which commands the log may hold and how they are applied. It is part of the replicated
-/// configuration and never falls. docs/upgrading.md describes how it rises.
+/// configuration and never falls. docs/operate/upgrading.md describes how it rises.
 /// </summary>
 internal static class ClusterVersion
 {

@@ -6,7 +6,7 @@ namespace HarmonyDB.Requests;
 
 /// <summary>
 /// Traces requests to a node in this process as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's
-/// database attributes; docs/monitoring.md lists them. Allocates nothing without a listener. Thread-safe.
+/// database attributes; docs/operate/monitoring.md lists them. Allocates nothing without a listener. Thread-safe.
 /// </summary>
 internal static class NodeActivities
 {

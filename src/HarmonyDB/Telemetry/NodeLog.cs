@@ -9,8 +9,8 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// A node's log events for operators, with fixed ids and named fields; docs/monitoring.md lists them. An id never
-/// changes its meaning. Messages for developers go to Akka's log at debug level.
+/// A node's log events for operators, with fixed ids and named fields; docs/reference/metrics-and-events.md lists them.
+/// An id never changes its meaning. Messages for developers go to Akka's log at debug level.
 /// </summary>
 /// <remarks>Thread-safe, like the underlying logger.</remarks>
 internal sealed partial class NodeLog

@@ -8,8 +8,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/monitoring.md lists them.
-/// Thread-safe.
+/// The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/reference/metrics-and-events.md
+/// lists them. Thread-safe.
 /// </summary>
 internal sealed class NodeMetrics
 {

@@ -91,12 +91,12 @@ internal sealed class LogFlipTarget : FlipTarget
     }
 
     // The last index that is known to be flushed by what the damage left: it may have hit a record and the mark behind
-    // it alike (docs/format.md).
+    // it alike (docs/internals/format.md).
     private ulong VouchedIndex(int start, int end) =>
         _marks.Where(mark => mark.End <= start || mark.Start >= end).Select(mark => mark.DurableIndex)
             .Append(_indexBeforeSegment).Max();
 
-    // By the format alone (docs/format.md): nothing of the log's own code.
+    // By the format alone (docs/internals/format.md): nothing of the log's own code.
     private ulong ReadMarks()
     {
         var entries = new List<(int End, ulong Index)>();

@@ -78,7 +78,7 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
         await model.Open(FirstEnqueued).TryAddAsync(0, ((Sequence)envelope.Offset).Value, null, cancellationToken);
     }
 
-    // docs/format.md has the keys.
+    // docs/internals/format.md has the keys.
     private static RangeRequest Under(string kind, string rest)
     {
         byte[] prefix = Encoding.UTF8.GetBytes($"/harmony/projections/{kind}/{ProjectionName}/1/{rest}");

@@ -5,10 +5,10 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Format;
 
-/// <summary>The tables of docs/format.md, and their comparison with bytes that the code wrote.</summary>
+/// <summary>The tables of docs/internals/format.md, and their comparison with bytes that the code wrote.</summary>
 internal static class FormatDocument
 {
-    private static readonly string[] Lines = File.ReadAllLines(Path.Combine(Root(), "docs", "format.md"));
+    private static readonly string[] Lines = File.ReadAllLines(Path.Combine(Root(), "docs", "internals", "format.md"));
 
     /// <summary>A table of a section.</summary>
     /// <param name="heading">The section's heading, without its number signs.</param>
@@ -17,7 +17,7 @@ internal static class FormatDocument
     internal static List<string[]> Table(string heading, int index = 0)
     {
         int start = Array.FindIndex(Lines, line => line.StartsWith('#') && line.TrimStart('#').Trim() == heading);
-        Assert.True(start >= 0, $"docs/format.md has no section '{heading}'.");
+        Assert.True(start >= 0, $"docs/internals/format.md has no section '{heading}'.");
         var rows = new List<string[]>();
         int table = -1;
         for (int i = start + 1; i < Lines.Length && !Lines[i].StartsWith('#'); i++)
@@ -39,7 +39,7 @@ internal static class FormatDocument
             }
         }
 
-        Assert.True(rows.Count > 0, $"The section '{heading}' of docs/format.md has no table {index}.");
+        Assert.True(rows.Count > 0, $"The section '{heading}' of docs/internals/format.md has no table {index}.");
         return rows;
     }
 

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Format;
 
-/// <summary>docs/format.md against the code: every offset, length and constant of its tables.</summary>
+/// <summary>docs/internals/format.md against the code: every offset, length and constant of its tables.</summary>
 public sealed class FormatTests
 {
     [Fact]

@@ -3,7 +3,9 @@ using System.Numerics;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>Makes up identity files as docs/format.md has them, apart from the code that reads them.</summary>
+/// <summary>
+/// Makes up identity files as docs/internals/format.md has them, apart from the code that reads them.
+/// </summary>
 internal static class IdentityBytes
 {
     /// <summary>The same file with another format version and a checksum that is right.</summary>

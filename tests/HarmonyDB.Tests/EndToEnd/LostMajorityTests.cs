@@ -8,7 +8,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Most members are lost for good: what docs/recovery.md says to do then.</summary>
+/// <summary>Most members are lost for good: what docs/operate/recovery.md says to do then.</summary>
 public sealed class LostMajorityTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;

@@ -1,4 +1,4 @@
-"""Follows docs/deployment.md with the chart's pods: a lost client Secret, and a restore to a time."""
+"""Follows docs/operate/deployment.md with the chart's pods: a lost client Secret, and a restore to a time."""
 import base64
 import json
 import re

@@ -1,4 +1,4 @@
-"""Follows docs/kubernetes.md with the shop's pods: the first start, a rollout under load, and monitoring."""
+"""Follows docs/operate/deployment.md with the shop's pods: the first start, a rollout under load, and monitoring."""
 import threading
 import time
 from pathlib import Path

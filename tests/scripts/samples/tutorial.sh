@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Does with samples/Tutorial what docs/tutorial.md tells its reader to do: one local node, three nodes, a killed leader,
-# and an undone mistake. Then checks that samples/ApiByExample prints the outputs of docs/api.md. DocsTests compares
-# the pages' code with these samples.
+# and an undone mistake. Then checks that samples/ApiByExample prints the outputs of docs/guide/api.md. DocsTests
+# compares the pages' code with these samples.
 #
 #   dotnet build -c Release && tests/scripts/samples/tutorial.sh
 set -euo pipefail
@@ -123,6 +123,6 @@ stop TERM $survivor
 echo "the archive: the till and the read model are back before the mistake, and both continue"
 
 dotnet "$root/samples/ApiByExample/$built/ApiByExample.dll" >examples.log 2>&1 || fail "the API's examples failed"
-awk '/^```/ { inside = ($0 == "```text"); next } inside' "$root/docs/api.md" | diff - examples.log ||
-  fail "docs/api.md shows other outputs than its examples print"
-echo "the API's examples print what docs/api.md shows"
+awk '/^```/ { inside = ($0 == "```text"); next } inside' "$root/docs/guide/api.md" | diff - examples.log ||
+  fail "docs/guide/api.md shows other outputs than its examples print"
+echo "the API's examples print what docs/guide/api.md shows"

@@ -46,7 +46,8 @@ harmony {
 {{- fail "archive.restoreIfEmpty needs archive.url." }}
 {{- end }}
 {{- if not (or .keySecret .keyFile .unencrypted) }}
-{{- fail "archive.url needs archive.keySecret, archive.keyFile or archive.unencrypted=true. See docs/deployment.md." }}
+{{- fail (print "archive.url needs archive.keySecret, archive.keyFile or archive.unencrypted=true. "
+  "See docs/operate/deployment.md.") }}
 {{- end }}
 {{- if and .keySecret .keyFile }}
 {{- fail "Set only one of archive.keySecret and archive.keyFile." }}

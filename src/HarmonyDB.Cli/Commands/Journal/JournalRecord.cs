@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace HarmonyDB.Cli.Commands.Journal;
 
-/// <summary>One line of a journal's export. docs/format.md says which type has which fields.</summary>
+/// <summary>One line of a journal's export. docs/internals/format.md says which type has which fields.</summary>
 internal sealed record JournalRecord
 {
     /// <summary>The version of the format.</summary>

@@ -25,7 +25,7 @@ internal sealed class NodeArguments(CommandHost host)
           --initial-cluster NAME=URL,...               --initial-cluster-state new
           --cert-file  --key-file  --trusted-ca-file   --listen-metrics-urls
           --peer-cert-file  --peer-key-file  --peer-trusted-ca-file
-        docs/etcd-flags.md has the rest.
+        docs/operate/from-etcd.md has the rest.
         """;
 
     private const string Insecure = "harmony.server.insecure";

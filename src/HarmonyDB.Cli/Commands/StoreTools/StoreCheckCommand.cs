@@ -40,7 +40,7 @@ internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals)
         {
             Print(path, report, mismatch is null
                 ? $"harmony store salvage {path} NEW_FILE"
-                : "replace this member, or restore an older backup (docs/recovery.md)");
+                : "replace this member, or restore an older backup (docs/operate/recovery.md)");
         }
 
         return report.IsHealthy ? ExitCode.Success : ExitCode.Failed;

@@ -23,8 +23,8 @@ internal sealed class StoreDumpCommand(CommandHost host, GlobalOptions globals) 
 
     /// <inheritdoc/>
     public override string Notes =>
-        "The format is described in docs/format.md. TEXT_FILE appears when it is complete. The node that uses the "
-            + "file must be stopped.";
+        "The format is described in docs/internals/format.md. TEXT_FILE appears when it is complete. "
+            + "The node that uses the file must be stopped.";
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile() => new("dump",

@@ -25,7 +25,7 @@ internal enum Access
     ConfirmedRoot,
 }
 
-/// <summary>The one table of what each method needs. docs/auth.md has it for users.</summary>
+/// <summary>The one table of what each method needs. docs/operate/security.md has it for users.</summary>
 internal static class MethodAccess
 {
     private static readonly Dictionary<string, Access> Rows = new(StringComparer.Ordinal)

@@ -1,4 +1,4 @@
-// Decodes the keys of collections and the items of queues, as docs/format.md describes them.
+// Decodes the keys of collections and the items of queues, as docs/internals/format.md describes them.
 // Bytes are strings with one character for each byte.
 
 export const SIGN = 1n << 63n;

@@ -1,4 +1,4 @@
-// Reads and steers jobs as HarmonyJobs does. docs/format.md describes their keys.
+// Reads and steers jobs as HarmonyJobs does. docs/internals/format.md describes their keys.
 import { call, nodeTime } from './api.js';
 import { prefixOf } from './collection-catalog.js';
 import { keyText, queueItem, timeKey, utf8 } from './collection-format.js';

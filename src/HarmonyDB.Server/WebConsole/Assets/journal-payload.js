@@ -1,4 +1,4 @@
-// The envelope that HarmonyDB.Persistence puts around an event or a snapshot (docs/format.md).
+// The envelope that HarmonyDB.Persistence puts around an event or a snapshot (docs/internals/format.md).
 import { toText } from './format.js';
 
 const MAX_INFLATED_BYTES = 128 << 20;

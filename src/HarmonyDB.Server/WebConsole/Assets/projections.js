@@ -1,4 +1,4 @@
-// Projections with their owners, lag and errors, from the keys that docs/format.md describes.
+// Projections with their owners, lag and errors, from the keys that docs/internals/format.md describes.
 import { call, collect, nodeTime, stream } from './api.js';
 import { address, badge, button, card, delay, el, fill, notice, pager, table, toast } from './dom.js';
 import { count, duration, fromBase64, toText, visible } from './format.js';

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>The bytes of a backup around its pages; see docs/format.md.</summary>
+/// <summary>The bytes of a backup around its pages; see docs/internals/format.md.</summary>
 internal static class BackupFormat
 {
     internal const int HeaderBytes = 64;

@@ -9,7 +9,7 @@ internal enum PageType : byte
     SpaceMap = 4,
 }
 
-/// <summary>The 32 bytes at the start of every page but the meta pages; see docs/format.md.</summary>
+/// <summary>The 32 bytes at the start of every page but the meta pages; see docs/internals/format.md.</summary>
 internal static unsafe class PageHeader
 {
     internal const int SizeBytes = 32;

@@ -5,7 +5,9 @@ using System.Text;
 
 namespace HarmonyDB.Archive;
 
-/// <summary>Compresses, encrypts and authenticates objects. docs/format.md has the layout. Thread-safe.</summary>
+/// <summary>
+/// Compresses, encrypts and authenticates objects. docs/internals/format.md has the layout. Thread-safe.
+/// </summary>
 internal sealed class ObjectCodec(ArchiveOptions options)
 {
     /// <summary>No stored object is smaller.</summary>

@@ -13,7 +13,7 @@ namespace HarmonyDB.DataFolder;
 /// <summary>
 /// Opens the log and store of a locked directory, and handles corruption. A corrupt store is quarantined and rebuilt by
 /// replaying the log, if the log is complete. If the log is corrupt, or cannot rebuild the store, the member must be
-/// replaced. docs/architecture.md has the reasoning.
+/// replaced. docs/internals/architecture.md has the reasoning.
 /// </summary>
 internal sealed class StartupRecovery
 {

@@ -98,7 +98,8 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
         if (ChecksHash && ContentCheck.FindMismatch(disk, partial, stopping) is { } mismatch)
         {
             throw new InvalidDataException($"its sender's store is damaged. {mismatch} Unless that member "
-                + "rebuilds it, replace the member, or run harmony recover --skip-hash-check (docs/recovery.md).");
+                + "rebuilds it, replace the member, or run harmony recover --skip-hash-check "
+                + "(docs/operate/recovery.md).");
         }
 
         disk.Rename(partial, StorePath(_directory, check.Index.Value, check.Term.Value));

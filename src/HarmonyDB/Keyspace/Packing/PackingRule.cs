@@ -7,7 +7,7 @@ internal sealed class PackingRule(int pageBytes)
     /// <summary>What a fragment takes in a leaf beyond its bytes, at most.</summary>
     public const int FragmentOverhead = 14;
 
-    // These follow the store's format; see docs/format.md.
+    // These follow the store's format; see docs/internals/format.md.
     private const int PageHeaderBytes = 32;
     private const int RunHeaderBytes = 40;
     private const int EntryOverhead = 10;

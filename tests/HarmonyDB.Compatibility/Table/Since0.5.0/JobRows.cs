@@ -43,7 +43,7 @@ internal sealed class JobRows() : RowSet("0.5.0")
     {
         using IHost host = await StartAsync(new StoppedClock(), new Job(fails: true), name, Nightly, maxAttempts: 1);
 
-        // docs/format.md has the keys.
+        // docs/internals/format.md has the keys.
         byte[] item = Bytes($"/harmony/collections/harmony.jobs.{name}/q/");
         while ((await Db.RangeAsync(new RangeRequest(item, RangeEnd.OfPrefix(item)))).Count == 0)
         {

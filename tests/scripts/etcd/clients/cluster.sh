@@ -155,7 +155,7 @@ start_cluster() {
   for i in 1 2 3; do await "node $i" is_healthy "$i"; done
 }
 
-# The steps of docs/from-etcd.md: node 1 takes the place of etcd.
+# The steps of docs/operate/from-etcd.md: node 1 takes the place of etcd.
 move_from_etcd() {
   ctl 1 snapshot save "$work/etcd.snapshot" >/dev/null 2>&1 || fail "etcdctl snapshot save"
   stop etcd

@@ -7,7 +7,7 @@ const http2 = require('node:http2');
 const url = process.argv[2];
 const [pid, watches, streamCount] = process.argv.slice(3).map(Number);
 
-// The bounds that docs/from-etcd.md states.
+// The bounds that docs/operate/from-etcd.md states.
 const [WATCH_KIB, STREAM_KIB] = [6, 12];
 
 const session = http2.connect(url, { maxSessionMemory: 4096 });
