@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using HarmonyDB.Raft.Messages;
 using HarmonyDB.Raft.Roles;
@@ -194,6 +195,7 @@ public sealed partial class RaftNode
     /// timeout, a follower does not campaign and a leader does not step down for silence or a slow disk.
     /// </summary>
     /// <remarks>It extends no lease and confirms no read, so a wrong report only delays a failover.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void KeepLeader() => _behavior.KeepLeader();
 
     /// <summary>
