@@ -314,7 +314,7 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
 
     private static async Task<string[]> RunQueryOfTheManualAsync(TestNodes nodes)
     {
-        using var manual = new StreamReader(typeof(Plugins).Assembly.GetManifestResourceStream("persistence.md")!);
+        using var manual = new StreamReader(typeof(Plugins).Assembly.GetManifestResourceStream("migrating.md")!);
         string line = (await manual.ReadToEndAsync()).Split('\n')
             .Single(each => each.Contains("AdditionalPersistenceIds = ", StringComparison.Ordinal));
         await using var database = new SqliteConnection($"Data Source={nodes.Root}/source.db;Pooling=False");
