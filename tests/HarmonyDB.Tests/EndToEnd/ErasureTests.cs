@@ -5,7 +5,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Follows docs/operate/backups.md, and searches the files.</summary>
+/// <summary>Follows "Erasing data" in docs/operate/backups.md, and searches the files.</summary>
 public sealed class ErasureTests : IAsyncLifetime
 {
     private const string Person = "ada-lovelace";
