@@ -8,6 +8,12 @@ public sealed partial class DocsTests
 {
     private static readonly string Root = RepositoryTests.Root;
     private static readonly string[] Generated = [".git", "artifacts", "bin", "node_modules", "obj"];
+    private static readonly string[] Shipped = ["deploy", "hocon", "src"];
+    private static readonly string[] TextExtensions =
+    [
+        "", ".conf", ".cs", ".csproj", ".html", ".js", ".json", ".md", ".props", ".proto", ".py", ".service", ".sh",
+        ".targets", ".tpl", ".txt", ".yaml", ".yml",
+    ];
 
     [Fact]
     public void Links_OfEveryPage_LeadToAFileAndAHeading()
@@ -23,6 +29,29 @@ public sealed partial class DocsTests
             string target = link.Path == "" ? link.Page : Path.Combine(Path.GetDirectoryName(link.Page)!, link.Path);
             Assert.True(Path.Exists(target), "There is no such file.");
             Assert.True(link.Anchor == "" || Anchors(target).Contains(link.Anchor), "There is no such heading.");
+        });
+    }
+
+    // What users get may name a page in any form. Elsewhere, a name without docs/ can be a piece of a computed path.
+    [Fact]
+    public void Mentions_OfPagesInMessagesCommentsAndSettings_LeadToAPageAndAHeading()
+    {
+        var shipped = Shipped.SelectMany(directory => Files(directory, "*")).ToHashSet();
+        var mentions = (
+            from file in Files("", "*")
+            where TextExtensions.Contains(Path.GetExtension(file))
+            from mention in Mention().Matches(Read(file))
+            where shipped.Contains(file) || mention.Value.Contains("docs/", StringComparison.Ordinal)
+            select (File: file, Match: mention)).ToList();
+
+        Assert.NotEmpty(mentions);
+        Assert.All(mentions, mention =>
+        {
+            string? page = FindPage(mention.File, mention.Match.Groups["path"].Value);
+            string anchor = mention.Match.Groups["anchor"].Value;
+            Assert.True(
+                page is not null && (anchor == "" || Anchors(page).Contains(anchor)),
+                $"{mention.File} names {mention.Match.Value}, which does not exist.");
         });
     }
 
@@ -93,6 +122,16 @@ public sealed partial class DocsTests
             samples.Any(sample => sample.Contains(paragraph, StringComparison.Ordinal)), $"No sample has:{paragraph}"));
     }
 
+    /// <summary>Looks for a page from the file's directory upwards, and then in the manual.</summary>
+    private static string? FindPage(string file, string page)
+    {
+        string[] parts = Path.GetRelativePath(Root, file).Split(Path.DirectorySeparatorChar);
+        return Enumerable.Range(1, parts.Length)
+            .Select(levels => Path.Combine([Root, .. parts[..^levels], page]))
+            .Append(Path.Combine(Root, "docs", page))
+            .FirstOrDefault(File.Exists);
+    }
+
     /// <summary>Applies one hunk, whose unchanged and removed lines must occur once.</summary>
     private static string Patch(string text, string hunk)
     {
@@ -110,10 +149,10 @@ public sealed partial class DocsTests
         from block in CodeBlock().Matches(Read(page), Read(page).IndexOf(start, StringComparison.Ordinal))
         select (block.Groups["language"].Value, block.Groups["file"].Value, block.Groups["code"].Value);
 
-    /// <summary>The anchors that GitHub gives a page's headings.</summary>
-    private static IEnumerable<string> Anchors(string page) =>
-        from heading in Heading().Matches(Prose(page))
-        select Punctuation().Replace(heading.Groups[1].Value.ToLowerInvariant(), "").Replace(' ', '-');
+    /// <summary>The anchors that GitHub gives a page's headings, and those that are written in HTML.</summary>
+    private static IEnumerable<string> Anchors(string page) => Heading().Matches(Prose(page))
+        .Select(heading => Punctuation().Replace(heading.Groups[1].Value.ToLowerInvariant(), "").Replace(' ', '-'))
+        .Concat(HtmlAnchor().Matches(Prose(page)).Select(anchor => anchor.Groups[1].Value));
 
     private static string Prose(string page) => CodeBlock().Replace(Read(page), "");
 
@@ -122,7 +161,8 @@ public sealed partial class DocsTests
 
     private static string Read(string path) => File.ReadAllText(Path.Combine(Root, path)).ReplaceLineEndings("\n");
 
-    private static IEnumerable<string> Files(string directory, string pattern)
+    /// <summary>The files below a directory of the repository, without the output of builds.</summary>
+    internal static IEnumerable<string> Files(string directory, string pattern)
     {
         string path = Path.GetFullPath(Path.Combine(Root, directory));
         return Directory.EnumerateDirectories(path)
@@ -136,6 +176,13 @@ public sealed partial class DocsTests
 
     [GeneratedRegex(@"\]\((?<path>[\w./-]*)(?:#(?<anchor>[^)]+))?\)")]
     private static partial Regex Link();
+
+    // A script's variable before the path is left out, and a URL does not match.
+    [GeneratedRegex(@"(?<=^|[^\w./$-]|\$\w+/)(?<path>[\w.][\w./-]*\.md)\b(?:#(?<anchor>[\w-]+))?")]
+    private static partial Regex Mention();
+
+    [GeneratedRegex(@"<a id=""([\w-]+)"">")]
+    private static partial Regex HtmlAnchor();
 
     [GeneratedRegex(@"(?m)^#+ (.+)$")]
     private static partial Regex Heading();
