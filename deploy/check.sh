@@ -78,6 +78,7 @@ check_helm() {
   ! helm template db helm/harmonydb --set replicas=8 >/dev/null 2>&1 || fail "the chart allows 8 replicas"
   chart_pod_values
   chart_restore_values
+  chart_unknown_values
 
   # A node must accept the largest cluster that the chart allows.
   local harmony=../src/HarmonyDB.Cli/bin/${CONFIGURATION:-Release}/net10.0/harmony
@@ -145,6 +146,26 @@ chart_restore_values() {
   render --set "$archive,join=true,storage.directory=b" \
     --values <(echo 'restore: { index: 47110000, timeline: 2 }') >"$work/chart"
   has_lines "$work/chart" 'replicas: 0' 'args: ["--index","47110000","--timeline","2"]'
+}
+
+chart_unknown_values() {
+  local misspelt=replica=5,storage.sise=1Gi warning='WARNING: .* values: "replica", "storage.sise"\.'
+  render --set "$misspelt" >"$work/chart" || fail "the chart refuses unknown values"
+  grep -q "^# $warning" "$work/chart" || fail "the manifest does not name the unknown values"
+  [ "$(grep -v '^# WARNING' "$work/chart")" = "$(render)" ] || fail "unknown values change the manifest"
+  render --values helm/test-values.yaml --set={resources.limits,nodeSelector,podMonitor.labels}.a=b >"$work/chart" ||
+    fail "helm template with free-form values"
+  ! grep WARNING "$work/chart" || fail "templates/_unknown.tpl lacks a value"
+
+  # The parent renders the notes, which Helm 3 prints only with a cluster.
+  mkdir -p "$work"/parent/{charts,templates}
+  cp -r helm/harmonydb "$work/parent/charts"
+  echo '{ apiVersion: v2, name: parent, version: 1.0.0 }' >"$work/parent/Chart.yaml"
+  echo 'notes: {{ include "parent/charts/harmonydb/templates/NOTES.txt" .Subcharts.harmonydb | toYaml }}' \
+    >"$work/parent/templates/notes.yaml"
+  helm template db "$work/parent" --show-only templates/notes.yaml --set own=1,global.a=b \
+    --set=harmonydb.{enabled=true,tls.enabled=false,replica=5,storage.sise=1Gi} >"$work/notes"
+  grep -q "$warning" "$work/notes" || fail "a subchart's notes do not name exactly its unknown values"
 }
 
 # chart_archive HARMONY: a node accepts the archive's values. With these variables the SDK looks up no credentials.

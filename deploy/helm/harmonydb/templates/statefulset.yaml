@@ -1,4 +1,8 @@
 {{- $name := include "harmonydb.name" . -}}
+{{- /* Helm prints no notes in "helm template", or for a subchart. */ -}}
+{{- with include "harmonydb.unknownValuesWarning" . -}}
+# {{ . }}
+{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
