@@ -1,4 +1,4 @@
-// Builds the manual as a site in artifacts/site, and fails if a link is broken.
+// Builds the manual as a site in artifacts/site, and fails if a link or a redirect is broken.
 using System.Diagnostics;
 using HarmonyDB.Site;
 
@@ -35,6 +35,7 @@ File.WriteAllLines(Path.Combine(input, "index.md"), ["---", "redirect_url: manua
 
 if (!Dotnet("tool", "restore")
     || !Dotnet("docfx", Path.Combine(input, "docfx.json"), "--warningsAsErrors", "--logLevel", "warning")
+    || !Redirects.TryWrite("redirects.txt", Path.Combine(site, "manual", "docs"))
     || !LinkCheck.Passes(site))
 {
     return 1;
