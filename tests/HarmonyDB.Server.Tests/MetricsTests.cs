@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Akka.Configuration;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Metrics;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -65,6 +66,20 @@ public sealed class MetricsTests : IDisposable
         listener.Start();
         Assert.NotEmpty(names);
         Assert.DoesNotContain(names, name => !documented.Contains($"`{name}`", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Counter_OfSeconds_AddsUpFractions()
+    {
+        using var meter = new Meter(nameof(MetricsTests));
+        var series = new MeterSeries(meter.CreateCounter<double>("held", "s"), "", []);
+        var text = new PrometheusText();
+
+        series.Record(0.25);
+        series.Record(0.5);
+        series.Write(text, series.Name, series.Labels);
+
+        Assert.Equal("held_seconds 0.75\n", text.ToString());
     }
 
     private static string FindRoot()

@@ -7,7 +7,7 @@ internal sealed class MeterSeries
 {
     private readonly DurationHistogram? _histogram;
     private readonly KeyValuePair<string, object?>[] _tags;
-    private long _value;
+    private double _value;
 
     public MeterSeries(Instrument instrument, string labels, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
@@ -42,11 +42,11 @@ internal sealed class MeterSeries
         }
         else if (Instrument.IsObservable)
         {
-            Volatile.Write(ref _value, BitConverter.DoubleToInt64Bits(value));
+            Volatile.Write(ref _value, value);
         }
         else
         {
-            Interlocked.Add(ref _value, (long)value);
+            Add(value);
         }
     }
 
@@ -58,7 +58,16 @@ internal sealed class MeterSeries
             return;
         }
 
-        long value = Volatile.Read(ref _value);
-        text.Sample(name, labels, Instrument.IsObservable ? BitConverter.Int64BitsToDouble(value) : value);
+        text.Sample(name, labels, Volatile.Read(ref _value));
+    }
+
+    private void Add(double value)
+    {
+        double before;
+        do
+        {
+            before = Volatile.Read(ref _value);
+        }
+        while (!Interlocked.CompareExchange(ref _value, before + value, before).Equals(before));
     }
 }
