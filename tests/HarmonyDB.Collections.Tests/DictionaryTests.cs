@@ -101,14 +101,15 @@ public sealed class DictionaryTests
     [Fact]
     public async Task Index_BuiltUnderWritesAndInterrupted_EqualsAScan()
     {
-        await FillAsync(_old, 400);
+        // More than one step takes, so the build has a fourth commit even if no write conflicts with it.
+        await FillAsync(_old, 1200);
         using var stop = new CancellationTokenSource();
         Task[] writers = [.. _shared.OnEachNode(_byEmail, _byCity).Select(async (collections, seed) =>
         {
             var random = new Random(seed);
             while (!stop.IsCancellationRequested)
             {
-                int id = random.Next(450);
+                int id = random.Next(1250);
                 await (random.Next(4) == 0
                     ? collections.Open(_users).RemoveAsync(id).AsTask()
                     : collections.Open(_users).SetAsync(id, NewUser(id, random.Next())).AsTask());
