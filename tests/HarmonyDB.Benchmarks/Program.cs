@@ -2,7 +2,6 @@ using HarmonyDB.Benchmarks;
 using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Archive;
 using HarmonyDB.Benchmarks.Bursts;
-using HarmonyDB.Benchmarks.Chart;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Collections;
@@ -16,6 +15,7 @@ using HarmonyDB.Benchmarks.Raft;
 using HarmonyDB.Benchmarks.Reads;
 using HarmonyDB.Benchmarks.Sizes;
 using HarmonyDB.Benchmarks.Store;
+using HarmonyDB.Benchmarks.Summary;
 using HarmonyDB.Testing;
 
 const string Usage = """
@@ -25,6 +25,9 @@ const string Usage = """
     clients, collections, journal, projections and reads take --transport sockets|dotnetty (sockets) and
     --tls on|off (off).
 
+      summary   measures all figures of the performance page and the README, and writes their tables and the chart
+                (about an hour, as root, in the repository's root; DESIGN.md lists the packages that it needs)
+                --resume skips the finished runs  --only RUN,... measures these again, and keeps the other results
       cluster   runs clients, requests, embedded, watch-fanout, memory, overload and bulk-elections with these options,
                 and prints one table (20 minutes, tens of GiB of disk)
                 --only FIGURE,...  --check
@@ -55,7 +58,7 @@ const string Usage = """
       collections
                 typed collections against PostgreSQL and Redis (Debian's postgresql and redis-server)
                 --seconds N (2) per measurement  --rounds N (9)  --keys N (1000000) items of the long queue
-                --only update,queue,counter,contention,depth  --dir DIR (temporary)  --check
+                --only update,queue,counter,bulk,contention,depth  --dir DIR (temporary)  --check
       reads     a dictionary's reads on three members against PostgreSQL and Redis (as for collections)
                 --seconds N (1) per measurement  --rounds N (9)  --warm-up N (75) seconds at most
                 --only local-1,follower-1,leader-1,follower-100,leader-changes  --dir DIR (temporary)  --check
@@ -68,8 +71,6 @@ const string Usage = """
                 --round-trip-ms N (2)  --flush-ms N (2)  --transport sockets|dotnetty (both)
                 --seconds N (1) per measurement  --rounds N (5)  --warm-up N (12) seconds for each figure
                 --only trips,reads,persist,update,hot-key,put  --check
-      chart     draws the summary of performance.md into images/performance.svg
-                --dir DIR (docs)
       adapters  harmony sql against an export and sqlite3, and the cache against Microsoft's (redis-server, sqlite3)
                 --events N (1000000)  --rounds N (3, and 9 for the cache)  --seconds N (1)  --warm-up N (75)
                 --only sql-rate,sql-memory,cache  --dir DIR (temporary)  --check
@@ -109,6 +110,7 @@ const string Usage = """
     """;
 const string Check = "--check";
 const string CheckAllocation = "--check-alloc";
+const string Resume = "--resume";
 
 using var stopping = new CancellationTokenSource();
 
@@ -121,7 +123,7 @@ if (args is ["--help" or "-h" or "help", ..])
 try
 {
     var arguments = new Arguments(
-        [.. args.Where(argument => argument is not (Check or CheckAllocation))],
+        [.. args.Where(argument => argument is not (Check or CheckAllocation or Resume))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib",
         "--entries", "--peer", "--log-percent", "--round-trip-ms", "--flush-ms",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
@@ -222,8 +224,10 @@ try
             return await MemberNode.RunAsync(arguments);
         case PostgresNode.Verb:
             return await PostgresNode.RunAsync(arguments.Text("--of", ""));
-        case SummaryChart.Verb:
-            return SummaryChart.Run(arguments.Text("--dir", "docs"));
+        case SummaryBenchmark.Verb:
+            StopGracefully();
+            return await new SummaryBenchmark(Environment.CurrentDirectory)
+                .RunAsync(only, args.Contains(Resume), stopping.Token);
         case AdaptersBenchmark.Verb:
             StopGracefully();
             return await new AdaptersBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));

@@ -150,9 +150,15 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
                     $"  {load.Figure,-12} {Quantile.Median(results.Select(load.Of)),9:F1} {load.Unit,-4} "
                     + $"{Quantile.Median(results.Select(r => r.PerSecond)),8:F0} {Quantile.Median(ratios),15:F3} "
                     + $"{ratios.Min(),5:F2} to {ratios.Max():F2}  {build}"));
-                if (index == builds.Count - 1)
+                if (index > 0)
                 {
-                    figures.Add(load.Figure, Quantile.Median(ratios), "ratio");
+                    string suffix = index == builds.Count - 1 ? "" : $"-{Path.GetFileName(build)}";
+                    figures.Add(load.Figure + suffix, Quantile.Median(ratios), "ratio");
+                    if (load.Kind != Idle)
+                    {
+                        var rates = results.Zip(_results[(0, load)], (own, first) => own.PerSecond / first.PerSecond);
+                        figures.Add($"{load.Kind}-{load.Callers}-calls{suffix}", Quantile.Median(rates), "ratio");
+                    }
                 }
             }
         }

@@ -1,13 +1,9 @@
-using System.Diagnostics;
 using System.Globalization;
 using HarmonyDB.Benchmarks.Bursts;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary>
-/// <c>cluster</c>: every <see cref="ClusterFigure"/> beside its limit. Each benchmark has a process of its own, so that
-/// none runs on the heap that another has left.
-/// </summary>
+/// <summary><c>cluster</c>: every <see cref="ClusterFigure"/> beside its limit.</summary>
 internal static class ClusterScorecard
 {
     /// <summary>Runs it.</summary>
@@ -29,14 +25,16 @@ internal static class ClusterScorecard
         }
 
         var wanted = ClusterFigure.All.Where(figure => only.Count == 0 || only.Contains(figure.Name)).ToList();
-        var values = new Dictionary<string, double>();
+        var outputs = new List<string>();
         var failed = new List<string>();
         foreach (var verb in wanted.Select(figure => figure.Verb).Distinct())
         {
             Console.WriteLine($"== {verb}");
             string[] part = verb == BurstsBenchmark.Verb ? ["--only", BurstsBenchmark.Generator] : [];
-            if (!await TryRunAsync(
-                [verb, .. part, .. options.SelectMany(option => (string[])[option.Key, option.Value])], values))
+            (bool succeeded, List<string> output) = await BenchmarkProcess.RunAsync(
+                [verb, .. part, .. options.SelectMany(option => (string[])[option.Key, option.Value])]);
+            outputs.AddRange(output);
+            if (!succeeded)
             {
                 failed.Add(verb);
             }
@@ -45,6 +43,7 @@ internal static class ClusterScorecard
         }
 
         Console.WriteLine($"  {"figure",-20} {"limit",10} {"measured",12}");
+        Dictionary<string, double> values = BenchmarkProcess.FiguresOf(outputs);
         var isAnyMissed = false;
         foreach (var figure in wanted)
         {
@@ -57,26 +56,5 @@ internal static class ClusterScorecard
 
         failed.ForEach(verb => Console.WriteLine($"FAILED: {verb}"));
         return failed.Count > 0 || (check && isAnyMissed) ? 1 : 0;
-    }
-
-    // Shows what it prints, and keeps its figures.
-    private static async Task<bool> TryRunAsync(string[] arguments, Dictionary<string, double> values)
-    {
-        var start = new ProcessStartInfo(
-            "dotnet", [typeof(ClusterScorecard).Assembly.Location, .. arguments])
-        { RedirectStandardOutput = true };
-        using var process = Process.Start(start)
-            ?? throw new InvalidOperationException($"{arguments[0]} did not start.");
-        while (await process.StandardOutput.ReadLineAsync() is { } line)
-        {
-            Console.WriteLine(line);
-            if (line.Split(' ') is ["figure", var name, var value, _])
-            {
-                values[name] = double.Parse(value, CultureInfo.InvariantCulture);
-            }
-        }
-
-        await process.WaitForExitAsync();
-        return process.ExitCode == 0;
     }
 }

@@ -173,8 +173,17 @@ internal sealed class LeasesBenchmark(Arguments arguments, string[] only, Cancel
             await MedianAsync($"leases-fault-{fault}", "ms", () => LongestAsync(on, fault));
         }
 
-        await MedianAsync(
-            "leases-fault-leader", "ms", async () => await LongestAsync(on) - await LongestAsync(off));
+        List<double> failovers = [];
+        await MedianAsync("leases-fault-leader", "ms", async () =>
+        {
+            failovers.Add(await LongestAsync(off));
+            return await LongestAsync(on) - failovers[^1];
+        });
+        if (failovers.Count > 0)
+        {
+            _figures.Add("failover-median", Quantile.Median(failovers), "ms");
+            _figures.Add("failover-worst", failovers.Max(), "ms");
+        }
 
         async Task<double> LongestAsync(LeaseCluster cluster, string fault = "leader")
         {

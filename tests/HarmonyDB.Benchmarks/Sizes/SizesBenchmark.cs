@@ -45,6 +45,7 @@ internal sealed class SizesBenchmark(
         {
             (double bytes, double later) = KeySizes.Measure(EventShape.Of(shape), CountOf(shape));
             NoteSpace("sizes-key-space", shape, bytes, $"{later:N0} after overwrites");
+            _figures.Add($"sizes-key-space-{shape}-overwritten", later, "bytes");
         }
 
         foreach (string shape in Shapes("sizes-reads", "100,1000,2000,5000,12300,16000,100000"))
@@ -135,6 +136,7 @@ internal sealed class SizesBenchmark(
     private void NoteSpace(string figure, string shape, double bytes, string other)
     {
         double size = EventShape.Of(shape).MeanBytes;
+        _figures.Add($"{figure}-{shape}", bytes, "bytes");
         _values.Add((figure, bytes / (size + 100)));
         Console.WriteLine($"{figure} {shape,6}: {size:N0} bytes take {bytes:N0}, {_values[^1].Value:F2}; {other}");
     }
@@ -146,6 +148,10 @@ internal sealed class SizesBenchmark(
             double ours = await BytesPerEventAsync(node, shape);
             double? theirs = peer is null ? null : await BytesPerEventAsync(peer, shape);
             NoteSpace("sizes-event-space", shape, ours, theirs is null ? "no peer" : $"{theirs:N0} in PostgreSQL");
+            if (theirs is { } bytes)
+            {
+                _figures.Add($"sizes-event-space-{shape}-peer", bytes, "bytes");
+            }
         }
     }
 

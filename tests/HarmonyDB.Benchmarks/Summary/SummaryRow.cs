@@ -1,20 +1,19 @@
 using System.Globalization;
 
-namespace HarmonyDB.Benchmarks.Chart;
+namespace HarmonyDB.Benchmarks.Summary;
 
 /// <summary>A row of the table under "Summary" on the performance page.</summary>
 /// <param name="Peer">Empty if it is that of the row above.</param>
 /// <param name="Load">What was measured.</param>
 /// <param name="Ratios">On sockets, on DotNetty, and on sockets with TLS. Null where it was not measured.</param>
-/// <param name="Release">The release that was measured.</param>
-internal sealed record SummaryRow(string Peer, string Load, decimal?[] Ratios, string Release)
+internal sealed record SummaryRow(string Peer, string Load, decimal?[] Ratios)
 {
     /// <exception cref="InvalidOperationException">The page has no such table, or a row is malformed.</exception>
     public static SummaryRow[] Read(string page)
     {
         SummaryRow[] rows =
         [
-            .. (File.Exists(page) ? File.ReadLines(page) : [])
+            .. File.ReadLines(page)
                 .SkipWhile(line => line != "## Summary")
                 .SkipWhile(line => !line.StartsWith('|'))
                 .TakeWhile(line => line.StartsWith('|'))
@@ -25,10 +24,10 @@ internal sealed record SummaryRow(string Peer, string Load, decimal?[] Ratios, s
     }
 
     private static SummaryRow Parse(string line) =>
-        line.Split('|', StringSplitOptions.TrimEntries) is [_, var peer, var load, .. var ratios, var release, _]
+        line.Split('|', StringSplitOptions.TrimEntries) is [_, var peer, var load, .. var ratios, _]
             && ratios.Length == 3
-            ? new SummaryRow(peer, load, Array.ConvertAll(ratios, ParseRatio), release)
-            : throw new InvalidOperationException($"This row does not have six cells: {line}");
+            ? new SummaryRow(peer, load, Array.ConvertAll(ratios, ParseRatio))
+            : throw new InvalidOperationException($"This row does not have five cells: {line}");
 
     // A decimal keeps the digits as they were written.
     private static decimal? ParseRatio(string cell) => cell switch

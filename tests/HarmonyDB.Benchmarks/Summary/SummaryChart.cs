@@ -1,17 +1,15 @@
 using System.Globalization;
 using System.Security;
 
-namespace HarmonyDB.Benchmarks.Chart;
+namespace HarmonyDB.Benchmarks.Summary;
 
-/// <summary>Draws the performance page's summary as the README's chart: bars from 1 on a logarithmic scale.</summary>
+/// <summary>Draws the performance page's summary as a chart: bars from 1 on a logarithmic scale.</summary>
 internal sealed class SummaryChart
 {
-    public const string Verb = "chart";
-
     private const int Width = 900;
     private const int Margin = 16;
     private const int PlotLeft = 372;
-    private const int PlotRight = 632;
+    private const int PlotRight = 695;
     private const int PlotTop = 84;
     private const int ColumnWidth = 63;
     private const int RowHeight = 22;
@@ -58,15 +56,8 @@ internal sealed class SummaryChart
         _lines.Add("</svg>");
     }
 
-    /// <summary>Writes the chart into the manual's directory.</summary>
-    /// <returns>The exit code.</returns>
-    public static int Run(string docs)
-    {
-        string image = Path.Combine(docs, "images", "performance.svg");
-        File.WriteAllLines(image, new SummaryChart(SummaryRow.Read(Path.Combine(docs, "performance.md")))._lines);
-        Console.WriteLine($"Wrote {image}.");
-        return 0;
-    }
+    /// <summary>Returns the lines of an SVG file.</summary>
+    public static List<string> Draw(SummaryRow[] rows) => new SummaryChart(rows)._lines;
 
     private static int ColumnRight(int column) => PlotRight + (ColumnWidth * (column + 1));
 
@@ -76,8 +67,8 @@ internal sealed class SummaryChart
     private void DrawHeading()
     {
         const int Top = PlotTop - RowHeight;
-        Text(Margin, 10, "Three HarmonyDB members: times as fast as each peer", Ink, weight: "bold");
-        Text(Margin, 28, "One machine with two CPUs. Logarithmic scale.", Muted);
+        Text(Margin, 10, $"HarmonyDB {Machine.Release}: times as fast", Ink, weight: "bold");
+        Text(Margin, 28, $"{Machine.Description}. Logarithmic scale.", Muted);
         Text(X(0) - 6, Top - 18, "← slower", Loss, "end");
         Text(X(0) + 6, Top - 18, "faster →", Muted);
         foreach ((int i, (string name, string colour)) in Series.Index())
@@ -85,8 +76,6 @@ internal sealed class SummaryChart
             Box(ColumnRight(i) - 48, Top - BarHeight, 48, BarHeight, colour);
             Text(ColumnRight(i), Top, name, Ink, "end");
         }
-
-        Text(ColumnRight(Series.Length), Top, "Release", Muted, "end");
     }
 
     private void DrawScale(int bottom)
@@ -103,7 +92,6 @@ internal sealed class SummaryChart
     private void DrawRow(SummaryRow row, int top)
     {
         Text(Margin, top, row.Load, Ink);
-        Text(ColumnRight(Series.Length), top, row.Release, Muted, "end");
         for (int i = 0; i < Series.Length; i++)
         {
             if (row.Ratios[i] is { } ratio)

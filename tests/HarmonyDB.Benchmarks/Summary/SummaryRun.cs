@@ -1,0 +1,37 @@
+namespace HarmonyDB.Benchmarks.Summary;
+
+/// <summary>One benchmark behind the performance page.</summary>
+/// <param name="Name">Its name in <c>tables.md</c> and for <c>--only</c>.</param>
+/// <param name="Command">Its verb and options.</param>
+internal sealed record SummaryRun(string Name, string Command)
+{
+    private const string Rounds = "--seconds 1 --rounds 5";
+    private const string Journal = $"journal {Rounds} --warm-up 40 --only replicated-1,replicated-100";
+    private const string Reads = $"reads {Rounds} --warm-up 20 --only follower-1,follower-100";
+    private const string Clients = $"clients {Rounds} --only get-1-p50,put-1-p50,put-16-rate";
+
+    public static IReadOnlyList<SummaryRun> All { get; } =
+    [
+        new("store", "store --only get-1t,get-paths,get-text,getmany,scan,load-wm,commit-1"),
+        new("journal", $"{Journal},replicated-1000,recovery,1n-1"),
+        new("journal-dotnetty", $"{Journal},1n-1 --transport dotnetty"),
+        new("journal-tls", $"{Journal} --tls on"),
+        new("reads", $"{Reads},local-1"),
+        new("reads-dotnetty", $"{Reads} --transport dotnetty"),
+        new("reads-tls", $"{Reads} --tls on"),
+        new("clients", $"{Clients},put-500-cpu,get-500-cpu --of etcd,dotnetty,this"),
+        new("clients-tls", $"{Clients} --tls on"),
+        new("links", "links --only persist,update,hot-key,combined-hot-key,put"),
+        new("trips", "links --rounds 3 --only trips"),
+        new("leases", "read-leases --warm-up 15 --only read-follower,read-100,read-us,write-1,write-100"),
+        new("failover", "read-leases --warm-up 1 --only fault-killed,fault-leader"),
+        new("collections", $"collections {Rounds} --only update,queue,counter"),
+        new("bulk", "collections --rounds 3 --only bulk"),
+        new("projections", "projections --rounds 5 --only catchup-3n,p99"),
+        new("adapters", "adapters --rounds 3 --warm-up 15 --only sql-rate,cache"),
+        new("space", "sizes --only event-space,key-space --of 100,1000,4200,16400,100000,json"),
+        new("sizes", "sizes --warm-up 20 --only sizes-persist,reads,compression --of 2000"),
+        new("memory", "memory"),
+        new("guest", "guest"),
+    ];
+}
