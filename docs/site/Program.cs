@@ -16,7 +16,8 @@ foreach (string directory in new[] { site, input }.Where(Directory.Exists))
     Directory.Delete(directory, recursive: true);
 }
 
-foreach (string file in new[] { "docfx.json", "filter.yml", "toc.yml", "template/public/main.css" })
+string[] settings = ["docfx.json", "filter.yml", "toc.yml", "template/public/main.css", "template/public/main.js"];
+foreach (string file in settings)
 {
     Copy(file, file);
 }
