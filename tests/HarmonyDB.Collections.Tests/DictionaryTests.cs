@@ -120,7 +120,10 @@ public sealed class DictionaryTests
         var crashing = new HarmonyCollections(
             ObservedDatabase.Of(_shared.Database, request =>
             {
-                if (request is TxnRequest { Compares.Count: > 0 } && ++commits == 4)
+                // A large commit has its guards in a nested transaction.
+                if (request is TxnRequest txn
+                    && txn is { Compares.Count: > 0 } or { Success: [TxnRequest { Compares.Count: > 0 }] }
+                    && ++commits == 4)
                 {
                     throw new OutcomeUnknownException("injected");
                 }
