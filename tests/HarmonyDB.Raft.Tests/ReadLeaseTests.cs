@@ -45,6 +45,25 @@ public sealed class ReadLeaseTests
     }
 
     [Fact]
+    public void Leader_WokenOnlyAtItsDeadlines_CommitsWhenTheSilentHoldersLeaseEnds()
+    {
+        _cluster.Isolate(4);
+        _leader.Propose([1]);
+        _cluster.Settle();
+        var leaseEnd = _leader.Node.HolderOf(new MemberId(4))!.Until;
+
+        for (var ticks = 0; !HasCommittedAll(_leader); ticks++)
+        {
+            Assert.True(ticks < 20);
+            var sleep = _leader.Node.NextDeadline - _leader.Now;
+            Array.ForEach([.. _cluster.Nodes.Values.Reverse()], node => node.Advance(sleep));
+            _cluster.Settle();
+        }
+
+        Assert.Equal(leaseEnd, _leader.Now);
+    }
+
+    [Fact]
     public void Grant_ThatArrivesLate_CountsFromTheRequest()
     {
         var grant = HoldBackGrant(4);
