@@ -179,6 +179,16 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
         return directory;
     }
 
+    private async Task<string> DirectoryFromAsync(string source)
+    {
+        if (source == "snapshot")
+        {
+            SnapshotFile.Restore(PathOf("snapshot.db"), PathOf(source));
+        }
+
+        return source == "archive" ? await RestoreAsync(new()) : PathOf(source);
+    }
+
     private async Task<string> RestoredEventsAsync(ArchiveRestoreOptions target)
     {
         string directory = await RestoreAsync(target);
@@ -196,7 +206,42 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
 
     public sealed class Release050() : WithJobs("0.5.0");
 
-    public sealed class Release060() : WithJobs("0.6.0")
+    public sealed class Release060() : WithOffice("0.6.0");
+
+    public sealed class Release070() : WithOffice("0.7.0")
+    {
+        [Fact]
+        public void Store_IsAtClusterVersion6()
+        {
+            using Store store = Store.Open(PathOf("history.hdb"), new StoreOptions());
+            using ReadTransaction read = store.BeginRead();
+
+            Assert.Equal(6, KeyspaceReader.State(read).ClusterVersion);
+        }
+
+        [Theory]
+        [InlineData("data")]
+        [InlineData("snapshot")]
+        [InlineData("archive")]
+        public async Task CompressedEventsAndSnapshots_AreReadWithoutTheSetting(string source)
+        {
+            string directory = await DirectoryFromAsync(source);
+            ActorSystem system = await _nodes.StartAsync(akka => akka.WithSite(directory).WithLedger(compress: false));
+            IActorRef ledger = system.ActorOf(Props.Create<ReleasedLedger.Ledger>());
+
+            string[] recovered = await ledger.Ask<string[]>("read", Timeout);
+
+            Assert.Equal([$"snapshot {ReleasedLedger.Entry}", ReleasedLedger.Entry], recovered);
+            IEventStreams streams = HarmonyDb.Connect(system).Streams(ReleasedLedger.Name);
+            var stored = await streams.ReadAsync(new()).SelectMany(page => page).SingleAsync();
+            var snapshot = await streams.LoadSnapshotAsync(ReleasedLedger.Name, new());
+            Assert.All(
+                [stored.Data, snapshot!.Data], data => Assert.InRange(data.Length, 1, ReleasedLedger.Entry.Length / 2));
+            Assert.Equal(2, await ledger.Ask<long>("write", Timeout));
+        }
+    }
+
+    public abstract class WithOffice(string release) : WithJobs(release)
     {
         [Fact]
         public void Store_HasFragmentsOfEveryKind_ItsHistoryAndItsHash()
@@ -223,12 +268,7 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
         [InlineData("archive")]
         public async Task PackedValuesJobsAndDeadLetters_AreWholeAndContinue(string source)
         {
-            string directory = source == "archive" ? await RestoreAsync(new()) : PathOf(source);
-            if (source == "snapshot")
-            {
-                SnapshotFile.Restore(PathOf("snapshot.db"), directory);
-            }
-
+            string directory = await DirectoryFromAsync(source);
             ActorSystem system = await _nodes.StartAsync(
                 akka => akka.WithSite(directory), added => added.AddOfficeJobs());
             IServiceProvider services = _nodes.HostOf(system).Services;
