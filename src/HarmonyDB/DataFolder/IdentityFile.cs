@@ -26,9 +26,12 @@ internal static class IdentityFile
 
     /// <summary>Reads it; null when there is none.</summary>
     /// <exception cref="DataFolderException">It is corrupt, or of another format.</exception>
-    public static StoredIdentity? Read(Disk disk, string directory)
+    public static StoredIdentity? Read(Disk disk, string directory) =>
+        ReadFrom(disk, Path.Combine(directory, FileName));
+
+    /// <summary>The same for a file of this kind under any name.</summary>
+    public static StoredIdentity? ReadFrom(Disk disk, string path)
     {
-        string path = Path.Combine(directory, FileName);
         if (!disk.FileExists(path))
         {
             return null;

@@ -67,6 +67,13 @@ internal sealed class ApplyBatch : IDisposable
         set => _commands.AreResultsAwaited = value;
     }
 
+    /// <inheritdoc cref="CommandApplier.SkipsReads"/>
+    public bool SkipsReads
+    {
+        get => _commands.SkipsReads;
+        set => _commands.SkipsReads = value;
+    }
+
     /// <inheritdoc cref="CommandApplier.AnswerBytes"/>
     public long AnswerBytes => _commands.AnswerBytes;
 

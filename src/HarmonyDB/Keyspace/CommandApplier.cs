@@ -33,6 +33,11 @@ internal sealed class CommandApplier(
     /// </summary>
     public bool AreResultsAwaited { get; set; } = true;
 
+    /// <summary>
+    /// Whether that holds for sessions too. It changes their cached results, so only a salvage may set it.
+    /// </summary>
+    public bool SkipsReads { get; set; }
+
     /// <summary>The memory of the results so far in bytes, beyond the fixed size of each.</summary>
     public long AnswerBytes { get; private set; }
 
@@ -76,7 +81,7 @@ internal sealed class CommandApplier(
         {
             // A session stores its results, so they must not depend on AreResultsAwaited or on other commands.
             var own = AreResultsAwaited ? Math.Max(room, KeyspaceLayout.SmallAnswerBytes) : 0;
-            writer.Answer.Begin(commands[i].Session is null ? own : KeyspaceLayout.MaxResultBytes);
+            writer.Answer.Begin(commands[i].Session is null || SkipsReads ? own : KeyspaceLayout.MaxResultBytes);
             var result = commands[i].Session is { } request
                 ? ApplyOnce(commands[i], SessionSequence.Of(request), index)
                 : ApplyCommand(commands[i], index);

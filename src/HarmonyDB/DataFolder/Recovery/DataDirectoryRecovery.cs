@@ -48,6 +48,69 @@ public static class DataDirectoryRecovery
         string dataDirectory, NewClusterOptions? options = null, CancellationToken cancellationToken = default) =>
         Recover(new SystemDisk(), dataDirectory, options ?? new() { AdvanceRevision = true }, cancellationToken);
 
+    /// <summary>
+    /// Makes the only member of a new cluster from what is readable in a damaged data directory and its quarantine,
+    /// and lists what may be lost or old. It is the last resort, without a sound member or a backup.
+    /// </summary>
+    /// <param name="dataDirectory">The damaged directory. It is only read.</param>
+    /// <param name="targetDirectory">The new member's directory, which must be empty or not exist.</param>
+    /// <param name="options">
+    /// As in a recovery; <see cref="NewClusterOptions.SkipHashCheck"/> is implied. If keys or their history are
+    /// affected, the revision rises and the history is compacted in any case.
+    /// </param>
+    /// <param name="allowAuthOff">Whether to turn authentication off, and not fail, if the user root is lost.</param>
+    /// <param name="cancellationToken">Ends it, like a failure.</param>
+    /// <returns>The new member, which is durable, and the losses.</returns>
+    /// <remarks>
+    /// A failure leaves nothing behind. What a crash leaves is rejected by every start, and replaced by the next call.
+    /// </remarks>
+    /// <exception cref="ArgumentException">
+    /// An option cannot be used, or is needed because the member's name, its address or the user root is lost.
+    /// </exception>
+    /// <exception cref="DataFolderException">
+    /// The directory has no data, or that of a newer release; or the target is not empty.
+    /// </exception>
+    /// <exception cref="FileLockedException">A node runs on it.</exception>
+    /// <exception cref="IOException">A file cannot be read at all or written, or the disk is full.</exception>
+    public static SalvagedMember Salvage(
+        string dataDirectory,
+        string targetDirectory,
+        NewClusterOptions? options = null,
+        bool allowAuthOff = false,
+        CancellationToken cancellationToken = default)
+    {
+        (string source, string directory) = (Path.GetFullPath(dataDirectory), Path.GetFullPath(targetDirectory));
+        options ??= new() { AdvanceRevision = true };
+        if (options.InitialCluster is not null)
+        {
+            throw new ArgumentException("A salvage makes a cluster of one member; it takes no initial cluster.");
+        }
+
+        using var files = new SalvageFiles(source, cancellationToken);
+        using var target = new RestoreTarget(new SystemDisk(), directory);
+        (StoredIdentity Identity, SalvagedMember Member) result;
+        try
+        {
+            using var salvage = new DirectorySalvage(files, directory, options, cancellationToken);
+            result = salvage.Run(allowAuthOff);
+        }
+        catch (KeyspaceCorruptException e)
+        {
+            throw new DataFolderException($"'{source}' cannot be salvaged by this release: {e.Message}", e);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        target.Finish(result.Identity);
+        return result.Member;
+    }
+
+    /// <summary>As <see cref="Inspect"/>, for the files that a salvage would use.</summary>
+    internal static SurvivingMember InspectDamaged(string dataDirectory, CancellationToken cancellationToken)
+    {
+        using var files = new SalvageFiles(Path.GetFullPath(dataDirectory), cancellationToken);
+        return files.Describe(stored: null);
+    }
+
     /// <summary>The file that keeps nodes off a directory whose recovery has begun.</summary>
     internal static string UnfinishedPath(string directory) => Path.Combine(directory, "recover.pending");
 

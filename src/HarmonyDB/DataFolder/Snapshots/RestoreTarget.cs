@@ -14,7 +14,7 @@ internal sealed class RestoreTarget : IDisposable
     private const string LockName = "lock";
 
     private static readonly string[] ContentNames =
-        ["identity.new", "log", "store.hdb", "store.hdb.new", "store.hdb.lock"];
+        ["identity.new", "log", "store.hdb", "store.hdb.new", "store.hdb.lock", DirectorySalvage.ReportName];
 
     private readonly Disk _disk;
     private readonly string _directory;

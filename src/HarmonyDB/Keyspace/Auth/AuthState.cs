@@ -64,7 +64,9 @@ internal sealed record AuthState(
         return next with { Bytes = Bytes + addedBytes };
     }
 
-    private static IMessage Parse(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <summary>Reads a record of the tree.</summary>
+    /// <exception cref="KeyspaceCorruptException">It is corrupt.</exception>
+    public static IMessage Parse(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         try
         {
