@@ -76,6 +76,33 @@ public sealed class SnapshotCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Recover_SalvageTo_NamesTheFilesAndTheLosses()
+    {
+        Testing.ReleasedArchive.Extract("0.7.0", _folder);
+        string[] recover = ["recover", "--data-dir", Path.Combine(_folder, "quarantined")];
+        string store = Path.Combine(recover[^1], "quarantine", "1-store.hdb");
+        string target = Path.Combine(_folder, "new");
+
+        var dry = await RunAsync("--salvage-to", target, "--dry-run");
+        var text = await RunAsync("--salvage-to", target);
+        var json = await RunAsync("--salvage-to", target + "2", "--name", "other", "-w", "json");
+
+        Assert.All([dry, text, json], run => Assert.Equal(ExitCode.Success, run.ExitCode));
+        Assert.All(
+            [dry.Output, store, "No current data is lost.", "42 keys", "as n1 at 127.0.0.1:24081"],
+            part => Assert.Contains(part, text.Output, StringComparison.Ordinal));
+        var report = System.Text.Json.Nodes.JsonNode.Parse(json.Output)!;
+        Assert.Equal(
+            ["other", store, "history"],
+            [$"{report["name"]}", $"{report["files"]![0]}", $"{report["losses"]![0]!["kind"]}"]);
+        Assert.Equal(ExitCode.Failed, (await RunAsync("--salvage-to", target)).ExitCode);
+        Assert.Equal(ExitCode.Usage, (await RunAsync("--allow-auth-off")).ExitCode);
+        Assert.Contains("--salvage-to", (await RunAsync()).Error, StringComparison.Ordinal);
+
+        Task<CommandRun> RunAsync(params string[] more) => CommandRun.OfAsync(new FakeCluster(), [.. recover, .. more]);
+    }
+
+    [Fact]
     public async Task RecoverAndStoreRestore_NothingToWorkOn_FailAndMakeNothing()
     {
         var backup = Path.Combine(_folder, "bad.backup");

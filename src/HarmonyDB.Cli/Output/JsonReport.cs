@@ -81,32 +81,27 @@ internal static class JsonReport
     });
 
     /// <summary>What a snapshot holds; with a member if a data directory was restored from it.</summary>
-    public static string Snapshot(SnapshotContent content, RestoredMember? member = null) => Write(json =>
-    {
-        json.WriteString("hash", content.Hash.ToString("x16", CultureInfo.InvariantCulture));
-        Number(json, "revision", content.Revision);
-        Number(json, "totalKey", content.Keys);
-        Number(json, "totalSize", content.FileBytes);
-        Number(json, "totalStreams", content.Streams);
-        Number(json, "totalEvents", content.Events);
-        Number(json, "totalStreamSnapshots", content.StreamSnapshots);
-        if (content.Etcd is { } etcd)
-        {
-            json.WriteStartObject("etcd");
-            Number(json, "compact_revision", etcd.CompactedRevision);
-            Number(json, "leases", etcd.Leases);
-            Number(json, "users", etcd.Users);
-            Number(json, "roles", etcd.Roles);
-            json.WriteBoolean("auth_enabled", etcd.IsAuthEnabled);
-            Number(json, "largest_value", etcd.LargestValueBytes);
-            json.WriteEndObject();
-        }
+    public static string Snapshot(SnapshotContent content, RestoredMember? member = null) =>
+        Write(json => Fields(json, content, member));
 
-        if (member is not null)
+    /// <summary>A salvaged member, the files that it was made from, and all its losses.</summary>
+    public static string Salvage(SalvagedMember salvaged) => Write(json =>
+    {
+        RecoveredMember member = salvaged.Member;
+        Fields(json, member.Content, new RestoredMember(member.ClusterId, member.MemberId, member.Content));
+        json.WriteString("name", member.Name);
+        json.WriteString("raft_address", member.RaftAddress);
+        json.WriteString("report", salvaged.ReportPath);
+        Strings(json, "files", salvaged.Files);
+        Objects(json, "losses", salvaged.Losses, loss =>
         {
-            Number(json, "cluster_id", member.ClusterId);
-            Number(json, "member_id", member.MemberId);
-        }
+            json.WriteString("kind", JsonNamingPolicy.SnakeCaseLower.ConvertName(loss.Kind.ToString()));
+            json.WriteString("description", loss.Description);
+            json.WriteBase64String("key", loss.Key.Span);
+            json.WriteBase64String("range_end", loss.RangeEnd.Span);
+            json.WriteString("journal", loss.Journal);
+            json.WriteString("stream", loss.Stream);
+        });
     });
 
     /// <summary>A member's state as its data directory records it.</summary>
@@ -251,6 +246,34 @@ internal static class JsonReport
         }
 
         return Encoding.UTF8.GetString(buffer.GetBuffer(), 0, (int)buffer.Length);
+    }
+
+    private static void Fields(Utf8JsonWriter json, SnapshotContent content, RestoredMember? member)
+    {
+        json.WriteString("hash", content.Hash.ToString("x16", CultureInfo.InvariantCulture));
+        Number(json, "revision", content.Revision);
+        Number(json, "totalKey", content.Keys);
+        Number(json, "totalSize", content.FileBytes);
+        Number(json, "totalStreams", content.Streams);
+        Number(json, "totalEvents", content.Events);
+        Number(json, "totalStreamSnapshots", content.StreamSnapshots);
+        if (content.Etcd is { } etcd)
+        {
+            json.WriteStartObject("etcd");
+            Number(json, "compact_revision", etcd.CompactedRevision);
+            Number(json, "leases", etcd.Leases);
+            Number(json, "users", etcd.Users);
+            Number(json, "roles", etcd.Roles);
+            json.WriteBoolean("auth_enabled", etcd.IsAuthEnabled);
+            Number(json, "largest_value", etcd.LargestValueBytes);
+            json.WriteEndObject();
+        }
+
+        if (member is not null)
+        {
+            Number(json, "cluster_id", member.ClusterId);
+            Number(json, "member_id", member.MemberId);
+        }
     }
 
     private static void Fields(Utf8JsonWriter json, RangeResult result)

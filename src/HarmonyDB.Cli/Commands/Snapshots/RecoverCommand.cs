@@ -10,14 +10,28 @@ namespace HarmonyDB.Cli.Commands.Snapshots;
 /// <summary><c>harmony recover</c>: a new cluster made from the data directory of one surviving member.</summary>
 internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
+    private const int MaxPrintedLosses = 50;
+
     private readonly NewClusterArguments _cluster = new(needsMember: false);
     private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption(SnapshotFiles.SkipsStateHash);
 
     private readonly Option<string> _dataDir = new("--data-dir")
     {
-        Description = "The data directory of the surviving member. It is changed in place.",
+        Description = "The data directory of the surviving member. Without --salvage-to, it is changed in place.",
         HelpName = "DIRECTORY",
         Required = true,
+    };
+
+    private readonly Option<string> _salvageTo = new("--salvage-to")
+    {
+        Description = "For a damaged or quarantined directory: leave it as it is, make the member in this new one, "
+            + "and list what may be lost or old. Implies --skip-hash-check.",
+        HelpName = "DIRECTORY",
+    };
+
+    private readonly Option<bool> _allowAuthOff = new("--allow-auth-off")
+    {
+        Description = "With --salvage-to: if the user root is lost, turn authentication off instead of failing.",
     };
 
     private readonly Option<bool> _dryRun = new("--dry-run")
@@ -32,6 +46,7 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
         "harmony recover --data-dir data/n1 --dry-run",
         "harmony recover --data-dir data/n1 --bump-revision 1000000000 --mark-compacted",
         "harmony recover --data-dir data/n1 --raft-address 10.0.0.7:4053 --client-urls http://10.0.0.7:2379",
+        "harmony recover --data-dir data/n1 --salvage-to data/n1-salvaged",
     ];
 
     /// <inheritdoc/>
@@ -48,6 +63,8 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
     {
         var command =
             new Command("recover", "Create a new cluster from the data directory of one member.") { _dataDir, _dryRun };
+        command.Add(_salvageTo);
+        command.Add(_allowAuthOff);
         command.Add(_skipHashCheck);
         _cluster.AddTo(command);
         globals.RefuseClusterIn(command);
@@ -59,10 +76,27 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
     {
         var directory = arguments.GetRequiredValue(_dataDir);
         var isJson = globals.Format(arguments) == OutputFormat.Json;
+        var (target, allowAuthOff) = (arguments.GetValue(_salvageTo), arguments.GetValue(_allowAuthOff));
+        if (allowAuthOff && target is null)
+        {
+            throw new CommandException(ExitCode.Usage, "--allow-auth-off needs --salvage-to", "harmony recover --help");
+        }
+
         if (arguments.GetValue(_dryRun))
         {
-            var survivor = Guard(() => DataDirectoryRecovery.Inspect(directory));
+            var survivor = Guard(() => target is null
+                ? DataDirectoryRecovery.Inspect(directory)
+                : DataDirectoryRecovery.InspectDamaged(directory, cancellationToken));
             host.Terminal.WriteLine(isJson ? JsonReport.Survivor(survivor) : Describe(survivor));
+            return ExitCode.Success;
+        }
+
+        if (target is not null)
+        {
+            var salvaged = await _cluster.RunAsync(host.Terminal, "salvaging", arguments, options => Guard(
+                () => DataDirectoryRecovery.Salvage(directory, target, options, allowAuthOff, cancellationToken),
+                "a --data-dir with a member's files, and a new directory for --salvage-to"));
+            host.Terminal.WriteLine(isJson ? JsonReport.Salvage(salvaged) : Describe(salvaged, target));
             return ExitCode.Success;
         }
 
@@ -78,12 +112,27 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
         return ExitCode.Success;
     }
 
+    private static string Describe(SalvagedMember salvaged, string target)
+    {
+        RecoveredMember member = salvaged.Member;
+        string[] lines =
+        [
+            Describe(member.Before),
+            .. salvaged.Lines(MaxPrintedLosses),
+            $"The whole list is in {salvaged.ReportPath}.",
+            $"{SnapshotFiles.Summary(member.Content)} salvaged: cluster {member.ClusterId:x16}, member "
+                + $"{member.MemberId:x}. Start it on {target} as {member.Name} at {member.RaftAddress}.",
+        ];
+        return string.Join('\n', lines.Select(line => ByteText.ForLine(line)));
+    }
+
     private static string Describe(SurvivingMember member) =>
         $"{member.Name}, member {member.MemberId:x} of cluster {member.ClusterId:x16}: "
         + $"the log ends in term {member.LastTerm} "
         + $"at index {member.LastIndex}; up to {member.CommitIndex} it is known to be committed.";
 
-    private static T Guard<T>(Func<T> work)
+    private static T Guard<T>(
+        Func<T> work, string remedy = "the data directory of a member that has run; if it is damaged, --salvage-to")
     {
         try
         {
@@ -95,8 +144,7 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
         }
         catch (DataFolderException exception)
         {
-            throw new CommandException(
-                ExitCode.Failed, exception.Message, "the data directory of a member that has run", exception);
+            throw new CommandException(ExitCode.Failed, exception.Message, remedy, exception);
         }
         catch (FileLockedException exception)
         {
