@@ -19,6 +19,8 @@ internal sealed class LargeEntriesRun(
 
     private static readonly DeleteRangeRequest All = new("k"u8.ToArray(), "l"u8.ToArray());
 
+    private long _loadedRevision;
+
     public static async Task<int> RunAsync(int keys, CancellationToken cancellationToken)
     {
         Console.WriteLine($"large-entries: {keys} keys, under an RLIMIT_DATA of 512 MiB");
@@ -62,6 +64,7 @@ internal sealed class LargeEntriesRun(
     private async Task RunAsync()
     {
         await LoadAsync();
+        _loadedRevision = (await database.StatusAsync(cancellationToken)).Header.Revision;
         node.Kill();
         string loaded = node.DataFolder + ".loaded";
         Copy(node.DataFolder, loaded);
@@ -138,7 +141,7 @@ internal sealed class LargeEntriesRun(
         }
     }
 
-    // Null while the node does not respond.
+    // Null while the node does not respond, or still replays the load from its last checkpoint.
     private async Task<long?> CountAsync(ReadConsistency consistency)
     {
         if (node.HasEnded)
@@ -151,10 +154,10 @@ internal sealed class LargeEntriesRun(
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             patience.CancelAfter(TimeSpan.FromSeconds(10));
             var request = new RangeRequest(All.Key, All.RangeEnd) { CountOnly = true, Consistency = consistency };
-            long count = (await database.RangeAsync(request, patience.Token)).Count;
-            return count == 0 || count == keys
-                ? count
-                : throw new InvalidOperationException($"A read saw {count} keys.");
+            RangeResult read = await database.RangeAsync(request, patience.Token);
+            return read.Header.Revision < _loadedRevision ? null
+                : read.Count == 0 || read.Count == keys ? read.Count
+                : throw new InvalidOperationException($"A read saw {read.Count} keys.");
         }
         catch (Exception e) when (e is HarmonyException or OperationCanceledException)
         {
