@@ -41,4 +41,9 @@ public unsafe interface IDiskMapping : IDisposable
     internal void ForgetResidency(long lengthBytes)
     {
     }
+
+    /// <summary>Lets the OS drop the mapped pages from its cache. The mapping stays valid.</summary>
+    internal void ReleasePages()
+    {
+    }
 }

@@ -7,6 +7,7 @@ internal static partial class PageCache
 {
     private const int AdviceRandom = 1;
     private const int AdviceWillNeed = 3;
+    private const int AdviceDontNeed = 4;
 
     // Linux shortens a request to the device's read-ahead, which is 128 KiB unless it was changed.
     private const int MaxRequestBytes = 128 << 10;
@@ -55,6 +56,15 @@ internal static partial class PageCache
         if (OperatingSystem.IsLinux())
         {
             _ = SystemCalls.AdviseMemory(address, (nuint)lengthBytes, AdviceRandom);
+        }
+    }
+
+    /// <summary>Removes a shared mapping's page table entries, since Linux drops no cached page that has one.</summary>
+    public static void Release(nint address, long lengthBytes)
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            _ = SystemCalls.AdviseMemory(address, (nuint)lengthBytes, AdviceDontNeed);
         }
     }
 

@@ -68,6 +68,20 @@ internal static class SectorReader
         return true;
     }
 
+    /// <summary>Reads aligned blocks past the page cache, once. Any error means that they are unreadable.</summary>
+    /// <remarks>A direct read gets the block layer's own error, such as ENODATA or ETIMEDOUT, not only EIO.</remarks>
+    public static bool TryReadFromDevice(IDiskFile file, long offset, Span<byte> destination, int? minBytes = null)
+    {
+        try
+        {
+            return file.ReadFromDevice(offset, destination) >= (minBytes ?? destination.Length);
+        }
+        catch (IOException exception) when (exception is not PowerCutException)
+        {
+            return false;
+        }
+    }
+
     private static bool TryReadWithRetries(
         IDiskFile file, long offset, Span<byte> destination, out int count, out int error)
     {

@@ -202,8 +202,11 @@ public sealed class SystemDisk : Disk
         ReadDrive(directory, drive => drive.DriveFormat, base.FileSystemOf(directory));
 
     /// <inheritdoc/>
-    public override long FreeBytesOf(string directory) =>
-        ReadDrive(directory, drive => drive.AvailableFreeSpace, base.FreeBytesOf(directory));
+    /// <remarks>A file system that reports no size, as ramfs does, counts as unknown.</remarks>
+    public override long FreeBytesOf(string directory) => ReadDrive(
+        directory,
+        drive => drive.AvailableFreeSpace is var free && (free > 0 || drive.TotalSize > 0) ? free : long.MaxValue,
+        base.FreeBytesOf(directory));
 
     /// <summary>
     /// The user that owns a file or directory, if it is not the one this process runs as; null where it is, or where

@@ -77,6 +77,8 @@ internal sealed unsafe class UnixMapping : IDiskMapping
         return SystemCalls.TryReadAhead((nint)Pointer + (nint)offset, lengthBytes);
     }
 
+    void IDiskMapping.ReleasePages() => PageCache.Release((nint)Pointer, LengthBytes);
+
     void IDiskMapping.ForgetResidency(long lengthBytes)
     {
         if (_inMemory != null)

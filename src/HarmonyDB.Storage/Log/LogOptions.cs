@@ -29,6 +29,12 @@ public sealed record LogOptions
     /// </summary>
     public Action<long, long>? Progress { get; init; }
 
+    /// <summary>
+    /// If set, corruption among committed entries is no error: the log begins after it. Entries up to this index count
+    /// as committed, besides those that the log says are.
+    /// </summary>
+    internal ulong? SkipsDamageThrough { get; init; }
+
     internal uint MaximumBodyBytes => (uint)(MaximumEntryBytes + LogRecord.EntryBodyBytes);
 
     internal static void ValidateSegmentBytes(int bytes, string name)

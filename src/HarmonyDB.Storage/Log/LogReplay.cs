@@ -11,6 +11,9 @@ internal sealed class LogReplay : IDisposable
 {
     private const int ScanBytes = 128 << 10;
 
+    // Retrying an unreadable block takes four seconds.
+    private const int MaxUnreadableBlocks = 8;
+
     private readonly Disk _disk;
     private readonly string _directory;
     private readonly UInt128 _ownerId;
@@ -18,6 +21,11 @@ internal sealed class LogReplay : IDisposable
     private LogPosition _durable;
     private long _records;
     private long _tailEnd;
+
+    // The corruption that was skipped, and what no later record has stated again.
+    private LogDamagedException? _skipped;
+    private bool _lacksHardState;
+    private bool _lacksIndex;
 
     public LogReplay(Disk disk, string directory, UInt128 ownerId)
     {
@@ -29,6 +37,9 @@ internal sealed class LogReplay : IDisposable
     public EntryIndex Index { get; } = new();
 
     public LogHardState HardState { get; private set; }
+
+    /// <inheritdoc cref="LogOptions.SkipsDamageThrough"/>
+    public ulong? SkipsDamageThrough { get; init; }
 
     /// <summary>Reads all segments.</summary>
     /// <param name="progress">Called after each segment, with the verified and the total bytes.</param>
@@ -44,16 +55,36 @@ internal sealed class LogReplay : IDisposable
         for (var i = 0; i < Index.Segments.Count; i++)
         {
             var segment = Index.Segments[i];
-            if (i == 0)
+            if (segment.IsDamaged)
             {
-                Index.Reset(segment.Header.FirstIndex - 1, segment.Header.PreviousTerm);
+                Skip(segment, _skipped!);
+            }
+            else
+            {
+                if (i == 0 || _lacksIndex)
+                {
+                    Index.Reset(segment.Header.FirstIndex - 1, segment.Header.PreviousTerm);
+                }
+
                 HardState = segment.Header.HardState;
+                _lacksIndex = _lacksHardState = false;
             }
 
             var next = i + 1 < Index.Segments.Count ? Index.Segments[i + 1] : null;
-            Replay(segment, next);
+            if (next is not { IsDamaged: true })
+            {
+                Replay(segment, next);
+            }
+
             doneBytes += segment.Header.LengthBytes;
             progress?.Invoke(doneBytes, totalBytes);
+        }
+
+        // A member may forget committed entries, as in a compaction. It must know its vote and all later entries.
+        var committed = Math.Max(HardState.Commit, SkipsDamageThrough ?? 0);
+        if (_skipped is not null && (_lacksIndex || _lacksHardState || Index.BaseIndex > committed))
+        {
+            throw _skipped;
         }
     }
 
@@ -131,17 +162,15 @@ internal sealed class LogReplay : IDisposable
         var file = _disk.Open(path, DiskFileMode.Open);
         try
         {
-            // This is the newest segment. Each older one was flushed before its successor was created.
-            if (Index.Segments.Count == 0)
+            // Each older segment was flushed before its successor was created. Skipping needs the device's own bytes.
+            if (Index.Segments.Count == 0 || SkipsDamageThrough is not null)
             {
                 file.ResetCache();
             }
 
-            var block = new byte[SegmentHeader.Bytes];
-            var (header, checksum, finding) = SegmentHeader.Parse(block.AsSpan(0, SegmentFile.Read(file, 0, block)));
-            if (header is null)
+            if (ReadHeader(file, out var checksum) is not { } header)
             {
-                throw new LogDamagedException(path, 0, finding!);
+                return new Segment(file, AssumeHeader(file, sequence, firstIndex), 0) { IsDamaged = true };
             }
 
             if (header.OwnerId != _ownerId)
@@ -169,6 +198,38 @@ internal sealed class LogReplay : IDisposable
         }
     }
 
+    // Null if it is corrupt, and that may be skipped.
+    private SegmentHeader? ReadHeader(IDiskFile file, out uint checksum)
+    {
+        try
+        {
+            var block = new byte[SegmentHeader.Bytes];
+            (var header, checksum, var finding) =
+                SegmentHeader.Parse(block.AsSpan(0, SegmentFile.Read(file, 0, block)));
+            return header ?? throw new LogDamagedException(file.Path, 0, finding!);
+        }
+        catch (LogDamagedException damage) when (SkipsDamageThrough is not null)
+        {
+            (_skipped, checksum) = (damage, 0);
+            return null;
+        }
+    }
+
+    // Enough to verify the records, whose checksums prove the owner and the sequence.
+    private SegmentHeader AssumeHeader(IDiskFile file, ulong sequence, ulong firstIndex) => new()
+    {
+        OwnerId = _ownerId,
+        Sequence = sequence,
+        FirstIndex = firstIndex,
+        PreviousTerm = 0,
+        HardState = default,
+        PreviousEnd = default,
+        PreviousChecksum = 0,
+        IsReset = false,
+        LengthBytes = file.LengthBytes,
+        MaximumBodyBytes = (uint)Math.Min(int.MaxValue / 2, file.LengthBytes),
+    };
+
     private void Replay(Segment segment, Segment? next)
     {
         if (next is not null && next.Header.PreviousEnd.Segment != segment.Header.Sequence)
@@ -178,33 +239,66 @@ internal sealed class LogReplay : IDisposable
         }
 
         var limit = next?.Header.PreviousEnd.Offset ?? segment.Header.LengthBytes;
-        using var reader = new SegmentReader(segment, limit);
-        while (reader.TryRead(segment.End, out var record) && record.Previous == segment.LastChecksum)
+        using var reader = new SegmentReader(segment, limit, SkipsDamageThrough is null ? 0 : MaxUnreadableBlocks);
+        while (!segment.IsDamaged || TryFindRecord(segment, reader, limit))
         {
-            Apply(segment, record);
-            segment.LastChecksum = record.Checksum;
-            segment.End += record.Bytes;
-            _records++;
+            while (reader.TryRead(segment.End, out var record) && record.Previous == segment.LastChecksum)
+            {
+                Apply(segment, record);
+                segment.LastChecksum = record.Checksum;
+                segment.End += record.Bytes;
+                _records++;
+            }
+
+            if ((next is null ? FindTail(segment, reader, limit) : FindEnd(segment, next)) is not { } damage)
+            {
+                break;
+            }
+
+            Skip(segment, damage);
         }
 
-        if (next is null)
+        // An unreadable block after the last record may hold more.
+        if (next is null && reader.SkippedEnd > segment.End)
         {
-            FindTail(segment, reader, limit);
-            return;
+            throw _skipped ?? new LogDamagedException(segment.File.Path, segment.End, "the device cannot read it");
         }
 
-        // A segment is flushed before the next one is created, so nothing that is missing here can be a torn tail.
-        if (segment.End != limit || segment.LastChecksum != next.Header.PreviousChecksum)
-        {
-            throw new LogDamagedException(segment.File.Path, segment.End,
-                $"no valid record begins here, but the segment continues to byte {limit}");
-        }
-
-        if (next.Header.FirstIndex != Index.LastIndex + 1 || next.Header.PreviousTerm != Index.LastTerm
-            || next.Header.HardState != HardState)
+        if (next is not null && !segment.IsDamaged && (next.Header.FirstIndex != Index.LastIndex + 1
+            || next.Header.PreviousTerm != Index.LastTerm || next.Header.HardState != HardState))
         {
             throw new LogDamagedException(next.File.Path, 0, "its header does not continue the segment before it");
         }
+    }
+
+    // A segment is flushed before the next one is created, so nothing that is missing here can be a torn tail.
+    private static LogDamagedException? FindEnd(Segment segment, Segment next) =>
+        segment.EndPosition == next.Header.PreviousEnd && segment.LastChecksum == next.Header.PreviousChecksum
+            ? null
+            : new(segment.File.Path, segment.End,
+                $"no valid record begins here, but the segment continues to byte {next.Header.PreviousEnd.Offset}");
+
+    // The lost bytes may have held a truncation or a vote, so nothing before them counts.
+    private void Skip(Segment segment, LogDamagedException damage)
+    {
+        _skipped = SkipsDamageThrough is null ? throw damage : damage;
+        _lacksIndex = _lacksHardState = segment.IsDamaged = true;
+        _tailEnd = 0;
+        Index.TruncateSuffix(0, 0);
+    }
+
+    private static bool TryFindRecord(Segment segment, SegmentReader reader, long limit)
+    {
+        for (; segment.End < limit; segment.End += LogRecord.AlignmentBytes)
+        {
+            if (reader.TryRead(segment.End, out var record))
+            {
+                segment.LastChecksum = record.Previous;
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private void Apply(Segment segment, LogRecord record)
@@ -216,6 +310,11 @@ internal sealed class LogReplay : IDisposable
                 break;
             case RecordType.HardState:
                 HardState = record.HardState;
+                _lacksHardState = false;
+                break;
+            case RecordType.Entry or RecordType.TruncateSuffix when _lacksIndex:
+                Index.Reset(record.Index, record.Term);
+                _lacksIndex = false;
                 break;
             case RecordType.TruncateSuffix when record.Index <= Index.LastIndex:
                 Index.TruncateSuffix(record.Index, record.Term);
@@ -236,7 +335,7 @@ internal sealed class LogReplay : IDisposable
     /// written. If a later batch shows that this position was flushed, it is corruption (W4). Otherwise it was never
     /// acknowledged, and is a torn tail.
     /// </summary>
-    private void FindTail(Segment segment, SegmentReader reader, long limit)
+    private LogDamagedException? FindTail(Segment segment, SegmentReader reader, long limit)
     {
         const int markBytes = LogRecord.HeadBytes + LogRecord.MarkBodyBytes;
         for (var chunk = segment.End; chunk < limit; chunk += ScanBytes)
@@ -258,7 +357,7 @@ internal sealed class LogReplay : IDisposable
                     && record.DurablePosition.Segment == segment.Header.Sequence
                     && record.DurablePosition.Offset > segment.End)
                 {
-                    throw new LogDamagedException(
+                    return new LogDamagedException(
                         segment.File.Path,
                         segment.End,
                         $"no valid record begins here, and the one at byte {chunk + i} says that everything before "
@@ -266,6 +365,8 @@ internal sealed class LogReplay : IDisposable
                 }
             }
         }
+
+        return null;
     }
 
     private void RepairTail(Segment segment)

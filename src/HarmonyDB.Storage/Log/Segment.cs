@@ -28,6 +28,9 @@ internal sealed class Segment : IDisposable
     /// <summary>Checksum of the record before <see cref="End"/>, or of the header.</summary>
     public uint LastChecksum { get; set; }
 
+    /// <summary>Whether some of its flushed bytes are corrupt. A scrub sets it from its own thread.</summary>
+    public bool IsDamaged { get; set; }
+
     /// <summary>End of what a failed write may have left beyond <see cref="End"/>.</summary>
     public long LeftoverEnd { get; set; }
 

@@ -30,6 +30,12 @@ internal sealed class SegmentReader : IDisposable
         _blocksToSkip = blocksToSkip;
     }
 
+    /// <summary>Whether it reads past the page cache. The data then ends where a read fails.</summary>
+    public bool ReadsDevice { get; init; }
+
+    /// <summary>The end of the last unreadable block that was read as zeros.</summary>
+    public long SkippedEnd { get; private set; }
+
     /// <summary>
     /// Bytes from an offset; fewer than asked only where the segment ends. Valid until the next call.
     /// </summary>
@@ -45,7 +51,8 @@ internal sealed class SegmentReader : IDisposable
             }
 
             _windowOffset = offset;
-            _windowLength = Read(offset, _window.AsSpan(0, (int)Math.Min(_window.Length, _limit - offset)));
+            var window = _window.AsSpan(0, (int)Math.Min(_window.Length, _limit - offset));
+            _windowLength = ReadsDevice ? ReadDevice(offset, window) : Read(offset, window);
         }
 
         var start = (int)(offset - _windowOffset);
@@ -83,6 +90,26 @@ internal sealed class SegmentReader : IDisposable
         _windowLength = 0;
     }
 
+    private int ReadDevice(long offset, Span<byte> destination)
+    {
+        Span<byte> block = stackalloc byte[SectorReader.BlockBytes];
+        var done = 0;
+        while (done < destination.Length)
+        {
+            var skipped = (int)((offset + done) % block.Length);
+            var count = Math.Min(block.Length - skipped, destination.Length - done);
+            if (!SectorReader.TryReadFromDevice(_segment.File, offset + done - skipped, block, skipped + count))
+            {
+                break;
+            }
+
+            block.Slice(skipped, count).CopyTo(destination[done..]);
+            done += count;
+        }
+
+        return done;
+    }
+
     private int Read(long offset, Span<byte> destination)
     {
         for (var done = 0; ; _blocksToSkip--)
@@ -95,6 +122,7 @@ internal sealed class SegmentReader : IDisposable
             {
                 var nextBlock = ((damage.Offset / SectorReader.BlockBytes) + 1) * SectorReader.BlockBytes;
                 done = (int)Math.Min(destination.Length, nextBlock - offset);
+                SkippedEnd = Math.Max(SkippedEnd, nextBlock);
                 destination[(int)(damage.Offset - offset)..done].Clear();
             }
         }

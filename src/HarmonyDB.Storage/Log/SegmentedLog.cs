@@ -123,7 +123,10 @@ public sealed class SegmentedLog : IDisposable
             disk.CreateDirectory(directory);
         }
 
-        var replay = new LogReplay(disk, directory, options.OwnerId);
+        var replay = new LogReplay(disk, directory, options.OwnerId)
+        {
+            SkipsDamageThrough = options.SkipsDamageThrough,
+        };
         try
         {
             replay.Read(options.Progress);
@@ -464,6 +467,24 @@ public sealed class SegmentedLog : IDisposable
         .. _index.Segments.SkipLast(1).Select(segment => (segment.File.Path, segment.End)),
         (Active.File.Path, _vouched.Segment == Active.Header.Sequence ? _vouched.Offset : 0),
     ];
+
+    /// <summary>The segments, each with the end of its flushed records, for a <see cref="LogScrubber"/>.</summary>
+    internal (Segment Segment, long End)[] ListFlushed() =>
+        [.. _index.Segments.Select(segment => (segment, segment == Active ? _durable.Offset : segment.End))];
+
+    /// <summary>Ends the current segment if it is damaged, so that the next header repeats the hard state.</summary>
+    /// <returns>The last entry that must go for all damaged segments to be deleted; null if there is none.</returns>
+    /// <exception cref="DiskFullException">No space is left; the log continues in its current segment.</exception>
+    internal ulong? IsolateDamage()
+    {
+        var last = _index.Segments.FindLastIndex(segment => segment.IsDamaged);
+        if (last == _index.Segments.Count - 1)
+        {
+            RollSegment();
+        }
+
+        return last < 0 ? null : _index.BaseIndex + (ulong)_index.Segments.Take(last + 1).Sum(s => (long)s.EntryCount);
+    }
 
     private void WriteBatch(LogHardState? hardState, IReadOnlyList<LogEntry> entries)
     {

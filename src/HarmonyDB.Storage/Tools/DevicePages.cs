@@ -4,7 +4,7 @@ namespace HarmonyDB.Storage.Tools;
 
 /// <summary>Verifies pages as the device has them, without bringing them into the page cache.</summary>
 /// <remarks>For one thread at a time, which holds a read transaction that pins the pages.</remarks>
-internal sealed unsafe class DevicePages(StoreFile file)
+internal sealed unsafe class DevicePages(StoreFile file, bool retries = true)
 {
     private readonly byte[] _page = GC.AllocateArray<byte>(file.PageSizeBytes, pinned: true);
     private readonly byte[] _runPage = new byte[file.PageSizeBytes];
@@ -55,8 +55,34 @@ internal sealed unsafe class DevicePages(StoreFile file)
         }
     }
 
-    private void Read(ulong pageId, byte[] page) =>
-        ThrowIfFaulty(pageId, file.TryReadFromDevice(pageId, page) ? null : StoreDamagedException.UnreadableReason);
+    /// <summary>Whether the device can read a page, whatever it holds.</summary>
+    internal bool IsReadable(ulong pageId) => file.TryReadFromDevice(pageId, _page, retries);
+
+    /// <summary>Whether a page, or the run that it begins, matches its own checksums.</summary>
+    internal bool IsIntact(ulong pageId)
+    {
+        try
+        {
+            Read(pageId, _page);
+            fixed (byte* page = _page)
+            {
+                if (PageHeader.Kind(page) != (ushort)PageType.Overflow || PageHeader.Tail(page) > int.MaxValue)
+                {
+                    return PageHeader.FindFault(page, _page.Length, pageId) is null;
+                }
+
+                VerifyRun(new OverflowReference(pageId, PageHeader.Transaction(page)), (int)PageHeader.Tail(page));
+                return true;
+            }
+        }
+        catch (StoreDamagedException)
+        {
+            return false;
+        }
+    }
+
+    private void Read(ulong pageId, byte[] page) => ThrowIfFaulty(
+        pageId, file.TryReadFromDevice(pageId, page, retries) ? null : StoreDamagedException.UnreadableReason);
 
     private void ThrowIfFaulty(ulong pageId, string? fault)
     {

@@ -220,6 +220,34 @@ public sealed partial class Store
         }
     }
 
+    /// <inheritdoc cref="DurableStates.AreIntactOnDevice"/>
+    internal bool IsMetadataIntact()
+    {
+        using (EnterDurability())
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            return _durable.AreIntactOnDevice();
+        }
+    }
+
+    /// <summary>Writes the space map and both meta pages again, for the newest state. For the writer.</summary>
+    internal void RewriteMetadata()
+    {
+        using (EnterDurability())
+        {
+            lock (StateLock)
+            {
+                _durable.PrepareRewrite();
+            }
+        }
+
+        for (int slot = 0; slot < 2; slot++)
+        {
+            using WriteTransaction write = BeginWrite();
+            write.Commit(Durability.Flushed);
+        }
+    }
+
     /// <inheritdoc cref="Freelist.TryMoveMap"/>
     internal bool TryMoveMap(ulong target)
     {

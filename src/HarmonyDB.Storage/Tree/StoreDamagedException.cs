@@ -34,4 +34,7 @@ public sealed class StoreDamagedException : IOException
     /// store is closed: see <see cref="Tools.StoreFileCheck.IsReadable"/>.
     /// </summary>
     public bool IsUnreadable => Reason == UnreadableReason;
+
+    /// <summary>The open file in which it was found, and its count of dropped caches at that time.</summary>
+    internal (object File, int CacheDrops)? Origin { get; init; }
 }

@@ -14,6 +14,9 @@ internal sealed class DurableStates
     private bool _isOtherUnreadable;
     private bool _isOtherRolledBack;
 
+    // To write part of a block, the OS first reads the rest of it, which fails on a bad sector.
+    private bool _writesWholeMetaPages;
+
     /// <summary>
     /// Whether the newest meta page and the pages it lists may be only in the page cache, because no flush of them is
     /// known to have succeeded.
@@ -152,6 +155,30 @@ internal sealed class DurableStates
         }
     }
 
+    /// <summary>Whether the device has both meta pages and the newest space map intact.</summary>
+    internal unsafe bool AreIntactOnDevice()
+    {
+        byte[] page = new byte[_file.PageSizeBytes];
+        return MapPages.Concat([0ul, 1ul]).All(id => IsIntact(id) || IsIntact(id));
+
+        bool IsIntact(ulong id)
+        {
+            fixed (byte* bytes = page)
+            {
+                return _file.TryReadFromDevice(id, page, retries: false) && (id < PageHeader.FirstPageId
+                    ? MetaPage.TryRead(page.AsSpan(0, MetaPage.SizeBytes), (int)id, out _)
+                    : PageHeader.FindFault(bytes, page.Length, id) is null);
+            }
+        }
+    }
+
+    /// <summary>Has the next durable state write its whole space map. The caller holds the state lock.</summary>
+    internal void PrepareRewrite()
+    {
+        _freelist.RewriteMap(_map);
+        _writesWholeMetaPages = true;
+    }
+
     private void Repeat()
     {
         FlushNewest();
@@ -243,11 +270,11 @@ internal sealed class DurableStates
 
     private void WriteMeta(MetaPage meta, int slot)
     {
-        Span<byte> page = stackalloc byte[MetaPage.SizeBytes];
-        int lengthBytes = meta.Write(page, slot);
+        Span<byte> page = _writesWholeMetaPages ? new byte[_file.PageSizeBytes] : stackalloc byte[MetaPage.SizeBytes];
+        int lengthBytes = meta.Write(page[..MetaPage.SizeBytes], slot);
         try
         {
-            _file.Write((long)slot * _file.PageSizeBytes, page[..lengthBytes]);
+            _file.Write((long)slot * _file.PageSizeBytes, _writesWholeMetaPages ? page : page[..lengthBytes]);
         }
         catch (DiskFullException exception)
         {

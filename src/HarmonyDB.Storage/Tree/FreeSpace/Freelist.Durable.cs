@@ -48,6 +48,9 @@ internal sealed partial class Freelist
         return true;
     }
 
+    /// <summary>Has the next map share no page with this one.</summary>
+    internal void RewriteMap(SpaceMap durable) => _changedChunks.UnionWith(durable.ChunksToMove(target: 0));
+
     /// <summary>Rolls back <see cref="CreateMap"/>.</summary>
     internal void UndoMap(SpaceMapChange change, SpaceMap durable)
     {

@@ -173,6 +173,9 @@ internal sealed unsafe class Mapping : IDisposable
     /// <summary>Releases the view of the file, and keeps what the next mapping takes over.</summary>
     internal void Unmap() => _mapping.Dispose();
 
+    /// <inheritdoc cref="IDiskMapping.ReleasePages"/>
+    internal void ReleasePages() => _mapping.ReleasePages();
+
     /// <inheritdoc/>
     public void Dispose()
     {

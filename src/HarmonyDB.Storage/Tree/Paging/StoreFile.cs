@@ -72,6 +72,9 @@ internal sealed class StoreFile : IDisposable
     /// <inheritdoc cref="Store.HasFoundDamage"/>
     internal bool HasFoundDamage { get; private set; }
 
+    /// <summary>How often <see cref="DropCache"/> has run.</summary>
+    internal int CacheDrops { get; private set; }
+
     internal string Path => _file.Path;
 
     internal long LengthBytes => _file.LengthBytes;
@@ -129,7 +132,15 @@ internal sealed class StoreFile : IDisposable
     internal StoreDamagedException Damaged(ulong pageId, string reason)
     {
         HasFoundDamage = true;
-        return new StoreDamagedException(Path, new PageId(pageId), reason);
+        return new StoreDamagedException(Path, new PageId(pageId), reason) { Origin = (this, CacheDrops) };
+    }
+
+    /// <summary>Makes later reads come from the device. The caller keeps the mapping alive.</summary>
+    internal void DropCache(Mapping mapping)
+    {
+        mapping.ReleasePages();
+        _file.DropCache();
+        CacheDrops++;
     }
 
     internal int Read(long offset, Span<byte> destination) => _file.Read(offset, destination);
@@ -163,17 +174,9 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>Reads a page past the page cache; false if the device cannot, or the file ends before it.</summary>
-    internal bool TryReadFromDevice(ulong pageId, byte[] page) => TryWithRetries(() =>
-    {
-        try
-        {
-            return _file.ReadFromDevice((long)pageId * PageSizeBytes, page) == page.Length;
-        }
-        catch (IOException exception) when (SystemCalls.IsUnreadable(exception.HResult))
-        {
-            return false;
-        }
-    });
+    internal bool TryReadFromDevice(ulong pageId, byte[] page, bool retries = true) => retries
+        ? TryWithRetries(() => TryReadFromDevice(pageId, page, retries: false))
+        : SectorReader.TryReadFromDevice(_file, (long)pageId * PageSizeBytes, page);
 
     internal void Flush() => _file.Flush();
 
