@@ -16,6 +16,7 @@ tests:
       - { series: 'harmonydb_alarm_nospace{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_store_scrub_age_seconds{job="harmony"}', values: 100000+60x30 }
+      - { series: 'harmonydb_store_damaged{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_store_scrub_interval_seconds{job="harmony"}', values: 86400x30 }
       - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 500000000x30 }
       - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
@@ -53,6 +54,7 @@ tests:
       - { series: 'harmonydb_alarm_nospace{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_alarm_corrupt{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_store_scrub_age_seconds{job="harmony"}', values: 200000+60x30 }
+      - { series: 'harmonydb_store_damaged{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_store_scrub_interval_seconds{job="harmony"}', values: 86400x30 }
       - { series: 'harmonydb_disk_free_bytes{job="harmony"}', values: 100000000x30 }
       - { series: 'harmonydb_store_size_bytes{job="harmony"}', values: 1000000000x30 }
@@ -83,6 +85,7 @@ tests:
           - { labels: '{alertname="HarmonyDBNoSpace"}', value: 1 }
           - { labels: '{alertname="HarmonyDBCorruptAlarm"}', value: 1 }
           - { labels: '{alertname="HarmonyDBScrubOverdue"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBStoreDamaged"}', value: 1 }
           - { labels: '{alertname="HarmonyDBDiskNearlyFull"}', value: 1 }
           - { labels: '{alertname="HarmonyDBQuotaNearlyReached"}', value: 1 }
           - { labels: '{alertname="HarmonyDBFilesQuarantined"}', value: 1 }

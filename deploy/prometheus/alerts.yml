@@ -83,6 +83,14 @@ groups:
           summary: "{{ $labels.instance }} sees a CORRUPT alarm."
           description: harmony alarm list names the member; see docs/operate/recovery.md.
 
+      - alert: HarmonyDBStoreDamaged
+        expr: harmonydb_store_damaged == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has a damaged store that is not repaired yet."
+          description: harmony status of that member has the next step; see docs/operate/recovery.md.
+
       - alert: HarmonyDBScrubOverdue
         expr: harmonydb_store_scrub_age_seconds / harmonydb_store_scrub_interval_seconds > 2
         for: 15m

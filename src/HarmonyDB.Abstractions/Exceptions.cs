@@ -100,6 +100,9 @@ public sealed class RequestTimeoutException : HarmonyException
 
     /// <summary>Whether there is a leader, and earlier writes took the time.</summary>
     internal bool IsOverload { get; init; }
+
+    /// <summary>Whether the message names a damaged page, and network clients get it in place of "no leader".</summary>
+    internal bool NamesDamage { get; init; }
 }
 
 /// <summary>

@@ -14,6 +14,9 @@ public sealed record MemberProgress(
     /// <summary>The snapshot that it is receiving; null if there is none, or if it runs release 0.2.0.</summary>
     public SnapshotProgress? Snapshot { get; init; }
 
+    /// <summary>Whether its store awaits a repair. Its own <see cref="NodeStatus.Damage"/> has the next step.</summary>
+    public bool IsDamaged { get; init; }
+
     /// <summary>Its read lease; null unless it has <c>harmony.raft.lease-reads = everywhere</c>.</summary>
     public ReadLeaseStatus? ReadLease { get; init; }
 
@@ -23,7 +26,7 @@ public sealed record MemberProgress(
     /// <summary>Reads the fields of a message, where a negative number means unknown.</summary>
     internal static MemberProgress FromWire(
         ulong id, long lag, long lastContactMs, bool isDown, uint version, SnapshotProgress? snapshot,
-        ReadLeaseStatus? readLease) => new(
+        ReadLeaseStatus? readLease, bool isDamaged) => new(
         id,
         lag < 0 ? null : lag,
         lastContactMs is < 0 or >= long.MaxValue / TimeSpan.TicksPerMillisecond
@@ -34,5 +37,6 @@ public sealed record MemberProgress(
         {
             Snapshot = snapshot,
             ReadLease = readLease,
+            IsDamaged = isDamaged,
         };
 }

@@ -181,6 +181,11 @@ public sealed record NodeStatus
     /// <summary>The alarms of all members, as far as this node has applied them, and its own.</summary>
     public IReadOnlyList<Alarm> Alarms { get; init; } = [];
 
+    /// <summary>
+    /// What is damaged in this node's store and the next step, as text for an operator; null if no damage is known.
+    /// </summary>
+    public string? Damage { get; init; }
+
     /// <summary>Length of the store's file, in bytes.</summary>
     public required long StoreBytes { get; init; }
 

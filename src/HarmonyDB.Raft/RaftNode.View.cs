@@ -108,6 +108,12 @@ public sealed partial class RaftNode
     /// </summary>
     public bool HasCaughtUp(MemberId member) => _behavior is Leader leader && leader.HasCaughtUp(member);
 
+    /// <summary>
+    /// Whether the host cannot apply entries. The member may then campaign with an unapplied configuration, since it
+    /// may be the only one that can win. Such a host must take its peers' addresses from the log.
+    /// </summary>
+    internal bool CannotApply { get; set; }
+
     /// <summary>Whether this member asks its leader for read leases, if the configuration has them.</summary>
     internal bool WantsReadLease { get; set; }
 

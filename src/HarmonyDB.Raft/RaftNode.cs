@@ -100,7 +100,7 @@ public sealed partial class RaftNode
     internal bool IsOnlyVoter =>
         Configuration.Voters.Length == 1 && !Configuration.IsJoint && Configuration.IsVoter(Id);
 
-    internal bool HasUnappliedConfiguration => _configurations.HasBetween(Applied, Commit);
+    internal bool HasUnappliedConfiguration => !CannotApply && _configurations.HasBetween(Applied, Commit);
 
     internal IEnumerable<Configuration> ConfigurationsSinceCommit => _configurations.Since(Commit);
 

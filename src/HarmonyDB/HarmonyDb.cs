@@ -107,9 +107,11 @@ public sealed class HarmonyDb
     /// <summary>What the node's health check reports.</summary>
     internal Readiness Readiness => _node.Readiness;
 
-    /// <summary>Why the only voter's disk takes no writes. In a cluster, the other voters take them.</summary>
+    /// <summary>Why this store is stalled, or why the only voter's disk takes no writes.</summary>
     internal Task<string?> FindDiskProblemAsync(CancellationToken token) =>
-        _node.IsAlone ? _node.DiskProbe.FindProblemAsync(token) : Task.FromResult<string?>(null);
+        _node.Incarnation.OpenFiles is { Findings.IsStalled: true } ? Task.FromResult(View.Damage)
+        : _node.IsAlone ? _node.DiskProbe.FindProblemAsync(token)
+        : Task.FromResult<string?>(null);
 
     /// <summary>The alarms that this node knows, without a request.</summary>
     internal IReadOnlyList<Alarm> KnownAlarms => AlarmAdministration.KnownTo(_node.Incarnation, _node.View);
@@ -606,6 +608,7 @@ public sealed class HarmonyDb
             IsDiskFull = view.IsDiskFull,
             MemberProgress = view.Progress,
             Alarms = AlarmAdministration.KnownTo(incarnation, view),
+            Damage = view.Damage,
             StoreBytes = statistics.FileBytes,
             StoreBytesInUse = (statistics.PageCount - statistics.FreePageCount) * statistics.PageSizeBytes,
             Members = view.Configuration is null ? []

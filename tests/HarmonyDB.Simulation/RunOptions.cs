@@ -11,13 +11,14 @@ internal sealed record RunOptions
 
           --seeds N          how many seeds to run (200)
           --from S           the first of them (1)
-          --nodes A,B,...    sizes of clusters, taken in turn (1,3,5,7)
+          --nodes A,B,...    sizes of clusters, taken in turn (1,3,5,7; with --repairs 1,2,3,5)
           --seconds N        simulated seconds with faults in each (30)
           --jobs N           threads, each with seeds of its own (as many as processors)
           --failures N       stops after so many failed seeds (5); only the first is traced
           --canary NAME      runs with a deliberate defect and expects it to be found
           --streams          adds a command for the event streams to every batch
           --leases           the members hold read leases
+          --repairs          damage on any members beside other faults, in place of the random faults
           --lifecycle        the members come from Akka.Cluster in all seeds, not only in every fifth
           --trace            prints all events of a seed that fails, or of the last one
         """;
@@ -52,6 +53,9 @@ internal sealed record RunOptions
     /// <summary>Whether the members come from Akka.Cluster in all seeds.</summary>
     public bool IsLifecycle { get; init; }
 
+    /// <inheritdoc cref="SeedSettings.HasRepairs"/>
+    public bool HasRepairs { get; init; }
+
     /// <summary>Whether the members hold read leases.</summary>
     public bool HasReadLeases { get; init; }
 
@@ -59,15 +63,16 @@ internal sealed record RunOptions
     /// <exception cref="FormatException">It asks for something that there is not.</exception>
     public static RunOptions Parse(IReadOnlyList<string> arguments)
     {
-        var options = new RunOptions();
+        RunOptions options = arguments.Contains("--repairs") ? new() { Nodes = [1, 2, 3, 5] } : new();
         for (int i = 0; i < arguments.Count; i++)
         {
             string name = arguments[i];
-            if (name is "--trace" or "--streams" or "--lifecycle" or "--leases")
+            if (name is "--trace" or "--streams" or "--lifecycle" or "--leases" or "--repairs")
             {
                 options = name == "--trace" ? options with { Traces = true }
                     : name == "--streams" ? options with { HasStreams = true }
                     : name == "--leases" ? options with { HasReadLeases = true }
+                    : name == "--repairs" ? options with { HasRepairs = true }
                     : options with { IsLifecycle = true };
                 continue;
             }

@@ -28,6 +28,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     private long _states;
     private long _damageFound;
     private long _rejoins;
+    private long _repairs;
     private long _delegated;
     private long _leaseReads;
     private long _refused;
@@ -86,6 +87,11 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     // M3: nor does it if hardly anything happened. Small runs are for looking at one seed, and prove nothing.
     private bool FloorsAreMet()
     {
+        if (options.HasRepairs)
+        {
+            return options.Seeds < FloorSeeds / 5 || Floor("repairs", _repairs, options.Seeds);
+        }
+
         if (options is { HasReadLeases: true, Seeds: >= FloorSeeds / 5 })
         {
             return Floor("reads under a lease", _leaseReads, 5 * options.Seeds * options.Duration.TotalSeconds);
@@ -132,6 +138,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
             ? SeedSettings.DrawForAkka(seed, nodes, options.Duration, options.Canary)
             : SeedSettings.Draw(seed, nodes, options.Duration, options.Canary);
         settings = options.HasReadLeases ? settings.WithReadLeases() : settings;
+        settings = options.HasRepairs ? settings.WithRepairs() : settings;
         return options.HasStreams ? settings with { HasStreams = true } : settings;
     }
 
@@ -174,6 +181,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         _states += result.States;
         _damageFound += result.DamageFound;
         _rejoins += result.Rejoins;
+        _repairs += result.Repairs;
         _delegated += result.Delegated;
         _leaseReads += result.LeaseReads;
         _refused += result.Refused;
@@ -196,6 +204,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
                 + $"{settings.DurationTicks / TimeSpan.TicksPerSecond}"
                 + (settings.HasStreams ? " --streams" : "")
                 + (settings.HasReadLeases ? " --leases" : "")
+                + (settings.HasRepairs ? " --repairs" : "")
                 + (settings.Akka is null ? "" : " --lifecycle"));
             if (_failed.Count == 1)
             {
@@ -226,6 +235,7 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         figures.Add("sim-states", _states, "states");
         figures.Add("sim-damage-found", _damageFound, "stops");
         figures.Add("sim-damage-rejoins", _rejoins, "folders");
+        figures.Add("sim-damage-repairs", _repairs, "stores");
         foreach (FaultKind kind in Enum.GetValues<FaultKind>())
         {
             figures.Add($"sim-fault-{Name(kind)}", _faults[kind], "faults");

@@ -43,7 +43,8 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
     public bool IsHealthy => Status is { Header.MemberId: not 0, Leader: not 0 };
 
     /// <summary>The node's errors, such as <c>memberID:161 alarm:NOSPACE</c>.</summary>
-    public IEnumerable<string> Errors => Status?.Errors.Select(error => error.TrimEnd()) ?? [];
+    public IEnumerable<string> Errors =>
+        Status?.Errors.Select(error => error.TrimEnd()).Concat(Status.Damage is "" ? [] : ["damaged store"]) ?? [];
 
     /// <summary>Asks one endpoint for its status and name. A failed request is reported, not thrown.</summary>
     public static async Task<EndpointReport> AskAsync(

@@ -166,6 +166,8 @@ internal static class EtcdErrors
             _ => new GrpcStatus(GrpcStatusCode.InvalidArgument, $"etcdserver: {invalid.Message}"),
         },
 
+        RequestTimeoutException { NamesDamage: true } => new(GrpcStatusCode.Unavailable, exception.Message),
+
         // Nothing was written, which is what separates it from OutcomeUnknown.
         RequestTimeoutException timeout => timeout.IsOverload ? Overloaded : NoLeader,
         NodeTimeoutException => TimedOut,

@@ -123,6 +123,7 @@ internal static class RemoteConversions
         AppliedIndex = status.RaftAppliedIndex,
         IsDiskFull = status.Errors.SelectMany(ToAlarms).Contains(new Alarm(status.Header.MemberId, AlarmKind.NoSpace)),
         Alarms = [.. status.Errors.SelectMany(ToAlarms)],
+        Damage = status.Damage is "" ? null : status.Damage,
         StoreBytes = status.DbSize,
         StoreBytesInUse = status.DbSizeInUse,
         ClusterVersion = (int)Math.Max(1, status.ClusterVersion),
@@ -138,7 +139,8 @@ internal static class RemoteConversions
             m.Snapshot is { } s ? new SnapshotProgress(s.Sender, s.Index, s.ReceivedBytes, s.TotalBytes) : null,
             m.UsesReadLeases
                 ? new(m.HoldsReadLease, m.LeaseReads, m.LeaseFallbacks, TimeSpan.FromMicroseconds(m.CommitDelayUs))
-                : null)),
+                : null,
+            m.Damaged)),
     ];
 
     // The response has alarms only as text. Other errors, such as a missing leader, are skipped.

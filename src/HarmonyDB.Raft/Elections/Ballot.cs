@@ -99,9 +99,9 @@ internal sealed class Ballot
     private bool IsFreeFor(MemberId candidate) => _node.Vote == candidate || (_node.Vote.IsNone && _node.Leader.IsNone);
 
     // The candidate need not be in this member's configuration, which may be out of date (R6). A member without any
-    // configuration must not vote.
+    // configuration must not vote, unless it has its log and has lost only the state machine.
     private bool IsElectable(LogIndex lastLogIndex, Term lastLogTerm) =>
-        !_node.Configuration.IsEmpty && CoversLoss(lastLogIndex, lastLogTerm)
+        (!_node.Configuration.IsEmpty || _node.CannotApply) && CoversLoss(lastLogIndex, lastLogTerm)
         && _node.Log.IsUpToDate(lastLogIndex, lastLogTerm);
 
     private bool CoversLoss(LogIndex lastLogIndex, Term lastLogTerm) =>

@@ -76,6 +76,12 @@ internal sealed class HttpEndpoints
             ?? await _checks.WhyNotReadableAsync(isLocal, http.RequestAborted);
         var body = new JsonObject { ["health"] = reason is null ? "true" : "false", ["reason"] = reason ?? "" };
 
+        // The node serves all that does not need the damaged page, so that fails no probe.
+        if (_node?.View.Damage is { } damage)
+        {
+            body["damage"] = damage;
+        }
+
         // All members share the archive, so a probe that failed with it would take them all out of service.
         if (_node?.Archive is { Problem: { } problem })
         {

@@ -56,6 +56,7 @@ internal sealed class MaintenanceService
             Lag = member.Lag ?? -1,
             LastContactMs = member.LastContactMilliseconds,
             Down = member.IsDown,
+            Damaged = member.IsDamaged,
             UsesReadLeases = member.ReadLease is not null,
             HoldsReadLease = member.ReadLease?.IsHolder ?? false,
             LeaseReads = member.ReadLease?.LocalReads ?? 0,
@@ -82,6 +83,9 @@ internal sealed class MaintenanceService
         {
             response.Errors.Add(EtcdErrors.NoLeader.Message);
         }
+
+        // Not among the errors, with which etcd's tools take a member for unhealthy.
+        response.Damage = status.Damage ?? "";
 
         // Formatted as etcd formats an alarm there, including the trailing space.
         response.Errors.AddRange(status.Alarms.Select(alarm =>

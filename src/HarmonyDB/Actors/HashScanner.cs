@@ -69,9 +69,16 @@ internal sealed class HashScanner(HousekeepingSettings settings, IActorRef owner
         return null;
     }
 
-    /// <summary>Takes a scan's exception. Returns a failure unless the scan was cancelled or had no reader.</summary>
+    /// <summary>Takes a scan's exception. Returns a failure unless the scan was cancelled or could not read.</summary>
     public PartFailed? ScanFailed(Exception cause)
     {
+        if (cause is StoreDamagedException damage)
+        {
+            _isScanning = false;
+            settings.ReportDamage(damage);
+            return null;
+        }
+
         if (cause is TooManyReadersException)
         {
             _isScanning = false;

@@ -57,6 +57,10 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
             {
                 Tick();
             }
+            catch (StoreDamagedException damage)
+            {
+                _settings.ReportDamage(damage);
+            }
             catch (TooManyReadersException)
             {
                 // Clients hold all of the store's readers. Retry at the next tick.

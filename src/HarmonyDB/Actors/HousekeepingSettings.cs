@@ -34,6 +34,12 @@ internal sealed record HousekeepingSettings(
     /// <summary>Shrinks the store's file, and logs a failure.</summary>
     public Func<Task> ShrinkStore { get; init; } = () => Task.CompletedTask;
 
+    /// <summary>Takes a corrupt page that a read has met.</summary>
+    public Action<StoreDamagedException> ReportDamage { get; init; } = _ => { };
+
+    /// <summary>Whether the store is known to be damaged.</summary>
+    public Func<bool> IsStoreDamaged { get; init; } = () => false;
+
     /// <summary>Continues the scrub, and throws if that or the OS has found a fault of the disk.</summary>
     public Action CheckDisk { get; init; } = () => { };
 

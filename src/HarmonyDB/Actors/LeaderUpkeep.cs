@@ -115,13 +115,16 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
         // First, because it throws if no reader is free, and then nothing else may count as proposed.
         ulong? unusedSince = _sessions.Due(now, ReadSessions);
         var batch = new CommandBatch { Commands = { streamCommands } };
-        if (_compaction.Due(now, state.Revision, state.CompactedRevision) is { } revision)
+
+        // A damaged member leads only if no voter is sound. A compaction that met the bad page would stall it.
+        bool mayCompact = !settings.IsStoreDamaged();
+        if (mayCompact && _compaction.Due(now, state.Revision, state.CompactedRevision) is { } revision)
         {
             _compaction.Proposed(now);
             log.Compacting(revision);
             batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = revision } });
         }
-        else if (CompactsItself && settings.Compaction.MayShortenRetention && _early.Due is { } early)
+        else if (mayCompact && CompactsItself && settings.Compaction.MayShortenRetention && _early.Due is { } early)
         {
             log.CompactingEarly(early);
             batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = early } });

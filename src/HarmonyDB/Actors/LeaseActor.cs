@@ -239,6 +239,11 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
             _log.Debug("Timing {0} leases in term {1}", leases.Count, _leader!.Term);
             return true;
         }
+        catch (StoreDamagedException damage)
+        {
+            _settings.ReportDamage(damage);
+            return false;
+        }
         catch (TooManyReadersException)
         {
             // Clients hold all of the store's readers for the moment.
@@ -252,7 +257,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         {
             return _settings.MeasureLease(lease, _settings.Lessor.StepSize);
         }
-        catch (TooManyReadersException)
+        catch (Exception e) when (e is TooManyReadersException or StoreDamagedException)
         {
             // A lease of unknown size fills the step.
             return _settings.Lessor.StepSize;
@@ -351,6 +356,9 @@ internal sealed record LeaseActorSettings(
     Func<string, ICanTell> PeerLocator,
     Func<(LogIndex Applied, IReadOnlyList<(long Id, LeaseRecord Record)> Leases)> ReadLeases)
 {
+    /// <summary>Takes a corrupt page that a read has met.</summary>
+    public Action<StoreDamagedException> ReportDamage { get; init; } = _ => { };
+
     /// <summary>
     /// Whether this node's state was found corrupt. From then on it neither reports nor revokes leases.
     /// </summary>

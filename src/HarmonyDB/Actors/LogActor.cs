@@ -5,6 +5,7 @@ using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Actors;
 
@@ -66,6 +67,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         Receive<ClockTick>(_ =>
         {
             LookForSpace();
+            RepairFiles();
             if (_heldBack is not null)
             {
                 // The archive may have the entries by now, and a quiet cluster has no checkpoint that would retry.
@@ -150,6 +152,16 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         ReportSpace();
     }
 
+    private void RepairFiles()
+    {
+        if (!_log.IsStalled
+            && _files.LogUpkeep.Tick(text => NodeLog.Of(Context).Recovery(LogLevel.Warning, text)) is { } through)
+        {
+            // A quiet follower may have had no message from RaftActor yet.
+            Context.ActorSelection("../raft").Tell(new LogDamaged(through));
+        }
+    }
+
     private void ReportSpace()
     {
         bool isFull = _log.IsStalled || !_files.Reserve.IsHeld;
@@ -181,6 +193,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         if (first is { } index)
         {
             _raft.Tell(new LogTruncated(index));
+            _files.LogUpkeep.CopyConfiguration();
             if (!_files.Reserve.IsHeld)
             {
                 // Before the store grows into the space that the next segment needs.

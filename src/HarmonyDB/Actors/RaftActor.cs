@@ -140,8 +140,9 @@ internal sealed class RaftActor : ReceiveActor
         On<SnapshotAck>(FromPeer);
         On<SnapshotOpened>(opened => _replica.SnapshotOpened(opened.TransferId, opened.Index, opened.TotalBytes));
         On<SnapshotRead>(read => _replica.SnapshotRead(read.TransferId, read.Data, read.IsEnd));
+        On<SnapshotReadFailed>(failed => _replica.SnapshotReadFailed(failed.TransferId));
         On<SnapshotWritten>(written => _replica.SnapshotWritten(written.Bytes));
-        On<SnapshotChecked>(snapshot => _replica.SnapshotChecked(snapshot.Problem, snapshot.LackedSpace));
+        On<SnapshotChecked>(snapshot => _replica.SnapshotChecked(snapshot.Problem, snapshot.Room));
         On<StoreSwapped>(_ => _replica.StoreSwapped());
     }
 
@@ -156,6 +157,8 @@ internal sealed class RaftActor : ReceiveActor
         On<IdentitySaved>(saved => _replica.IdentitySaved(saved.Identity));
         On<DiskSpaceChanged>(space => _replica.SpaceChanged(space.Part, space.IsFull));
         On<DiskMeasured>(measured => _replica.DiskMeasured(measured.Disk));
+        On<LogDamaged>(damaged => _replica.LogDamaged(damaged.Through));
+        On<StoreDamageChanged>(changed => _replica.StoreDamageChanged(changed.Damage));
     }
 
     private void RejectReads() =>
@@ -286,7 +289,7 @@ internal sealed class RaftActor : ReceiveActor
             case MeasureDiskEffect:
                 _parts.Log.Tell(effect);
                 break;
-            case ApplyEffect or SwapStoreEffect:
+            case ApplyEffect or SwapStoreEffect or RewriteMetadataEffect:
                 _parts.Storage.Tell(effect);
                 break;
             case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect:
@@ -311,6 +314,9 @@ internal sealed class RaftActor : ReceiveActor
                 break;
             case RejoinEffect rejoin:
                 Context.Parent.Tell(new PartFailed("It joins as a new member", new RejoinException(rejoin.Reason)));
+                break;
+            case RepairEffect repair:
+                Context.Parent.Tell(new PartFailed("It repairs its store", new RepairException(repair)));
                 break;
             case EvictEffect evict:
                 Context.Parent.Tell(new PartFailed(evict.Reason, new StoreEvictionException()));

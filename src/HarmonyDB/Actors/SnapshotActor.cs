@@ -52,8 +52,12 @@ internal sealed class SnapshotActor : ReceiveActor
         Receive<ResumeSnapshotEffect>(resume => Verify(() => ReportWritten(_incoming.Resume(resume, stopping))));
         Receive<CheckSnapshotEffect>(check => Verify(() => ReportChecked(_incoming.Check(check, stopping))));
         Receive<DiscardSnapshotEffect>(_ => _incoming.Discard());
-        Receive<Status.Failure>(
-            failure => throw new InvalidOperationException("Reading the store for a snapshot failed.", failure.Cause));
+        Receive<Status.Failure>(failure =>
+        {
+            files.Findings.Confirm(failure.Cause as StoreDamagedException
+                ?? throw new InvalidOperationException("Reading the store for a snapshot failed.", failure.Cause));
+            Sender.Tell(new SnapshotReadFailed(((ReadSnapshotEffect)failure.State).TransferId));
+        });
     }
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
@@ -101,7 +105,7 @@ internal sealed class SnapshotActor : ReceiveActor
         }
         catch (Exception e)
         {
-            self.Tell(new Status.Failure(e), self);
+            self.Tell(new Status.Failure(e, read), raft);
         }
     }
 
@@ -134,5 +138,5 @@ internal sealed class SnapshotActor : ReceiveActor
         }
     }
 
-    private void ReportChecked(string? problem) => Sender.Tell(new SnapshotChecked(problem, _incoming.LackedSpace));
+    private void ReportChecked(string? problem) => Sender.Tell(new SnapshotChecked(problem, _incoming.Room));
 }

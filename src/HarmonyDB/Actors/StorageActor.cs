@@ -18,7 +18,7 @@ namespace HarmonyDB.Actors;
 /// <summary>
 /// Owns the store's writer. It applies all pending committed entries in one write transaction with deferred durability,
 /// and checkpoints the store periodically on another thread. Any exception stops the node, since a partial apply must
-/// not be served. While the disk is full nothing is applied, and reads continue.
+/// not be served. While the disk is full or an entry needs a damaged page, nothing is applied, and reads continue.
 /// </summary>
 internal sealed class StorageActor : ReceiveActor, IWithTimers
 {
@@ -65,6 +65,8 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         _settings = settings;
         Receive<ApplyEffect>(Enqueue);
         Receive<Gathered>(_ => ApplyGathered());
+        Receive<StoreDamageChanged>(_ => ApplyGathered());
+        Receive<RewriteMetadataEffect>(_ => RewriteMetadata());
         Receive<ObserveRevisions>(observe =>
         {
             (_observer, _observesEach) = (Sender, observe.Each);
@@ -75,6 +77,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             StartTimer();
             _files.CatchUp.Settle(_files.Store.DurableMark);
             _files.DeleteReplacedStores();
+            _files.BoundQuarantine();
             ReleaseOlderCheckpoint();
             Checkpoint();
         });
@@ -102,9 +105,9 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
                 ReportSpace();
             }
         });
-        Receive<RepackStore>(step => Sender.Tell(Repack(_files.Store, step.From)));
-        Receive<DefragmentStore>(
-            step => Sender.Tell(new StoreDefragmented(Defragment(step), new LogIndex(_files.Store.OlderDurableMark))));
+        Receive<RepackStore>(step => Respond(() => Repack(_files.Store, step.From)));
+        Receive<DefragmentStore>(step =>
+            Respond(() => new StoreDefragmented(Defragment(step), new LogIndex(_files.Store.OlderDurableMark))));
         Receive<Status.Failure>(failure =>
         {
             _checkpointing = false;
@@ -164,6 +167,12 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
 
     private void ApplyGathered()
     {
+        if (_files.Findings.IsStalled || !_applier.AnyWaiting)
+        {
+            _gathering = _isApplyStalled = false;
+            return;
+        }
+
         List<AppliedEntry> applied;
         long bytes;
         int versionBefore = _files.Keyspace.ClusterVersion;
@@ -175,6 +184,13 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             {
                 _metrics.Applied(Stopwatch.GetElapsedTime(began));
             }
+        }
+        catch (StoreDamagedException damage)
+        {
+            // The transaction is rolled back, and all entries still wait.
+            _files.Findings.Confirm(damage, stalls: true);
+            Timers.StartSingleTimer("space", LookForSpace.Instance, SpaceInterval);
+            return;
         }
         catch (DiskFullException)
         {
@@ -305,6 +321,31 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         Task.Run(() => _meter.Time(
                 "checkpoint of the store", () => store.CheckpointSteadily(_meter.Rest, _settings.CheckpointInterval)))
             .PipeTo(Self, Self, () => CheckpointDone.Instance);
+    }
+
+    private void RewriteMetadata()
+    {
+        try
+        {
+            _meter.Time("checkpoint of the store", _files.Store.RewriteMetadata);
+            Sender.Tell(new StoreCheckpointed(new LogIndex(_files.Store.OlderDurableMark)));
+        }
+        catch (DiskFullException)
+        {
+            // It is requested again while the damage lasts.
+        }
+    }
+
+    private void Respond(Func<object> step)
+    {
+        try
+        {
+            Sender.Tell(step());
+        }
+        catch (StoreDamagedException damage)
+        {
+            Sender.Tell(new Status.Failure(damage));
+        }
     }
 
     private static StoreRepacked Repack(Store store, RepackPosition from)

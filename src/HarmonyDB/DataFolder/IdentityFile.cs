@@ -105,10 +105,16 @@ internal static class IdentityFile
     }
 
     /// <summary>Writes and flushes a file of this kind; its name is not durable yet.</summary>
-    public static void WriteTo(Disk disk, string path, StoredIdentity identity)
+    public static void WriteTo(Disk disk, string path, StoredIdentity identity) =>
+        SmallFile.Write(disk, path, Encode(identity));
+
+    /// <summary>Whether the device has exactly this identity.</summary>
+    public static bool Matches(Disk disk, string directory, StoredIdentity identity) =>
+        SmallFile.TryRead(disk, Path.Combine(directory, FileName)).SequenceEqual(Encode(identity));
+
+    private static Span<byte> Encode(StoredIdentity identity)
     {
-        Span<byte> bytes = stackalloc byte[LengthBytes];
-        bytes.Clear();
+        Span<byte> bytes = new byte[LengthBytes];
         Magic.CopyTo(bytes);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[8..], FormatVersion);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[12..], Encoding.UTF8.GetByteCount(identity.Name));
@@ -122,10 +128,7 @@ internal static class IdentityFile
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[StateOffset..], state);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[ChecksumOffset..], Checksum(bytes[..ChecksumOffset]));
 
-        using IDiskFile file = disk.Open(path, DiskFileMode.OpenOrCreate);
-        file.SetLength(0);
-        file.Write(0, bytes);
-        file.Flush();
+        return bytes;
     }
 
     private static uint Checksum(ReadOnlySpan<byte> bytes)

@@ -28,7 +28,6 @@ internal sealed class NodeFiles : IDisposable
     private readonly SegmentSizes _allowedSizes;
     private long _volumeBytes;
     private OpenStore _open;
-    private bool _wasSwapped;
     private bool _mayHaveReplacedStores;
 
     private NodeFiles(
@@ -51,6 +50,9 @@ internal sealed class NodeFiles : IDisposable
         Identity = identity;
         Log = log;
         CatchUp = new CatchUpMark(disk, directory);
+        Findings = new StoreFindings(disk, directory, open);
+        QuarantineBudget = new QuarantineBudget(disk, directory);
+        LogUpkeep = new LogUpkeep(this, disk, directory);
         _open = open;
         _mayHaveReplacedStores = disk.ProtectsOpenFiles;
         DeleteReplacedStores();
@@ -74,6 +76,15 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>Marks a store that is behind the cluster, across restarts.</summary>
     public CatchUpMark CatchUp { get; }
 
+    /// <summary>The damage of the store.</summary>
+    public StoreFindings Findings { get; }
+
+    /// <summary>Bounds the quarantine.</summary>
+    public QuarantineBudget QuarantineBudget { get; }
+
+    /// <summary>Repairs the files that belong to the log's thread.</summary>
+    public LogUpkeep LogUpkeep { get; }
+
     /// <summary>Compacted history that watchers have not received yet.</summary>
     public UnreadHistory UnreadHistory { get; } = new();
 
@@ -91,6 +102,9 @@ internal sealed class NodeFiles : IDisposable
 
     /// <summary>The failure of the device after which nothing more is written; null while there was none.</summary>
     public DeviceFailedException? DeviceFailure => _disk.Failure;
+
+    // Whether the durable store has caught up since any file was quarantined.
+    private bool IsQuarantineReplaced => Store.DurableMark > 0 && !CatchUp.IsSet;
 
     /// <summary>Opens the directory, and creates the files that a new one lacks.</summary>
     /// <param name="settings">Names the directory and the node.</param>
@@ -125,7 +139,7 @@ internal sealed class NodeFiles : IDisposable
         IDisposable? @lock = null;
         IDisposable? storeLock = null;
         SegmentedLog? log = null;
-        Store? store = null;
+        OpenStore? open = null;
         SpaceReserve? reserve = null;
         try
         {
@@ -145,8 +159,7 @@ internal sealed class NodeFiles : IDisposable
             // must not wait for readers.
             storeLock = disk.Lock(StorePath(directory) + ".lock");
             var recovery = new StartupRecovery(settings, disk, newBirthId, tell);
-            (log, OpenStore open) = recovery.Open(ref identity);
-            store = open.Store;
+            (log, open) = recovery.Open(ref identity);
             if (identity.ClusterId != 0 && open.Keyspace.AppliedIndex == 0)
             {
                 // The store was rebuilt, or was never durable. It will hold an old state at first.
@@ -159,6 +172,7 @@ internal sealed class NodeFiles : IDisposable
             StoreOptions options = recovery.StoreOptions(identity);
             var files = new NodeFiles(
                 disk, directory, (@lock, storeLock), identity, log, open, options, reserve, sizes);
+            files.BoundQuarantine();
             files.TakeReserve();
             reserve.Trim(files.SegmentSizes.MaxBytes);
             return files;
@@ -166,7 +180,7 @@ internal sealed class NodeFiles : IDisposable
         catch (Exception e)
         {
             reserve?.Dispose();
-            store?.Dispose();
+            open?.Dispose();
             log?.Dispose();
             storeLock?.Dispose();
             @lock?.Dispose();
@@ -286,7 +300,16 @@ internal sealed class NodeFiles : IDisposable
 
     /// <summary>Creates the staging area for incoming snapshots.</summary>
     public IncomingSnapshot CreateIncomingSnapshot(int flushEveryBytes = SteadyWriter.StepBytes) =>
-        new(_disk, _directory, Identity.BirthId, flushEveryBytes);
+        new(_disk, _directory, Identity.BirthId, flushEveryBytes) { MakeRoom = MakeRoomForSnapshot };
+
+    /// <summary>Deletes the quarantined files that exceed their budget, once they are replaced.</summary>
+    public void BoundQuarantine()
+    {
+        if (IsQuarantineReplaced)
+        {
+            QuarantineBudget.Enforce();
+        }
+    }
 
     /// <summary>
     /// Durably replaces the store with the staged snapshot. The log must already start after it. Call it on the store
@@ -298,11 +321,16 @@ internal sealed class NodeFiles : IDisposable
     /// </exception>
     public void SwapStore(SwapStoreEffect swap)
     {
+        if (Findings.Damage is not null)
+        {
+            Quarantine.TakeStore(_disk, _directory);
+        }
+
         IncomingSnapshot.ReplaceStore(_disk, _directory, swap.Index.Value, swap.Term.Value);
-        Store old = Store;
+        OpenStore old = _open;
         var store = Store.Open(StorePath(_directory), _storeOptions);
         Volatile.Write(ref _open, new OpenStore(store, new KeyspaceStateMachine(store)));
-        Volatile.Write(ref _wasSwapped, true);
+        Findings.Follow(_open);
         old.Dispose();
         _mayHaveReplacedStores = _disk.ProtectsOpenFiles;
         DeleteReplacedStores();
@@ -319,7 +347,8 @@ internal sealed class NodeFiles : IDisposable
     /// <exception cref="DataFolderException">Identity and log contradict each other.</exception>
     public ReplicaRestore Restore(MemberSettings self)
     {
-        IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> configurations = ReadConfigurations();
+        ConfigurationCopy applied = ReadApplied();
+        List<(LogIndex Index, ClusterConfiguration Configuration)> configurations = ReadConfigurations(applied);
         ClusterConfiguration? configuration = configurations.Count == 0 ? null : configurations[^1].Configuration;
         // A member that has joined and has no entry yet has at least a term.
         if (Identity.ClusterId != 0 && Log.LastIndex == 0 && (Log.HardState.Term == 0 || configuration is not null))
@@ -374,17 +403,34 @@ internal sealed class NodeFiles : IDisposable
             new HardState(
                 new Term(hard.Term),
                 new MemberId(hard.Vote),
-                new LogIndex(Math.Max(hard.Commit, Keyspace.AppliedIndex))),
+                new LogIndex(Math.Max(hard.Commit, applied.Applied))),
             new LogIndex(Log.FirstIndex),
             new LogIndex(Log.LastIndex),
             TermBoundaries(),
-            new LogIndex(Keyspace.AppliedIndex))
+            new LogIndex(applied.Applied))
         {
+            StoreDamage = Findings.Damage,
             EarlierConfigurations = [.. configurations.SkipLast(1)],
             OlderDurable = new LogIndex(Store.OlderDurableMark),
             PartialSnapshot = IncomingSnapshot.FindPartial(_disk, _directory),
             Damage = Identity.Replaces == default ? "" : Quarantine.ReadFinding(_disk, _directory),
         };
+    }
+
+    /// <summary>The applied index and the configuration there, or for a lost store what is known of them.</summary>
+    public ConfigurationCopy ReadApplied()
+    {
+        if (Findings.IsLost)
+        {
+            return ConfigurationCopy.Read(_disk, _directory, Identity) is { } copy
+                && copy.Applied + 1 >= Log.FirstIndex && copy.Applied <= Log.LastIndex
+                    ? copy
+                    : new ConfigurationCopy(Log.FirstIndex - 1, 0, []);
+        }
+
+        using ReadTransaction read = BeginRead();
+        (ulong index, byte[] payload) = KeyspaceReader.Configuration(read);
+        return new ConfigurationCopy(read.Mark, index, payload);
     }
 
     /// <summary>
@@ -407,7 +453,7 @@ internal sealed class NodeFiles : IDisposable
 
     /// <summary>
     /// Durably records what the next start must know of the failure that stops the node: a refusal, a decision to
-    /// rejoin, or that the store must be quarantined because a page is corrupt or its state has diverged.
+    /// rejoin, a repair, a corrupt page, or that the store has diverged.
     /// </summary>
     /// <param name="failure">The failure that stopped the node, if any.</param>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
@@ -424,20 +470,27 @@ internal sealed class NodeFiles : IDisposable
         {
             Quarantine.MarkForRejoin(_disk, _directory, failure.Message);
         }
+        else if (failure is RepairException repair)
+        {
+            PrepareRepair(repair.Step);
+        }
 
         for (Exception? cause = failure; cause is not null; cause = cause.InnerException)
         {
-            // After a snapshot has replaced the store, a corrupt page may belong to the old store.
-            if (cause is StateDivergedException
-                || (cause is StoreDamagedException && (Store.HasFoundDamage || !Volatile.Read(ref _wasSwapped))))
+            switch (cause)
             {
-                // After a failed write-back, only pages that no checkpoint needs are wrong.
-                CheckWriteBack();
-                Quarantine.MarkStore(
-                    _disk,
-                    _directory,
-                    cause is StoreDamagedException { IsUnreadable: true } damage ? damage.Page : null);
-                return;
+                case StateDivergedException:
+                    // After a failed write-back, only pages that no checkpoint needs are wrong.
+                    CheckWriteBack();
+                    Quarantine.MarkStore(_disk, _directory);
+                    return;
+                case StoreDamagedException damage:
+                    Findings.Confirm(damage);
+                    return;
+                case LogDamagedException:
+                    // The next start needs no entry that the durable store has.
+                    TryCheckpoint();
+                    return;
             }
         }
     }
@@ -454,16 +507,7 @@ internal sealed class NodeFiles : IDisposable
             return;
         }
 
-        try
-        {
-            Store.Checkpoint();
-            CatchUp.Settle(Store.DurableMark);
-        }
-        catch (DiskFullException)
-        {
-            // Nothing acknowledged depends on it: the log has the rest.
-        }
-
+        TryCheckpoint();
         try
         {
             Log.Close();
@@ -479,8 +523,9 @@ internal sealed class NodeFiles : IDisposable
     {
         try
         {
+            Findings.Follow(null);
             UnreadHistory.Dispose();
-            Store.Dispose();
+            _open.Dispose();
             Log.Dispose();
         }
         finally
@@ -526,6 +571,55 @@ internal sealed class NodeFiles : IDisposable
         return identity;
     }
 
+    private void TryCheckpoint()
+    {
+        try
+        {
+            Store.Checkpoint();
+            CatchUp.Settle(Store.DurableMark);
+        }
+        catch (Exception e) when (e is DiskFullException or StoreDamagedException)
+        {
+            // Nothing acknowledged depends on it: the log has the rest.
+        }
+    }
+
+    // Reopening verifies the log. With a checkpoint and a new header, it can do without whatever has rotted there.
+    private void PrepareRepair(RepairEffect step)
+    {
+        Findings.TrySave();
+        TryCheckpoint();
+        try
+        {
+            if (step.Replacement is { } snapshot)
+            {
+                StagedRepair.Accept(_disk, _directory, snapshot);
+            }
+
+            Log.SegmentBytes = (int)SegmentSizes.MinBytes;
+            Log.RollSegment();
+        }
+        catch (Exception e) when (e is DiskFullException or LogDamagedException)
+        {
+            // The start decides with what there is.
+        }
+    }
+
+    private SnapshotRoom MakeRoomForSnapshot(long snapshotBytes)
+    {
+        long needed = snapshotBytes + (snapshotBytes / 10);
+        if (IsQuarantineReplaced)
+        {
+            QuarantineBudget.MakeRoom(needed);
+        }
+
+        long lacking = needed - MeasureFreeBytes();
+        long damaged = Findings.Damage is null ? 0 : QuarantineBudget.LengthOf(_disk, StorePath(_directory));
+        return lacking <= 0 ? SnapshotRoom.Enough
+            : lacking <= damaged + QuarantineBudget.MeasureBytes() ? SnapshotRoom.InPlaceOfDamagedFiles
+            : SnapshotRoom.Lacking;
+    }
+
     // Includes the term of the entry before the first one, which log matching needs (R42).
     private List<(LogIndex FirstIndex, Term Term)> TermBoundaries()
     {
@@ -544,15 +638,15 @@ internal sealed class NodeFiles : IDisposable
 
     // The store holds the newest applied configuration, written in the commit that applied it. The log, which may start
     // later, holds the newer ones (R3, R46).
-    private List<(LogIndex Index, ClusterConfiguration Configuration)> ReadConfigurations()
+    private List<(LogIndex Index, ClusterConfiguration Configuration)> ReadConfigurations(ConfigurationCopy applied)
     {
         var found = new List<(LogIndex Index, ClusterConfiguration Configuration)>();
-        if (Keyspace.Configuration is { Index: > 0 } applied)
+        if (applied.Index > 0)
         {
             found.Add((new LogIndex(applied.Index), ClusterConfiguration.Parse(applied.Payload)));
         }
 
-        found.AddRange(ConfigurationReader.Read(Log, Math.Max(Keyspace.AppliedIndex + 1, Log.FirstIndex)));
+        found.AddRange(ConfigurationReader.Read(Log, Math.Max(applied.Applied + 1, Log.FirstIndex)));
         return found;
     }
 }

@@ -1,11 +1,10 @@
 using HarmonyDB.Configuration;
-using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// Paces a node's <see cref="Scrubber"/>. A pass begins one scan interval after the last has ended, or after a crash,
+/// Paces a node's <see cref="ScrubPass"/>. One begins a scan interval after the last has ended, or after a crash,
 /// which may have been due to a bad sector. It takes at most half an interval, if the disk keeps up.
 /// </summary>
 /// <remarks>One thread calls <see cref="Tick"/>. Any may read <see cref="AgeSeconds"/>.</remarks>
@@ -18,7 +17,11 @@ internal sealed class StoreScrub(
     private volatile ScrubProgress _progress = ScrubProgress.Read(directory);
     private volatile bool _isOff = !settings.Enabled;
     private bool _isDue = files.Store.WasInterrupted;
-    private Task<ScrubProgress?>? _reading;
+    private ScrubPass? _pass;
+    private Task? _reading;
+
+    /// <summary>Has the store's writer replace a corrupt meta page or space map. Called on any thread.</summary>
+    public Action RewriteMetadata { get; init; } = () => { };
 
     /// <summary>The time since the last pass ended; null if the settings exclude this store.</summary>
     public long? AgeSeconds => _isOff ? null : Math.Abs(Now - _progress.FinishedAt);
@@ -26,7 +29,7 @@ internal sealed class StoreScrub(
     private long Now => time.GetUtcNow().ToUnixTimeSeconds();
 
     /// <summary>Takes the result of the last reads, and starts those of one more second on another thread.</summary>
-    /// <exception cref="StoreDamagedException">They have found a corrupt page.</exception>
+    /// <exception cref="Storage.Files.DeviceFailedException">The device has failed to write.</exception>
     public void Tick()
     {
         if (_reading is { IsCompleted: false })
@@ -34,11 +37,11 @@ internal sealed class StoreScrub(
             return;
         }
 
-        if (_reading?.GetAwaiter().GetResult() is { } progress)
+        _reading?.GetAwaiter().GetResult();
+        if (_reading is not null && _pass is { } pass)
         {
-            // The rest of an earlier pass does not replace the whole one after a crash.
-            _isDue &= !_progress.Tree.IsEmpty;
-            Save(progress);
+            Save(new(pass.IsDone ? Now : _progress.FinishedAt, pass.Position.Tree, pass.Position.Key));
+            _pass = pass.IsDone ? null : pass;
         }
 
         _reading = null;
@@ -51,10 +54,18 @@ internal sealed class StoreScrub(
             // The position is a key of the user, which may be erased later.
             Save(_progress with { Tree = default, Key = default });
         }
-        else if (!_isOff && (_isDue || !_progress.Tree.IsEmpty || AgeSeconds >= interval))
+        else if (!_isOff && _pass is null && (_isDue || !_progress.Tree.IsEmpty || AgeSeconds >= interval))
+        {
+            // The rest of an earlier pass does not replace the whole one after a crash.
+            _pass = new ScrubPass(files, RewriteMetadata, (_progress.Tree, _progress.Key));
+            _isDue &= !_pass.IsWhole;
+        }
+
+        _pass = _isOff ? null : _pass;
+        if (_pass is not null || files.Findings.Damage is { IsLost: false })
         {
             _reading = Task.Factory.StartNew(
-                () => Read(Math.Max(StepBytes, (long)(2 * usedBytes / interval))),
+                () => Read(Math.Max(StepBytes, (long)(2 * (usedBytes + files.LogUpkeep.FlushedBytes) / interval))),
                 CancellationToken.None,
                 TaskCreationOptions.LongRunning,
                 TaskScheduler.Default);
@@ -63,30 +74,13 @@ internal sealed class StoreScrub(
 
     private void Save(ScrubProgress progress) => (_progress = progress).Write(directory);
 
-    // Null if the next tick has to try again.
-    private ScrubProgress? Read(long bytes)
+    private void Read(long bytes)
     {
-        Store store = files.Store;
-        var scrubber = new Scrubber(store) { Position = (_progress.Tree, _progress.Key) };
-        try
+        // A finding that is gone may have hidden others.
+        _isDue |= files.Findings.TryRefute();
+        while (bytes > 0 && !stopping.IsCancellationRequested && _pass?.Step(StepBytes) is > 0 and long verified)
         {
-            while (scrubber.Report is { PassCount: 0, Damage: [] } report && report.VerifiedBytes < bytes
-                && !stopping.IsCancellationRequested)
-            {
-                scrubber.Step(StepBytes);
-            }
+            bytes -= verified;
         }
-        catch (Exception e) when (e is ObjectDisposedException or TooManyReadersException)
-        {
-            return null;
-        }
-
-        if (scrubber.Report.Damage is [var damage, ..] && !stopping.IsCancellationRequested)
-        {
-            throw new StoreDamagedException(store.Path, damage.Page, damage.Reason);
-        }
-
-        long finishedAt = scrubber.Report.PassCount > 0 ? Now : _progress.FinishedAt;
-        return stopping.IsCancellationRequested ? null : new(finishedAt, scrubber.Position.Tree, scrubber.Position.Key);
     }
 }

@@ -35,6 +35,12 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
     /// </summary>
     public LogIndex MayEvictThrough { get; init; }
 
+    /// <summary>The sender's store, with a heartbeat or its response.</summary>
+    public StoreHealth Store { get; init; }
+
+    /// <summary>Whether the sender asks for a permit to delete its damaged or quarantined files.</summary>
+    public bool NeedsRoom { get; init; }
+
     /// <summary>On a heartbeat's response: the sender's applied index; zero if it does not report it.</summary>
     public LogIndex Applied { get; init; }
 
@@ -220,6 +226,9 @@ internal sealed record SnapshotChunk(
     /// <summary>An estimate of the stream's length; 0 from release 0.2.0 and earlier.</summary>
     public long TotalBytes { get; init; }
 
+    /// <summary>Whether the receiver has asked for it. Any member may send that, and it replaces no log.</summary>
+    public bool IsRepair => Term == Term.Zero;
+
     /// <summary>Whether the sender continues in later terms, and after the receiver's restart.</summary>
     public bool IsResumable => TotalBytes > 0;
 }
@@ -237,6 +246,9 @@ internal sealed record SnapshotAck(
 
     /// <summary>Whether the receiver has restarted, and does not know yet how much it has.</summary>
     public bool IsVerifying { get; init; }
+
+    /// <summary>If set, this asks for a snapshot of at least that entry. Releases before 0.8.0 ignore it.</summary>
+    public LogIndex RepairFrom { get; init; }
 }
 
 /// <summary>The state of a snapshot's receiver.</summary>

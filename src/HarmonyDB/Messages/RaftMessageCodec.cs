@@ -23,6 +23,8 @@ internal static class RaftMessageCodec
         };
         wire.IncomingSnapshot = SnapshotCodec.ToWire(frame.IncomingSnapshot);
         wire.SupportedVersion = ClusterVersion.ToWire(frame.SupportedVersion);
+        wire.StoreHealth = (uint)frame.Store;
+        wire.NeedsRoom = frame.NeedsRoom;
         wire.FullDisk = frame.FullDisk is not { } full ? null : new FullDiskMessage
         {
             Applied = full.Applied.Value,
@@ -203,6 +205,8 @@ internal static class RaftMessageCodec
             Applied = new LogIndex(wire.HeartbeatResponse?.Applied ?? 0),
             ReadLease = FromWire(wire.HeartbeatResponse?.ReadLease),
             MayEvictThrough = new LogIndex(wire.Heartbeat?.MayEvictThrough ?? 0),
+            Store = (StoreHealth)Math.Min(wire.StoreHealth, (uint)StoreHealth.Stalled),
+            NeedsRoom = wire.NeedsRoom,
             IsAuthEnabled = wire.Heartbeat is { HasIsAuthEnabled: true } ? wire.Heartbeat.IsAuthEnabled : null,
             Receipt = wire.AppendEntries is { ReceiptIndex: > 0 } entries
                 ? new BatchReceipt(entries.ReceiptTicket, new LogIndex(entries.ReceiptIndex))
@@ -220,6 +224,7 @@ internal static class RaftMessageCodec
                 Lag = member.Lag ?? -1,
                 LastContactMs = member.LastContactMilliseconds,
                 IsDown = member.IsDown,
+                IsDamaged = member.IsDamaged,
                 SupportedVersion = (uint)member.SupportedClusterVersion,
                 Snapshot = SnapshotCodec.ToWire(member.Snapshot),
                 ReadLease = ToWire(member.ReadLease),
@@ -229,7 +234,7 @@ internal static class RaftMessageCodec
 
     private static Client.MemberProgress FromWire(MemberProgressMessage wire) => Client.MemberProgress.FromWire(
         wire.MemberId, wire.Lag, wire.LastContactMs, wire.IsDown, wire.SupportedVersion,
-        SnapshotCodec.FromWire(wire.Snapshot), FromWire(wire.ReadLease));
+        SnapshotCodec.FromWire(wire.Snapshot), FromWire(wire.ReadLease), wire.IsDamaged);
 
     private static ReadLeaseMessage? ToWire(Client.ReadLeaseStatus? status) => status is null ? null : new()
     {

@@ -61,6 +61,7 @@ internal static class SnapshotCodec
         WindowBytes = response.WindowBytes,
         IsGap = response.IsGap,
         IsVerifying = response.IsVerifying,
+        RepairFrom = response.RepairFrom.Value,
     };
 
     /// <summary>Decodes a response.</summary>
@@ -73,6 +74,7 @@ internal static class SnapshotCodec
             WindowBytes = wire.WindowBytes,
             IsGap = wire.IsGap,
             IsVerifying = wire.IsVerifying,
+            RepairFrom = new LogIndex(wire.RepairFrom),
         }
         : throw new MalformedMessageException($"The response to a snapshot has status {wire.Status}, which this "
             + "version does not know.");

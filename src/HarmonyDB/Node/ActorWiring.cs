@@ -12,6 +12,7 @@ using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
+using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Node;
 
@@ -79,6 +80,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         {
             WasFoundCorrupt = WasFoundCorrupt,
             MeasureLease = MeasureLease,
+            ReportDamage = damage => _files.Findings.Confirm(damage),
         };
         return LeaseActor.Props(settings, client);
     }
@@ -86,7 +88,10 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
     private Props HousekeepingProps(IActorRef client)
     {
         StoreScrub scrub = incarnation.Scrub =
-            new(_files, Settings.DataDirectory, Settings.HashCheck, TimeProvider.System, incarnation.Stopping);
+            new(_files, Settings.DataDirectory, Settings.HashCheck, TimeProvider.System, incarnation.Stopping)
+            {
+                RewriteMetadata = RewriteMetadata,
+            };
         var settings = new HousekeepingSettings(
             Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, node.Clock, _files.BeginRead, Voters)
         {
@@ -96,6 +101,8 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             QuotaBytes = Settings.Store.QuotaBytes,
             ShrinkStore = new Defragmentation(node).ShrinkAsync,
             UploadTimeout = Settings.UploadTimeout,
+            ReportDamage = damage => _files.Findings.Confirm(damage),
+            IsStoreDamaged = () => _files.Findings.Damage is not null,
             CheckDisk = () =>
             {
                 _files.CheckWriteBack();
@@ -137,8 +144,29 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
 
     private void Started(PartRefs parts, IActorRef watch)
     {
+        _files.Findings.Subscribe(damage =>
+        {
+            if (_files.Findings.Cause is { } cause && node.StopsOnDamage)
+            {
+                node.Fail(new PartFailed("The store is corrupt", cause));
+                return;
+            }
+
+            parts.Raft.Tell(new StoreDamageChanged(damage));
+            parts.Storage.Tell(new StoreDamageChanged(damage));
+        });
         incarnation.Started(new NodeActors(parts, watch));
         node.Gateway.Connect(parts.Client);
+    }
+
+    private void RewriteMetadata()
+    {
+        if (incarnation.Actors is { IsCompletedSuccessfully: true, Result.Parts: var parts })
+        {
+            node.Log.Recovery(
+                LogLevel.Warning, "A meta page or the space map is corrupt, and is written again. Check the disk.");
+            parts.Storage.Tell(new RewriteMetadataEffect(), parts.Raft);
+        }
     }
 
     private ulong ClusterId() => node.View.Identity.ClusterId;

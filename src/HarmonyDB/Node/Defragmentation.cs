@@ -60,6 +60,10 @@ internal sealed class Defragmentation(LocalNode node)
         {
             throw incarnation.IsOver();
         }
+        catch (StoreDamagedException e)
+        {
+            throw node.ReportDamage(incarnation, e, isMaintenance: true);
+        }
         catch (AskTimeoutException e)
         {
             throw new NodeTimeoutException($"The node's disk did not respond in time: {e.Message}", e);

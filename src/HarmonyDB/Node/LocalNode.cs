@@ -145,9 +145,22 @@ internal sealed class LocalNode
         get
         {
             ReplicaView view = View;
-            return Serving.Judge(Archive?.Judge(view) ?? view.Readiness, knowsLeader: !view.Leader.IsNone);
+            Readiness readiness = Serving.Judge(Archive?.Judge(view) ?? view.Readiness, !view.Leader.IsNone);
+            return view.Damage is null ? readiness : readiness with
+            {
+                IfReadable = WithDamage(readiness.IfReadable),
+                IfNotReadable = WithDamage(readiness.IfNotReadable),
+            };
+
+            HealthVerdict WithDamage(HealthVerdict verdict) => new(
+                verdict.Level == HealthLevel.Healthy ? HealthLevel.Degraded : verdict.Level,
+                $"{view.Damage} {verdict.Text}".TrimEnd());
         }
     }
+
+    /// <summary>Whether the settings ask for a stop when damage is found, in place of a repair.</summary>
+    public bool StopsOnDamage =>
+        Settings.RefetchInterval is null || (!Settings.RejoinsWhenDamaged && View.Configuration?.Members.Count > 1);
 
     /// <summary>Whether it is the only voter of its cluster.</summary>
     public bool IsAlone => View is { Configuration: { } configuration } view

@@ -115,6 +115,10 @@ internal sealed class NodeGauges : IDisposable
             "Time since every page of the store was last verified on the disk.");
     }
 
+    /// <summary>Reports whether the store is damaged.</summary>
+    public void ReportDamage(Func<bool> isDamaged) =>
+        Gauge("harmonydb.store.damaged", () => isDamaged() ? 1 : 0, null, "1 while this node's store awaits a repair.");
+
     /// <summary>Reports this member's read lease.</summary>
     public void ReportReadLeases(Func<ReplicaView> view, LeaseReads reads)
     {

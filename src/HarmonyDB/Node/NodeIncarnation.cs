@@ -324,7 +324,7 @@ internal sealed class NodeIncarnation
     private void PublishServing()
     {
         StoreCondition store = _isCorrupt ? StoreCondition.Corrupt
-            : _lacksData || HasCorruptState ? StoreCondition.Incomplete
+            : _lacksData || HasCorruptState || Files.Findings.IsLost ? StoreCondition.Incomplete
             : StoreCondition.Complete;
         ServingState before = _serving;
         ServingState next = before.Next(store, _view, _restoresIfEmpty);

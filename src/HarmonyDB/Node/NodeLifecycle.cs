@@ -46,6 +46,7 @@ internal sealed class NodeLifecycle
         }
 
         _gauges.ReportScrub(Settings.HashCheck.ScanInterval, () => Incarnation.Scrub?.AgeSeconds);
+        _gauges.ReportDamage(() => View.Damage is not null);
     }
 
     /// <inheritdoc cref="LocalNode.LeaderChanged"/>
@@ -122,7 +123,7 @@ internal sealed class NodeLifecycle
     {
         if (failure is not (RejoinException or StoreEvictionException or RestoredException))
         {
-            if (_repairs.TryBegin(failure, _node.IsAlone, _node.Clock()) is { } obstacle)
+            if (_repairs.TryBegin(failure, _node.Clock()) is { } obstacle)
             {
                 return obstacle;
             }
@@ -178,6 +179,11 @@ internal sealed class NodeLifecycle
         if (ended.DeviceFailure is { } device)
         {
             throw device;
+        }
+
+        if (failure is RepairException repair)
+        {
+            StoreEviction.MakeRoom(new SystemDisk(), ended, repair.Step);
         }
 
         (NodeFiles files, ReplicaRestore restore) = failure is StoreEvictionException
@@ -240,6 +246,7 @@ internal sealed class NodeLifecycle
         restore.Identity, null, restore.HardState.Term, MemberId.None, restore.LastIndex, restore.HardState.Commit,
         restore.Applied, restore.Configuration)
     {
+        Damage = restore.StoreDamage?.Finding,
         IsHeld = Settings.ToReplicaOptions().Holds(restore),
         MissingMajority = new MajorityWait(Settings.ToReplicaOptions(), restore).Reason,
         Readiness = Settings.Discovery.IsOn ? Readiness.Starting : Readiness.Plain,

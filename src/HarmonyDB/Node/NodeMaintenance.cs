@@ -144,7 +144,7 @@ internal sealed class NodeMaintenance
         }
         catch (StoreDamagedException e)
         {
-            throw _node.StoppedBy(incarnation, e);
+            throw _node.ReportDamage(incarnation, e, isMaintenance: true);
         }
     }
 

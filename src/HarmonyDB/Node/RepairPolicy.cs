@@ -1,3 +1,4 @@
+using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Log;
 using HarmonyDB.Storage.Tree;
@@ -23,14 +24,13 @@ internal sealed class RepairPolicy(TimeSpan? interval)
 
     /// <summary>Counts a rebuild and returns null, or returns the sentences to add to the stop's reason.</summary>
     /// <param name="failure">The failure.</param>
-    /// <param name="isAlone">Whether no other member votes.</param>
     /// <param name="now">The time.</param>
-    public string? TryBegin(Exception failure, bool isAlone, TimeSpan now)
+    public string? TryBegin(Exception failure, TimeSpan now)
     {
-        if (IsDamage(failure) && isAlone)
+        // With the interval off, the node has stopped for this damage before, and an operator has started it again.
+        if (failure is RepairException repair)
         {
-            return " No other voter has the data. Check the disk, and start this node again: it rebuilds its store if "
-                + "its log is complete. Otherwise run harmony snapshot restore or harmony archive restore.";
+            return interval is null || repair.Step.MakesRoom ? null : TryRepair(now);
         }
 
         return interval is null ? ""

@@ -142,13 +142,13 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>Fails the waiting reads when the leader is lost, since their entries may never arrive.</summary>
-    /// <param name="commit">The commit index. Entries up to it are applied even without a leader.</param>
-    public void LeaderLost(LogIndex commit)
+    /// <summary>Fails the reads whose entries may never be applied: the leader is lost, or the store stalls.</summary>
+    /// <param name="last">The last entry that is applied all the same.</param>
+    public void FailReadsAfter(LogIndex last)
     {
         for (int i = _reads.Count - 1; i >= 0; i--)
         {
-            if (_reads[i].State.Index > commit)
+            if (_reads[i].State.Index > last)
             {
                 _emit(new CompleteReadEffect(_reads[i].State.RequestId, false));
                 _reads.RemoveAt(i);

@@ -7,7 +7,8 @@ namespace HarmonyDB.Replication;
 /// lost entries. A permit says that the other voters commit without that follower. Pure.
 /// </summary>
 /// <param name="activeFor">How long a peer counts as present after it was heard.</param>
-internal sealed class EvictionPermits(TimeSpan activeFor)
+/// <param name="isSound">Whether a member's store is sound, this leader's included. No other member counts.</param>
+internal sealed class EvictionPermits(TimeSpan activeFor, Func<MemberId, bool> isSound)
 {
     private static readonly TimeSpan PermitInterval = TimeSpan.FromSeconds(10);
 
@@ -58,13 +59,14 @@ internal sealed class EvictionPermits(TimeSpan activeFor)
         if ((_lastPermit is { } last && last.Member != member && now - last.At < PermitInterval)
             || awaitsSnapshot
             || node.Role != Role.Leader
+            || !isSound(node.Id)
             || node.Configuration.IsJoint
             || node.ConfigurationIndex > node.Commit)
         {
             return LogIndex.Zero;
         }
 
-        IEnumerable<PeerStatus> others = node.Peers.Where(
+        IEnumerable<PeerStatus> others = node.Peers.Where(peer => isSound(peer.Member)).Where(
             peer => peer.Member != member && now - peer.HeardAt < activeFor && !_losses.ContainsKey(peer.Member));
         long? held = FullPeers.ReachedByMajority(node, others, (long)node.Commit.Value, peer => (long)peer.Match.Value);
         if (held is null || (ulong)held < _earlierEnd.Value)

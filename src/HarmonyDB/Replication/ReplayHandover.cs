@@ -39,7 +39,8 @@ internal sealed class ReplayHandover(Action<ReplicaEffect> emit, TimeSpan period
             _resigned = MemberId.None;
         }
         else if (node.Role == Role.Leader && node.Applied < _inherited && node.TransferTarget.IsNone
-            && frame.Applied > _inherited && frame.FullDisk is null && sender != _resigned && now >= _keptUntil)
+            && frame.Applied > _inherited && frame.FullDisk is null && sender != _resigned && now >= _keptUntil
+            && frame.Store <= StoreHealth.Sound)
         {
             TransferIfSlow(sender, node, now);
         }

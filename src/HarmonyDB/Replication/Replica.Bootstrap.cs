@@ -61,6 +61,7 @@ internal sealed partial class Replica
         }
 
         _versions.Heard(hello.Sender, Configuration, _now);
+        RememberIfLost(hello.Sender);
         Respond(hello);
         ClientUrlPublisher.Heard(hello.Sender, _node, Configuration);
         TryCreateCluster();
@@ -87,6 +88,15 @@ internal sealed partial class Replica
         }
 
         return true;
+    }
+
+    // A member that has lost its configuration with its store still has to find one that sends a copy.
+    private void RememberIfLost(NodeIdentity peer)
+    {
+        if (_repair.IsLost && Configuration is null && peer.ClusterId == _identity.ClusterId)
+        {
+            _peers.Remember(peer);
+        }
     }
 
     // An old configuration may not name the sender.
@@ -171,6 +181,7 @@ internal sealed partial class Replica
         }
 
         _versions.Heard(response.Sender, Configuration, _now);
+        RememberIfLost(response.Sender);
         _rejoin?.Heard(response);
         if (verdict.Warning is not null)
         {

@@ -17,6 +17,9 @@ internal sealed partial class Replica
     // The end of the log when the last snapshot found no room. Any progress since makes that obsolete.
     private LogIndex? _snapshotLackedSpaceAt;
 
+    // A damaged member gives up its store at most.
+    private bool MayEvict => _options.MayEvict && _repair.IsSound && !_repair.NeedsRoom;
+
     private bool LacksSpace => _space.IsFull || (_node is not null && _snapshotLackedSpaceAt == _node.LastIndex);
 
     /// <summary>Event: the host found the disk full for the log or the store, or has space again.</summary>
@@ -35,6 +38,33 @@ internal sealed partial class Replica
         Pump();
     }
 
+    /// <summary>Event: the host has confirmed damage of the store, or the damage is gone.</summary>
+    public void StoreDamageChanged(StoreDamage? damage)
+    {
+        _repair.Changed(damage);
+        FollowStoreHealth();
+        Pump();
+    }
+
+    /// <summary>Event: a segment is damaged that ends at this entry. It recurs until the segment is deleted.</summary>
+    public void LogDamaged(LogIndex through)
+    {
+        // While the store is damaged, the intact entries may be all that can bring a sound member up to date.
+        if (_node is null || _writes.IsInstalling || !_repair.IsSound || _node.Applied < through)
+        {
+            return;
+        }
+
+        if (_olderDurable < through)
+        {
+            _effects.Add(new RewriteMetadataEffect());
+        }
+        else if (through < FollowersNeedFrom(_node) && through <= _sending.OldestNeeded(_node, _now))
+        {
+            _effects.Add(new TruncateLogEffect(through.Next, RetainBytes: 0) { KeepsUnarchived = true });
+        }
+    }
+
     /// <summary>Event: the host has measured its space.</summary>
     public void DiskMeasured(DiskMeasure disk) => _disk = disk;
 
@@ -47,7 +77,9 @@ internal sealed partial class Replica
     public void StoreCheckpointed(LogIndex olderDurable, bool isLogReleased = false)
     {
         _olderDurable = olderDurable;
-        LogIndex needed = _node is null || _space.IsFull ? olderDurable : _sending.OldestNeeded(_node, _now);
+        LogIndex needed = _node is null || _space.IsFull
+            ? olderDurable
+            : LogIndex.Min(_sending.OldestNeeded(_node, _now), _receiving.OldestNeeded);
         LogIndex keepFrom = LogIndex.Min(olderDurable, needed).Next;
         if (_node is not null && !_writes.IsInstalling && (keepFrom > _truncatedTo || isLogReleased))
         {
@@ -55,6 +87,18 @@ internal sealed partial class Replica
             TruncateLog(_node);
         }
     }
+
+    private StoreHealth? HealthOf(MemberId member) => member == _node?.Id ? _repair.Health : _stores.HealthOf(member);
+
+    private void FollowStoreHealth()
+    {
+        _sending.IsStoreDamaged = !_repair.IsSound;
+        _node?.CannotApply = _repair.Health == StoreHealth.Stalled;
+    }
+
+    private void RequestRepair(MemberId source, LogIndex from) => Send(
+        source,
+        new SnapshotAck(_identity.ClusterId, _node!.Id, source, 0, 0, SnapshotStatus.Receiving) { RepairFrom = from });
 
     // A follower that is down does not delay anything.
     private bool AwaitsFollowers(RaftNode node)
@@ -83,12 +127,12 @@ internal sealed partial class Replica
     }
 
     private FullDiskReport? ReportFullDisk() => LacksSpace && _disk is { } disk
-        ? new FullDiskReport(_node!.Applied, disk.RoomBytes, _options.MayEvict ? disk.MaxSnapshotBytes : 0)
+        ? new FullDiskReport(_node!.Applied, disk.RoomBytes, MayEvict ? disk.MaxSnapshotBytes : 0)
         : null;
 
     private LogIndex PermitEviction(RaftMessage message)
     {
-        if (message is Heartbeat && _permits.HasLostEntries(message.To, _now))
+        if (message is Heartbeat && (_permits.HasLostEntries(message.To, _now) || _stores.NeedsRoom(message.To, _now)))
         {
             return _permits.Permit(message.To, _node!, _now);
         }
@@ -164,6 +208,12 @@ internal sealed partial class Replica
     // which is accounted for with the snapshot.
     private LogIndex FollowersNeedFrom(RaftNode node)
     {
+        // A damaged member can send no snapshot, and may have to bring the only sound one up to date.
+        if (!_repair.IsSound && node.Configuration.Members.Length > 1)
+        {
+            return node.FirstIndex;
+        }
+
         TimeSpan heardSince = _now - (FollowerTimeoutFactor * _options.RaftOptions(node.Id).ElectionTimeoutMaximum);
         return node.Peers.Where(p => p.State != ProgressState.Snapshot && p.HeardAt >= heardSince)
             .Select(p => p.Match.Next)
@@ -195,9 +245,17 @@ internal sealed partial class Replica
         Pump();
     }
 
+    /// <summary>Event: a pinned state has a corrupt page.</summary>
+    public void SnapshotReadFailed(ulong transferId)
+    {
+        _sending.ReadFailed(transferId, _node!, _now);
+        Pump();
+    }
+
     /// <summary>Event: this many bytes of an incoming snapshot are staged.</summary>
     public void SnapshotWritten(long bytes)
     {
+        _repair.Measured(SnapshotRoom.Enough);
         _receiving.Written(bytes);
         Pump();
     }
@@ -205,10 +263,15 @@ internal sealed partial class Replica
     /// <summary>
     /// Event: the incoming snapshot is verified and staged as a store, or is unusable for the given reason.
     /// </summary>
-    public void SnapshotChecked(string? problem, bool lackedSpace = false)
+    public void SnapshotChecked(string? problem, SnapshotRoom room = SnapshotRoom.Enough)
     {
         // The chunks that were in flight fail too, for another reason.
-        _snapshotLackedSpaceAt = lackedSpace ? _node!.LastIndex : problem is null ? null : _snapshotLackedSpaceAt;
+        if (problem is null || room != SnapshotRoom.Enough)
+        {
+            _snapshotLackedSpaceAt = problem is not null && _repair.IsSound ? _node!.LastIndex : null;
+            _repair.Measured(room);
+        }
+
         _receiving.Checked(problem, _node!);
         Pump();
     }

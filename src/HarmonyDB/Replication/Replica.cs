@@ -36,6 +36,8 @@ internal sealed partial class Replica
     private readonly DiskSpace _space;
     private readonly FullPeers _fullPeers;
     private readonly EvictionPermits _permits;
+    private readonly PeerStores _stores;
+    private readonly StoreRepair _repair;
     private readonly Retirement _retirement;
     private readonly HistoryGuard _history;
     private readonly RejoinWait? _rejoin;
@@ -48,6 +50,9 @@ internal sealed partial class Replica
     private NodeIdentity _identity;
     private RaftNode? _node;
     private bool _startsAlone;
+
+    // An earlier process may have acknowledged the entries up to here.
+    private LogIndex _lastIndexAtStart;
     private readonly TimeSpan _lateAfter;
     private TimeSpan _now;
     private TimeSpan? _leaderHeardAt;
@@ -84,9 +89,14 @@ internal sealed partial class Replica
         _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum, _sending.ProgressOf)
         {
             ReadLeaseOf = _leaseSwitch.StatusOf,
+            IsDamaged = member => HealthOf(member) > StoreHealth.Sound,
         };
         _clientUrls = new ClientUrlPublisher(Emit);
-        _permits = new EvictionPermits(2 * raft.ElectionTimeoutMaximum);
+        _stores = new PeerStores(2 * raft.ElectionTimeoutMaximum);
+        _permits = new EvictionPermits(2 * raft.ElectionTimeoutMaximum, id => HealthOf(id) <= StoreHealth.Sound);
+        var handover = new DamageHandover(_stores, _fullPeers, 5 * raft.ElectionTimeoutMaximum);
+        _repair = new StoreRepair(Emit, RequestRepair, _receiving, handover, _peers);
+        _repair.Changed(restore.StoreDamage);
         _retirement = new Retirement(Emit, rejoinsWhenRemoved: options.Discovery is not null);
         _history = new HistoryGuard(Emit, _retirement);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum);
@@ -123,7 +133,8 @@ internal sealed partial class Replica
         SupportedVersions = _versions.Supported,
         Progress = _monitor.Report(_node),
         IsHeld = _node is not null && IsHeld,
-        IsBehind = _lag.IsBehind,
+        IsBehind = _lag.IsBehind || (!_repair.IsSound && _node is not null && HealthOf(_node.Leader) < _repair.Health),
+        Damage = _repair.Report,
         UnlistedLeaderAddress = FindUnlistedLeader(),
         AwaitsArchive = _options.RestoresIfEmpty && FindFounders() is not null,
         MissingMajority = _majority.Reason,
@@ -217,7 +228,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>Says whether this member's users read now. Only then does it ask for read leases.</summary>
-    public void WantReadLease(bool isWanted) => _node?.WantsReadLease = isWanted && _options.ReadLeases is not null;
+    public void WantReadLease(bool isWanted) =>
+        _node?.WantsReadLease = isWanted && _options.ReadLeases is not null && _repair.IsSound;
 
     /// <summary>Takes the counts of this member's linearizable reads, for the leader's report.</summary>
     public void NoteReads(long local, long fallbacks) =>
@@ -309,6 +321,11 @@ internal sealed partial class Replica
                 _lag.Heard(chunk);
                 break;
             case SnapshotAck ack when _node is not null && Admits(ack.ClusterId, ack.From, ack.To, from):
+                if (ack.RepairFrom > LogIndex.Zero && !IsHeld && !_writes.IsInstalling)
+                {
+                    _sending.BeginRepair(ack.From, ack.RepairFrom, _node, _now);
+                }
+
                 _sending.Acknowledged(ack, _node, _now);
                 break;
             case Hello hello:
@@ -328,7 +345,11 @@ internal sealed partial class Replica
     /// </summary>
     public void Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn = default, BatchPlace? place = null)
     {
-        if (_node is { Role: Role.Leader } leader
+        if (_repair.Health == StoreHealth.Stalled)
+        {
+            _effects.Add(new CompleteBatchEffect(batchId, BatchOutcome.NotTaken, []));
+        }
+        else if (_node is { Role: Role.Leader } leader
             && (_space.IsFull || _fullPeers.QuorumRoom(leader, _now) is not null)
             && !CommandSpace.FitsOnFullDisk(payload.Span))
         {
@@ -474,6 +495,8 @@ internal sealed partial class Replica
 
         RaftOptions options = _options.RaftOptions(new MemberId(_identity.MemberId));
         _node = new RaftNode(options, restore.ForRaft() with { MayBeOldCopy = mayBeOldCopy }, _random, _now);
+        _lastIndexAtStart = restore.LastIndex;
+        FollowStoreHealth();
 
         // A sole voter that knows other nodes waits for its election timeout, so that they can refuse an old copy.
         _startsAlone = _options.Members.Count <= 1 && restore.Configuration is { Members.Count: 1 };
@@ -515,6 +538,8 @@ internal sealed partial class Replica
         _monitor.Heard(frame, node, Configuration, _now);
         _fullPeers.Heard(frame, node, _now);
         _replay.Heard(frame, node, _now);
+        _stores.Heard(frame, node, _now);
+        _repair.Heard(frame, node, _now);
         EvictIfPermitted(frame, node);
         _leaderHeardAt = message.From == node.Leader ? _now : _leaderHeardAt;
         _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
@@ -553,6 +578,11 @@ internal sealed partial class Replica
         if (_node is not null)
         {
             TickSpace(_node);
+            if (!IsHeld && !_writes.IsInstalling)
+            {
+                _repair.Continue(_node, _space.IsFull, _now);
+            }
+
             if (_startsAlone && !IsHeld)
             {
                 // It may have to apply its configuration first.
@@ -599,7 +629,7 @@ internal sealed partial class Replica
 
         _lag.Observe(_node.Role, _node.Commit, _node.Applied, _now);
         _clients.Observe(_node, _now);
-        _clients.CompleteReads(_node.Applied);
+        CompleteReads(_node);
         _changes.Settle(_node, Configuration);
         _versions.Settle(_node, Configuration);
         _receiving.Settle(_node, _writes.IsInstalling, _now);
@@ -610,6 +640,21 @@ internal sealed partial class Replica
         {
             _retirement.Removed(State.OwnQuorum, State);
         }
+    }
+
+    private void CompleteReads(RaftNode node)
+    {
+        if (_repair.Health != StoreHealth.Stalled)
+        {
+            _clients.CompleteReads(node.Applied);
+            return;
+        }
+
+        // A lone member has acknowledged only what it has applied, so the writes that wait take effect after the read.
+        bool hasAllAcknowledged = node.Configuration.Members.Length == 1 && node.ConfigurationIndex <= node.Applied
+            && _lastIndexAtStart <= node.Applied;
+        _clients.CompleteReads(_repair.IsLost ? LogIndex.Zero : hasAllAcknowledged ? node.Commit : node.Applied);
+        _clients.FailReadsAfter(LogIndex.Zero);
     }
 
     private void Persisted(IEnumerable<(ulong Number, IReadOnlyList<RaftMessage> Messages)> readys)
@@ -645,6 +690,8 @@ internal sealed partial class Replica
         Applied = message is HeartbeatResponse ? _node!.Applied : LogIndex.Zero,
         ReadLease = message is HeartbeatResponse ? _leaseSwitch.Announcement : null,
         MayEvictThrough = PermitEviction(message),
+        Store = PeerStores.IsCarriedBy(message) ? _repair.Health : StoreHealth.Unknown,
+        NeedsRoom = _repair.NeedsRoom,
         IsAuthEnabled = message is Heartbeat ? _isAuthEnabledOnLeader : null,
     };
 
@@ -687,7 +734,7 @@ internal sealed partial class Replica
 
         if (_node.Leader.IsNone)
         {
-            _clients.LeaderLost(_node.Commit);
+            _clients.FailReadsAfter(_node.Commit);
         }
 
         if (_node.Leader != _announced.Leader)

@@ -96,6 +96,9 @@ internal sealed record WriteSnapshotEffect(long Offset, ReadOnlyMemory<byte> Dat
 {
     /// <summary>The transfer, if its sender can continue it after this node has restarted.</summary>
     public SnapshotTransfer? Resumable { get; init; }
+
+    /// <summary>An estimate of the whole stream's length; 0 if it is not known.</summary>
+    public long TotalBytes { get; init; }
 }
 
 /// <summary>
@@ -185,6 +188,9 @@ internal enum NoticeKind
 
     /// <summary>The leader transfers leadership, since it must still replay its log.</summary>
     Replay,
+
+    /// <summary>A file is damaged, or is being repaired.</summary>
+    Repair,
 }
 
 /// <summary>Stop the node: it cannot take part.</summary>
@@ -196,6 +202,22 @@ internal sealed record StopEffect(string Reason) : ReplicaEffect
 
 /// <summary>Reopen the data directory, quarantine its files, and rejoin under a new id.</summary>
 internal sealed record RejoinEffect(string Reason) : ReplicaEffect;
+
+/// <summary>Reopen the data directory for a step of a repair. The log, the vote and the id stay.</summary>
+internal sealed record RepairEffect(string Reason) : ReplicaEffect
+{
+    /// <summary>The staged snapshot that replaces the store. Without one, a complete log rebuilds it.</summary>
+    public SnapshotMetadata? Replacement { get; init; }
+
+    /// <summary>Whether the quarantine and a damaged store are deleted, as the leader has permitted.</summary>
+    public bool MakesRoom { get; init; }
+}
+
+/// <summary>
+/// Write the store's newest state into both meta pages, with a new space map. Report
+/// <see cref="Replica.StoreCheckpointed"/>.
+/// </summary>
+internal sealed record RewriteMetadataEffect : ReplicaEffect;
 
 /// <summary>Measure the space. Report <see cref="Replica.DiskMeasured"/>.</summary>
 internal sealed record MeasureDiskEffect : ReplicaEffect;

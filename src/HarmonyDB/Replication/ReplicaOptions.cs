@@ -116,6 +116,9 @@ internal sealed record ReplicaRestore(
     /// <summary>The applied index of the store's older checkpoint. The log need not reach further back.</summary>
     public LogIndex OlderDurable { get; init; }
 
+    /// <summary>What is wrong with the store; null if nothing is known.</summary>
+    public StoreDamage? StoreDamage { get; init; }
+
     /// <summary>Whether it was restored automatically, and no majority is known to have the data.</summary>
     public bool AwaitsMajority { get; init; }
 
@@ -129,6 +132,12 @@ internal sealed record ReplicaRestore(
         ConfigurationIndex, Applied)
     {
         EarlierConfigurations =
-            [.. EarlierConfigurations.Select(e => (e.Index, ClusterConfigurationCodec.Decode(e.Configuration)))],
+        [
+            // A lost store may have had the only record of what is in force if the log's configurations are truncated.
+            .. StoreDamage is { IsLost: true } && Configuration is not null
+                ? [(LogIndex.Zero, Raft.Configuration.Empty)]
+                : Array.Empty<(LogIndex, Raft.Configuration)>(),
+            .. EarlierConfigurations.Select(e => (e.Index, ClusterConfigurationCodec.Decode(e.Configuration))),
+        ],
     };
 }

@@ -77,6 +77,9 @@ internal sealed record ReplicaView(
     /// <summary>Whether its store is far behind the committed log; see <see cref="StoreLag"/>.</summary>
     public bool IsBehind { get; init; }
 
+    /// <summary>What is wrong with its store, and the next step; null if no damage is known.</summary>
+    public string? Damage { get; init; }
+
     /// <summary>Where a leader was heard that this member's configuration does not list yet.</summary>
     public string? UnlistedLeaderAddress { get; init; }
 

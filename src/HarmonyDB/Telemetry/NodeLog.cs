@@ -70,6 +70,9 @@ internal sealed partial class NodeLog
             case NoticeKind.Replay:
                 LeaderReplays(notice.Text);
                 break;
+            case NoticeKind.Repair:
+                Recovery(level, notice.Text);
+                break;
             case NoticeKind.Refusal:
                 PeerRefused(notice.Text);
                 break;

@@ -134,7 +134,17 @@ internal sealed class WatchHub
         }
 
         var before = Revision;
-        Revision = Gather(snapshot, state.Revision);
+        try
+        {
+            Revision = Gather(snapshot, state.Revision);
+        }
+        catch (StoreDamagedException)
+        {
+            // Each watcher reads the history for itself, so only those fail that need the page.
+            LoseAll(before + 1);
+            Revision = state.Revision;
+        }
+
         Deliver(before);
         foreach (var watcher in _early.Where(HasBegun).ToArray())
         {

@@ -65,8 +65,8 @@ internal static class Rules
         node,
         $"it is downed, although the leader needs it for its quorum (rule 3)");
 
-    // Whether the running nodes that pass a test are a quorum of a member's configuration.
-    private static bool HasQuorum(SimulatedNode member, Predicate<SimulatedNode> counts)
+    /// <summary>Whether the running nodes that pass a test are a quorum of a member's configuration.</summary>
+    public static bool HasQuorum(SimulatedNode member, Predicate<SimulatedNode> counts)
     {
         return member is { Checks: not null, Raft.Configuration: var configuration }
             && IsMajority(configuration.Voters)

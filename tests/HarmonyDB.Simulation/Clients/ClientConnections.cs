@@ -158,8 +158,24 @@ internal sealed class ClientConnections(ClusterSimulation simulation, SimulatedN
         }
     }
 
-    // On the caller's thread in a real node, in a snapshot taken after the response. A damaged page ends the process.
     private void Read(ClientOperation? read)
+    {
+        try
+        {
+            ReadStore(read);
+        }
+        catch (StoreDamagedException damage)
+        {
+            node.Files!.Findings.Confirm(damage);
+            if (read is not null)
+            {
+                Load.Failed(read);
+            }
+        }
+    }
+
+    // On the caller's thread in a real node, in a snapshot taken after the response.
+    private void ReadStore(ClientOperation? read)
     {
         ReadAt = simulation.Now;
         if (node.Checks is null)

@@ -131,6 +131,9 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>How many nodes stopped, or did not start, because their files were corrupt.</summary>
     public int DamageFoundCount { get; set; }
 
+    /// <summary>How often a member has reopened its directory for a repair.</summary>
+    public int RepairCount { get; set; }
+
     /// <summary>
     /// How many data directories were quarantined as corrupt and recreated, to rejoin in place of their old member.
     /// </summary>
@@ -201,6 +204,11 @@ internal sealed class ClusterSimulation : IDisposable
     /// <exception cref="SimulationFailedException">Something was found.</exception>
     public SeedResult Run()
     {
+        if (Settings.HasRepairs)
+        {
+            return RunRepairs();
+        }
+
         Load.Begin(LoadSettings.OperationsPerSecond);
         _faultSchedule.Begin();
         RunUntil(Settings.DurationTicks);
@@ -215,19 +223,7 @@ internal sealed class ClusterSimulation : IDisposable
         var randomOperator = new RandomOperator(this, _random.Fork());
         randomOperator.Run();
         Finish();
-        return new SeedResult(
-            Now, Timelines.Sum(t => t.Load.History.Count), Timelines.Sum(t => t.Load.DoneCount),
-            Timelines.Sum(t => t.Checks.ElectionCount), CrashCount, Network.Sent,
-            Timelines.Sum(t => t.Checks.StepCount), Timelines.Sum(t => t.Checks.StateCount), Trace.Hash, Faults)
-        {
-            DamageFound = DamageFoundCount,
-            Rejoins = RejoinCount,
-            StreamResults = streamResults,
-            Delegated = DelegatedCount,
-            LeaseReads = LeaseReadCount,
-            Refused = Attempts.RefusedCount,
-            Procedures = randomOperator.Completed,
-        };
+        return Result() with { StreamResults = streamResults, Procedures = randomOperator.Completed };
     }
 
     /// <summary>Leaves the nodes to an operator, under a light load and with few lost messages.</summary>
@@ -285,6 +281,32 @@ internal sealed class ClusterSimulation : IDisposable
         Now = end;
         return false;
     }
+
+    private SeedResult RunRepairs()
+    {
+        BeginOperations();
+        var rounds = new RepairRound(new Orchestrator(this, _random.Fork()), _random.Fork());
+        rounds.Age();
+        rounds.RunRandom();
+        rounds.RunRandom();
+        Finish();
+        return Result();
+    }
+
+    private SeedResult Result() => new(
+        Now, Timelines.Sum(t => t.Load.History.Count), Timelines.Sum(t => t.Load.DoneCount),
+        Timelines.Sum(t => t.Checks.ElectionCount), CrashCount, Network.Sent,
+        Timelines.Sum(t => t.Checks.StepCount), Timelines.Sum(t => t.Checks.StateCount), Trace.Hash, Faults)
+    {
+        DamageFound = DamageFoundCount,
+        Repairs = RepairCount,
+        Rejoins = RejoinCount,
+        Delegated = DelegatedCount,
+        LeaseReads = LeaseReadCount,
+        Refused = Attempts.RefusedCount,
+        StreamResults = 0,
+        Procedures = [],
+    };
 
     private void Happen(in SimulatedEvent next)
     {
@@ -381,6 +403,7 @@ internal sealed class ClusterSimulation : IDisposable
             ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}"
             : node.IsUp ? "blank" : $"down. {node.StopReason}")
         + (node.OwesResponse ? ", owes a response" : "")
+        + (node.Replica?.View.Damage is { } damage ? $", log from {node.Raft!.FirstIndex}. {damage}" : "")
         + (node.Akka is { } akka ? $", sees {akka.View.Count} nodes, {node.Health.Level}. {node.Health.Text}" : "");
 
     private bool HasAkkaConverged() => Settings.Akka is null || NodesInUse.All(node =>

@@ -39,6 +39,15 @@ internal sealed class NodeDisk : IDisposable
     /// <summary>Whether the node may find that it lost its data.</summary>
     public bool IsDamaged => _logIsDamaged || _storeIsDamaged || _readsMayFail;
 
+    /// <summary>Whether the log may have lost a vote or an entry, which alone may cost a member its id.</summary>
+    public bool IsLogDamaged => _logIsDamaged;
+
+    /// <summary>Whether anything was ever damaged, which a reader of an old state may still meet.</summary>
+    public bool WasDamaged { get; set; }
+
+    /// <summary>Whether applied entries were damaged, which must cost the member nothing.</summary>
+    public bool HasRottenEntries { get; set; }
+
     /// <summary>The directory is gone with all that was wrong with it.</summary>
     /// <param name="device">Its successor; null for an empty disk.</param>
     public void Replace(SimulatedDisk? device = null)
@@ -100,8 +109,11 @@ internal sealed class NodeDisk : IDisposable
             return false;
         }
 
-        (string path, long bytes) = random.Pick(ranges);
-        return _logIsDamaged = TryDamage(path, bytes / SectorBytes, kind, random);
+        // Damage among committed entries is skipped, so half of it is aimed at the newest ones.
+        bool isAtEnd = random.Chance(500);
+        (string path, long bytes) = isAtEnd ? ranges[^1] : random.Pick(ranges);
+        long sectors = bytes / SectorBytes;
+        return _logIsDamaged = TryDamage(path, sectors, kind, random, isAtEnd ? sectors - 1 : null);
     }
 
     /// <summary>Damages a sector of the store.</summary>
@@ -132,9 +144,12 @@ internal sealed class NodeDisk : IDisposable
     public void LogIsSound() => _logIsDamaged = false;
 
     /// <summary>
-    /// A page of the store was found damaged while the node ran: the next start has to do without it.
-    /// </summary>
-    public void StoreIsDamaged() => _storeIsDamaged = true;
+    /// The node knows that its store is damaged, or behind its log.</summary>
+    public void StoreIsDamaged()
+    {
+        (_storeIsDamaged, _storeWasChecked) = (true, false);
+        _storeIsExposed = true;
+    }
 
     /// <summary>
     /// All pages of the store were read, and are sound. That says nothing of a state before it, which the store can
@@ -168,7 +183,7 @@ internal sealed class NodeDisk : IDisposable
             PowerCutException => true,
             DeviceFailedException => Device.Failure is not null,
             DiskFullException => Device.CapacityBytes != long.MaxValue,
-            LogDamagedException => _logIsDamaged || _readsMayFail,
+            LogDamagedException => _logIsDamaged || HasRottenEntries || _readsMayFail,
             StoreDamagedException => _storeIsDamaged || _readsMayFail,
             IOException { HResult: SimulatedDisk.InputOutputError } => _readsMayFail,
             _ => false,
@@ -177,10 +192,11 @@ internal sealed class NodeDisk : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Device.Dispose();
 
-    private bool TryDamage(string path, long sectors, FaultKind kind, SimulatedRandom random)
+    private bool TryDamage(string path, long sectors, FaultKind kind, SimulatedRandom random, long? aim = null)
     {
+        WasDamaged = true;
         byte[] content = new byte[SectorBytes];
-        long sector = random.Next((int)sectors);
+        long sector = aim ?? random.Next((int)sectors);
         if (kind == FaultKind.FailedRead)
         {
             Device.MakeUnreadable(path, sector);

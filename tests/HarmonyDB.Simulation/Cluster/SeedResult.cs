@@ -26,6 +26,9 @@ internal sealed record SeedResult(
     /// <summary>How many nodes stopped, or did not start, as their files were damaged.</summary>
     public required int DamageFound { get; init; }
 
+    /// <inheritdoc cref="ClusterSimulation.RepairCount"/>
+    public int Repairs { get; init; }
+
     /// <summary>How many data directories were quarantined as corrupt and recreated.</summary>
     public required int Rejoins { get; init; }
 

@@ -82,6 +82,9 @@ internal sealed record SeedSettings
     /// <summary>Whether the writes come with commands for the event streams.</summary>
     public bool HasStreams { get; init; }
 
+    /// <summary>Whether each <see cref="RepairRound"/> takes the place of the random faults.</summary>
+    public bool HasRepairs { get; init; }
+
     /// <summary>Whether most processes want read leases.</summary>
     public bool HasReadLeases { get; init; }
 
@@ -151,6 +154,21 @@ internal sealed record SeedSettings
                 : long.MaxValue,
         };
     }
+
+    /// <summary>The same cluster for rounds of damage. In every seventh seed, the logs stay complete.</summary>
+    public SeedSettings WithRepairs() => this with
+    {
+        HasRepairs = true,
+        Spares = 0,
+        Akka = Akka is null ? null : Akka with { ReplaceAfter = TimeSpan.FromHours(1) },
+        Raft = Raft with { PreVote = true, CheckQuorum = true },
+        Load = Load with { ValueBytesMaximum = 600 },
+        CheckpointTicks = TimeSpan.TicksPerSecond,
+        LogSegmentBytes = 72 * Kilobyte,
+        RetainLogBytes = Seed % 7 == 0 ? long.MaxValue : 0,
+        RetainLogForFollowersBytes = long.MaxValue,
+        HasAutoRetention = false,
+    };
 
     /// <summary>This seed with read leases. Few of those have clocks that leap.</summary>
     public SeedSettings WithReadLeases() => this with

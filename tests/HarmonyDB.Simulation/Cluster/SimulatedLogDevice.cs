@@ -23,6 +23,7 @@ internal sealed class SimulatedLogDevice
     private readonly List<(ulong Index, ulong Term)> _stalled = [];
     private ReplicaEffect? _underWay;
     private bool _toldFull;
+    private bool _hasDamage;
     private bool _looksForSpace;
 
     /// <summary>Creates the device over an open directory.</summary>
@@ -33,6 +34,7 @@ internal sealed class SimulatedLogDevice
         _files = files;
         _random = random;
         _log = new LogWriter(files.Log, files.Reserve);
+        FollowDamage();
     }
 
     /// <summary>Takes an effect; it is executed after all before it.</summary>
@@ -61,6 +63,7 @@ internal sealed class SimulatedLogDevice
                 if (_log.Truncate(LogBudget.Measure(_files).Limit(truncate)) is { } first)
                 {
                     replica.LogTruncated(first);
+                    _files.LogUpkeep.CopyConfiguration();
                     _waiting.Enqueue(truncate);
                 }
 
@@ -108,9 +111,26 @@ internal sealed class SimulatedLogDevice
             _stalled.Clear();
             _files.TakeReserve();
             _log.Vouch();
+            FollowDamage();
+            if (_files.LogUpkeep.Tick(text => _simulation.Note(_node.Number, text)) is { } through)
+            {
+                replica.LogDamaged(through);
+                LookForSpaceSoon();
+            }
         }
 
         ReportSpace(replica);
+    }
+
+    // A truncation or a snapshot deletes the damaged segments.
+    private void FollowDamage()
+    {
+        bool hadDamage = _hasDamage;
+        _hasDamage = _files.Log.ListFlushed().Any(part => part.Segment.IsDamaged);
+        if (hadDamage && !_hasDamage)
+        {
+            _node.Disk.LogIsSound();
+        }
     }
 
     private void FlushGathered(Replica replica)

@@ -112,25 +112,40 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// Looks at every page of the store. Nothing may be wrong with it, unless its disk was damaged: then the node
-    /// stops.
+    /// Looks at every page of the store. Nothing may be wrong with it, unless its disk was damaged: then the scrub
+    /// has to find that.
     /// </summary>
-    /// <exception cref="StoreDamagedException">There is damage.</exception>
     internal void CheckStore()
     {
-        if (!Disk.IsDamaged)
+        if (!Disk.IsDamaged && !_simulation.Settings.HasRepairs)
         {
             ClusterChecks.WholeStore(this, _files!);
-            return;
         }
-
-        if (_files!.Store.Check() is { IsHealthy: false } report)
+        else if (_files!.Findings.Damage is null && _files.Store.Check().IsHealthy)
         {
-            throw new StoreDamagedException(NodeFiles.StorePath(DataDirectory), new PageId(0), report.Problems[0]);
+            Disk.StoreIsSound(_simulation.IsHealed);
+        }
+        else if (!_simulation.Settings.HasRepairs)
+        {
+            Scrub();
+        }
+    }
+
+    /// <summary>Makes one whole pass of the scrub, as far as the device reads.</summary>
+    internal void Scrub()
+    {
+        _files!.Findings.TryRefute();
+        var pass = new ScrubPass(_files, () => Post(replica => _store!.RewriteMetadata(replica)));
+        for (int repeats = 0; !pass.IsDone && repeats < 3;)
+        {
+            repeats += pass.Step(1 << 20) == 0 ? 1 : 0;
         }
 
-        Disk.StoreIsSound(_simulation.IsHealed);
+        _log!.LookForSpaceSoon();
     }
+
+    /// <summary>Has the replica get an event next, as from another actor.</summary>
+    internal void Post(Action<Replica> report) => Schedule(_simulation.Now, EventKind.Request, payload: report);
 
     /// <summary>Its data directory records its member.</summary>
     internal void Identified(StoredIdentity identity)
@@ -221,17 +236,18 @@ internal sealed partial class SimulatedNode
         Begin(open());
     }
 
-    private NodeFiles Open() => NodeFiles.Open(_settings, Disk.Device, _random.NextGuid);
+    private NodeFiles Open() =>
+        NodeFiles.Open(_settings, Disk.Device, _random.NextGuid, text => _simulation.Note(Number, text));
 
-    // The log was read to its end. Of the store only a part was: now and then all of it is, as a scrubber does.
+    // The log was read to its end.
     private void Opened(NodeFiles files)
     {
         if (_folder.BirthId != default && files.Identity.BirthId != _folder.BirthId)
         {
-            if (!Disk.IsDamaged && !_folder.IsGivenUp)
+            if (!Disk.IsLogDamaged && !_folder.IsGivenUp)
             {
                 throw new SimulationFailedException(
-                    $"n{Number + 1} set its folder aside, although nothing in it was damaged.");
+                    $"n{Number + 1} set its folder aside, although its log was intact (repair rule 2).");
             }
 
             _simulation.RejoinCount += Disk.IsDamaged ? 1 : 0;
@@ -241,11 +257,52 @@ internal sealed partial class SimulatedNode
             Disk.Quarantined();
         }
 
-        Disk.LogIsSound();
-        if (Disk.IsDamaged && (_simulation.IsHealed || _random.Chance(500)))
+        if (files.Log.ListFlushed().All(part => !part.Segment.IsDamaged))
         {
-            CheckStore();
+            Disk.LogIsSound();
         }
+    }
+
+    private void DamageChanged(StoreDamage? damage)
+    {
+        DamagedSince = damage is null ? null : DamagedSince ?? _simulation.Now;
+        if (damage is not null)
+        {
+            RepairRules.FindsDamage(this);
+            Disk.StoreIsDamaged();
+            _simulation.DamageFoundCount++;
+        }
+
+        Post(replica =>
+        {
+            replica.StoreDamageChanged(damage);
+            _store!.Apply(replica);
+        });
+    }
+
+    // As NodeLifecycle does.
+    private void Repair(RepairEffect step)
+    {
+        _simulation.Note(Number, step.Reason);
+        _simulation.RepairCount++;
+        if (step.MakesRoom && !_simulation.IsSupervised)
+        {
+            RepairRules.DeletesFiles(this, _simulation.Now);
+        }
+
+        if (OperationsUntilCutInRepair is { } operations)
+        {
+            OperationsUntilCutInRepair = null;
+            CutPowerInWrite(operations);
+        }
+
+        NodeFiles ended = _files!;
+        ended.NoteFailure(new RepairException(step));
+        Reopen(() =>
+        {
+            StoreEviction.MakeRoom(Disk.Device, ended, step);
+            return Open();
+        });
     }
 
     private void Boot()
@@ -306,6 +363,13 @@ internal sealed partial class SimulatedNode
         _snapshots = new SimulatedSnapshots(_simulation, this, _files, _random);
         _broker = new BrokerHost(_simulation, this, _settings, _random);
         _store.Begin();
+        _log.LookForSpaceSoon();
+        _files.Findings.Subscribe(DamageChanged);
+        if (Disk.IsDamaged && (_simulation.IsHealed || _random.Chance(500)))
+        {
+            CheckStore();
+        }
+
         if (_simulation.Settings.Akka is not null)
         {
             BeginGossip();

@@ -125,6 +125,15 @@ internal sealed partial class SimulatedNode : IDisposable
     /// <summary>How slow its disk and store are.</summary>
     public DeviceSpeed Speed { get; } = new();
 
+    /// <summary>Since when it knows that its store is damaged; null if it knows of no damage.</summary>
+    public long? DamagedSince { get; private set; }
+
+    /// <summary>If set, the power fails so many disk operations into its next repair.</summary>
+    public int? OperationsUntilCutInRepair { get; set; }
+
+    /// <summary>Whether it neither sends nor understands the fields for repairs, like a release before 0.8.0.</summary>
+    public bool IsOlderRelease { get; set; }
+
     /// <inheritdoc cref="BrokerHost.AwaitsReplica"/>
     public bool OwesResponse => _broker is { AwaitsReplica: true };
 
@@ -286,7 +295,8 @@ internal sealed partial class SimulatedNode : IDisposable
             case EventKind.Deliver:
                 // The timer fires only at deadlines; a message must not be timestamped with the last firing.
                 _replica!.SetTime(Clock.At(_simulation.Now));
-                _replica.Receive((IPeerMessage)happening.Payload!, NodeSettings.AddressOf((int)happening.Argument));
+                _replica.Receive(
+                    InOwnRelease((IPeerMessage)happening.Payload!), NodeSettings.AddressOf((int)happening.Argument));
                 break;
             case EventKind.Gossip:
                 Gossip();
@@ -363,6 +373,12 @@ internal sealed partial class SimulatedNode : IDisposable
                 case ApplyEffect apply:
                     _store!.Add(apply);
                     break;
+                case RewriteMetadataEffect:
+                    Post(replica => _store!.RewriteMetadata(replica));
+                    break;
+                case RepairEffect repair:
+                    Repair(repair);
+                    return;
                 case SwapStoreEffect swap:
                     _store!.Swap(swap);
                     break;
@@ -396,6 +412,7 @@ internal sealed partial class SimulatedNode : IDisposable
                 case EvictEffect evict:
                     _simulation.Note(Number, evict.Reason);
                     Rules.GivesUpFiles(this, lacksSpace: true);
+                    RepairRules.IsEvicted(this);
                     Reopen(() => StoreEviction.Run(Disk.Device, DataDirectory, Open));
                     return;
                 default:
@@ -405,10 +422,17 @@ internal sealed partial class SimulatedNode : IDisposable
         }
     }
 
+    private IPeerMessage InOwnRelease(IPeerMessage message) => !IsOlderRelease ? message : message switch
+    {
+        PeerFrame frame => frame with { Store = StoreHealth.Unknown, NeedsRoom = false },
+        SnapshotAck response => response with { RepairFrom = LogIndex.Zero },
+        _ => message,
+    };
+
     private void Send(SendEffect send)
     {
         int to = _simulation.NumberAt(send.Address);
-        IPeerMessage message = send.Message;
+        IPeerMessage message = InOwnRelease(send.Message);
         if (message is PeerFrame frame)
         {
             Checks?.Sent(this, frame.Message);

@@ -47,7 +47,16 @@ internal sealed class SimulatedSnapshots : IDisposable
         switch (_waiting.Dequeue())
         {
             case OpenSnapshotEffect open:
-                replica.SnapshotOpened(open.TransferId, Open(open.TransferId), _sources[open.TransferId].Length);
+                try
+                {
+                    replica.SnapshotOpened(open.TransferId, Open(open.TransferId), _sources[open.TransferId].Length);
+                }
+                catch (StoreDamagedException damage)
+                {
+                    _files.Findings.Confirm(damage);
+                    replica.SnapshotReadFailed(open.TransferId);
+                }
+
                 break;
             case ReadSnapshotEffect read when _sources.TryGetValue(read.TransferId, out MemoryStream? source):
                 Read(read, source, replica);
@@ -62,7 +71,7 @@ internal sealed class SimulatedSnapshots : IDisposable
                 Report(_incoming.Resume(resume), replica);
                 break;
             case CheckSnapshotEffect check:
-                replica.SnapshotChecked(_incoming.Check(check), _incoming.LackedSpace);
+                replica.SnapshotChecked(_incoming.Check(check), _incoming.Room);
                 break;
             case DiscardSnapshotEffect:
                 _incoming.Discard();
@@ -103,7 +112,7 @@ internal sealed class SimulatedSnapshots : IDisposable
         }
         else
         {
-            replica.SnapshotChecked(problem, _incoming.LackedSpace);
+            replica.SnapshotChecked(problem, _incoming.Room);
         }
     }
 

@@ -4,6 +4,7 @@ using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Simulation;
 
@@ -48,7 +49,7 @@ internal sealed class SimulatedStore : IDisposable
     /// <summary>A reader comes and stays for a while, or looks at what it has once more and goes.</summary>
     public void Read()
     {
-        if (_reader is null)
+        if (_reader is null && !_files.Findings.IsLost)
         {
             _reader = new HeldReader(_files.Store, _files.Keyspace);
         }
@@ -65,7 +66,28 @@ internal sealed class SimulatedStore : IDisposable
     {
         using HeldReader? reader = _reader;
         _reader = null;
-        reader?.Check(_node);
+        try
+        {
+            reader?.Check(_node);
+        }
+        catch (StoreDamagedException damage) when (_node.Disk.WasDamaged)
+        {
+            _files.Findings.Confirm(damage);
+        }
+    }
+
+    /// <summary>Executes a <see cref="RewriteMetadataEffect"/>.</summary>
+    public void RewriteMetadata(Replica replica)
+    {
+        try
+        {
+            _files.Store.RewriteMetadata();
+            replica.StoreCheckpointed(new LogIndex(_files.Store.OlderDurableMark));
+        }
+        catch (DiskFullException)
+        {
+            // It is requested again.
+        }
     }
 
     /// <inheritdoc/>
@@ -90,10 +112,22 @@ internal sealed class SimulatedStore : IDisposable
     public void Apply(Replica replica)
     {
         _scheduled = false;
+        if (_files.Findings.IsStalled || !_applier.AnyWaiting)
+        {
+            _isApplyStalled = false;
+            return;
+        }
+
         List<AppliedEntry> applied;
         try
         {
             applied = _applier.ApplyWaiting(out _);
+        }
+        catch (StoreDamagedException damage)
+        {
+            _files.Findings.Confirm(damage, stalls: true);
+            _node.Schedule(_simulation.Now + SpaceTicks, EventKind.Apply);
+            return;
         }
         catch (DiskFullException)
         {
@@ -132,6 +166,18 @@ internal sealed class SimulatedStore : IDisposable
     public void Checkpoint(Replica replica)
     {
         TryCheckpoint(replica);
+        if (_node.CanRead)
+        {
+            _files.CatchUp.CaughtUp(_files.Store.DurableMark);
+            _files.CatchUp.Settle(_files.Store.DurableMark);
+        }
+
+        _files.BoundQuarantine();
+        if (_simulation.IsHealed && _node.Disk.IsDamaged)
+        {
+            _node.CheckStore();
+        }
+
         _node.Schedule(_simulation.Now + _simulation.Settings.CheckpointTicks, EventKind.Checkpoint);
     }
 

@@ -20,7 +20,10 @@ internal sealed class AkkaClusterModel(ClusterSimulation simulation)
     public AkkaMember? Join(AkkaMember joining)
     {
         _members.RemoveAll(member => !member.IsRunning);
-        AkkaMember? contact = _members.Count == 0
+
+        // Enough empty nodes in an Akka.Cluster of their own rightly bootstrap, which the random faults must not cause.
+        bool mayFound = !(simulation.IsSupervised && simulation.IsBootstrapped && joining.Node.Folder.IsBlank);
+        AkkaMember? contact = _members.Count == 0 && mayFound
             ? joining
             : _members.Find(member => !member.IsLeaving && simulation.AreConnected(member.Node, joining.Node));
         if (contact is not null)

@@ -19,6 +19,7 @@ namespace HarmonyDB.Tests.DataFolder;
 public sealed class DamageTests
 {
     private const int FirstRecordOffset = 4096 + 24;
+    private const int HardStateOffset = FirstRecordOffset + 40;
     private static readonly string QuarantineDirectory = Path.Combine(DataDirectory, "quarantine");
 
     private static readonly string[] Others = ["n2", "n3"];
@@ -229,10 +230,10 @@ public sealed class DamageTests
             Alone,
             "neither meta page is valid",
             "it cannot rebuild the store",
-            "harmony.cluster.members names no other member");
+            "recover --salvage-to");
 
         Lose(disk, StorePath);
-        AssertRefusedUnchanged(disk, Alone, "store.hdb' is missing", "harmony.cluster.members names no other member");
+        AssertRefusedUnchanged(disk, Alone, "store.hdb' is missing", "No other member has the data");
         Assert.False(disk.FileExists(StorePath));
     }
 
@@ -259,17 +260,15 @@ public sealed class DamageTests
     public void W20_NoteFailure_DamageOfAStoreThatASnapshotReplaced_DoesNotCondemnTheNewOne()
     {
         using SimulatedDisk disk = Member(lastIndex: 5);
-        var damage = new StoreDamagedException(StorePath, new PageId(3), "its checksum does not match");
-        using (NodeFiles files = Open(disk))
-        {
-            IncomingSnapshotTests.Install(files);
-            files.NoteFailure(damage);
-            Assert.False(Quarantine.IsStoreMarked(disk, DataDirectory));
-        }
+        using NodeFiles files = Open(disk);
+        StoreDamagedException damage = DamageRoot(disk, files);
+        IncomingSnapshotTests.Install(files);
+        files.NoteFailure(damage);
+        files.NoteFailure(damage);
+        Assert.Null(FindingMark.Read(disk, DataDirectory));
 
-        using NodeFiles again = Open(disk);
-        again.NoteFailure(damage);
-        Assert.True(Quarantine.IsStoreMarked(disk, DataDirectory));
+        files.NoteFailure(DamageRoot(disk, files));
+        Assert.NotNull(FindingMark.Read(disk, DataDirectory));
     }
 
     [Fact]
@@ -278,9 +277,9 @@ public sealed class DamageTests
         using SimulatedDisk disk = Member(lastIndex: 5);
         using (NodeFiles files = Open(disk))
         {
+            // A page that was never written has no valid checksum, and a start does not need it.
             files.NoteFailure(new IOException(
-                "It stopped.",
-                new StoreDamagedException(disk.FileSystemOf("store"), new PageId(3), "its checksum does not match")));
+                "It stopped.", new StoreDamagedException(StorePath, new PageId(15), "its checksum does not match")));
         }
 
         disk.Crash(CrashKind.PowerLost);
@@ -294,21 +293,17 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void R48_W20_Open_StoreIsDamagedAndTheLogBeginsLater_BeginsAnew()
+    public void R48_W20_Open_StoreIsDamagedAndTheLogBeginsLater_KeepsItsLogItsIdAndTheFile()
     {
         using SimulatedDisk disk = Shortened(Others);
         DamageStore(disk);
         string refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(Stays, disk, Guid.NewGuid)).Message;
         Assert.Contains("it cannot rebuild the store", refusal, StringComparison.Ordinal);
-
-        using NodeFiles files = Open(disk, birth: 2);
-        Assert.Equal(new StoredIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
-        Assert.Equal((1ul, 0ul, 0ul), (files.Log.FirstIndex, files.Log.LastIndex, files.Keyspace.AppliedIndex));
-        Assert.Contains("1-store.hdb", disk.ListFiles(QuarantineDirectory));
+        AssertVotesWithoutItsStore(disk);
     }
 
     [Fact]
-    public void R48_W20_Open_StoreHasGoneBackBehindTheLog_BeginsAnew()
+    public void R48_W20_Open_StoreHasGoneBackBehindTheLog_KeepsItsLogItsIdAndTheFile()
     {
         byte[]? before = null;
         using SimulatedDisk disk = Shortened(d => before = Read(d, StorePath), Others);
@@ -319,9 +314,75 @@ public sealed class DamageTests
             store.Flush();
         }
 
-        using NodeFiles files = Open(disk, birth: 2);
-        Assert.Equal(new StoredIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
-        Assert.Contains("1-store.hdb", disk.ListFiles(QuarantineDirectory));
+        AssertVotesWithoutItsStore(disk);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Open_AFindingOfTheLastRun_CountsOnlyIfTheDeviceStillHasIt(bool isGone)
+    {
+        using SimulatedDisk disk = Shortened(Others);
+        ulong page;
+        using (NodeFiles files = Open(disk))
+        {
+            page = files.Store.ListFreePages()[0];
+            disk.FlipBits(StorePath, ((long)page * 4096) + 100, 1);
+            Assert.True(files.Findings.Confirm(files.Store.File.Damaged(page, "its checksum does not match")));
+        }
+
+        disk.FlipBits(StorePath, ((long)page * 4096) + 100, (byte)(isGone ? 1 : 2));
+
+        Assert.Equal(isGone, Record.Exception(() => NodeFiles.Open(Stays, disk, Guid.NewGuid).Dispose()) is null);
+        using NodeFiles again = Open(disk);
+        Assert.Equal((isGone, 301ul), (again.Findings.Damage is null, again.Keyspace.AppliedIndex));
+    }
+
+    [Fact]
+    public void Open_LoneNodeThatAnEarlierReleaseHasMarked_KeepsItsStore()
+    {
+        using SimulatedDisk disk = Shortened();
+        Quarantine.MarkStore(disk, DataDirectory);
+
+        using NodeFiles files = NodeFiles.Open(Alone, disk, Guid.NewGuid);
+
+        Assert.Equal(301ul, files.Keyspace.AppliedIndex);
+    }
+
+    [Theory]
+    [InlineData(false, false, QuarantineBudget.MaxIncidents)]
+    [InlineData(true, false, 6)]
+    [InlineData(true, true, 12)]
+    public void Quarantine_IsBoundedOnceItIsReplaced(bool isDiskFull, bool isCatchingUp, int kept)
+    {
+        using SimulatedDisk disk = Shortened(Others);
+        using NodeFiles files = Open(disk);
+        string[] names = [.. Enumerable.Range(1, 12).Select(number => $"{number}-store.hdb"), "1-notes.txt"];
+        disk.CreateDirectory(QuarantineDirectory);
+        Array.ForEach(names, name => Write(disk, Path.Combine(QuarantineDirectory, name), new byte[4096]));
+        disk.CapacityBytes = isDiskFull ? disk.UsedBytes : long.MaxValue;
+        if (isCatchingUp)
+        {
+            files.CatchUp.Set();
+        }
+
+        files.BoundQuarantine();
+
+        Assert.Equivalent(names[(12 - kept)..], disk.ListFiles(QuarantineDirectory), strict: true);
+    }
+
+    [Fact]
+    public void Quarantine_GivesWayToASnapshot()
+    {
+        using SimulatedDisk disk = Shortened(Others);
+        using NodeFiles files = Open(disk);
+        disk.CreateDirectory(QuarantineDirectory);
+        Write(disk, Path.Combine(QuarantineDirectory, "1-store.hdb"), new byte[100_000]);
+        disk.CapacityBytes = disk.UsedBytes + 150_000;
+        using IncomingSnapshot incoming = files.CreateIncomingSnapshot();
+
+        Assert.Equal(SnapshotRoom.Enough, incoming.MakeRoom(200_000));
+        Assert.Empty(disk.ListFiles(QuarantineDirectory));
     }
 
     [Theory]
@@ -431,7 +492,7 @@ public sealed class DamageTests
         Assert.StartsWith(
             $"The log '{LogDirectory}{Path.DirectorySeparatorChar}", restore.Damage, StringComparison.Ordinal);
         Assert.Contains("is corrupt at byte 4096", restore.Damage, StringComparison.Ordinal);
-        Assert.Contains($"'{QuarantineDirectory}'; harmony store salvage", restore.Damage, StringComparison.Ordinal);
+        Assert.Contains($"'{QuarantineDirectory}'; if no other member", restore.Damage, StringComparison.Ordinal);
     }
 
     private static SimulatedDisk Damaged()
@@ -471,7 +532,27 @@ public sealed class DamageTests
     private static int EndOfLog(SimulatedDisk disk) =>
         (Array.FindLastIndex(Read(disk, Segments(disk)[0]), b => b != 0) + 8) & ~7;
 
-    private static void DamageLog(SimulatedDisk disk) => disk.FlipBits(Segments(disk)[0], FirstRecordOffset, 0x10);
+    // No later record repeats the vote.
+    private static void DamageLog(SimulatedDisk disk) =>
+        Array.ForEach([FirstRecordOffset, HardStateOffset], offset => disk.FlipBits(Segments(disk)[0], offset, 0x10));
+
+    private static StoreDamagedException DamageRoot(SimulatedDisk disk, NodeFiles files)
+    {
+        using ReadTransaction read = files.BeginRead();
+        disk.FlipBits(StorePath, ((long)read.Snapshot.Root * 4096) + 100, 1);
+        return files.Store.File.Damaged(read.Snapshot.Root, "its checksum does not match");
+    }
+
+    private static void AssertVotesWithoutItsStore(SimulatedDisk disk)
+    {
+        byte[] store = Read(disk, StorePath);
+        using NodeFiles files = Open(disk, birth: 2);
+        ReplicaRestore restore = Restore(files);
+        Assert.Equal(new StoredIdentity("n1", BirthId(1), ClusterId, 1), files.Identity);
+        Assert.Equal((301ul, 3), (restore.LastIndex.Value, restore.Configuration!.Members.Count));
+        Assert.True(restore.StoreDamage!.IsLost);
+        Assert.Equal(store, Read(disk, StorePath));
+    }
 
     private static void DamageStore(SimulatedDisk disk)
     {
@@ -511,6 +592,7 @@ public sealed class DamageTests
 
         files.Log.TruncatePrefix(files.Store.OlderDurableMark + 1);
         Assert.True(files.Log.FirstIndex > 1);
+        files.LogUpkeep.Tick(_ => { });
         files.Close();
         return disk;
     }

@@ -216,7 +216,7 @@ public sealed class IncomingSnapshotTests
         using IncomingSnapshot incoming = files.CreateIncomingSnapshot();
         disk.InjectFault(operation, 1, DiskFault.DiskFull);
         Assert.Contains(".partial", incoming.Write(Chunk(stream, 0)), StringComparison.Ordinal);
-        Assert.True(incoming.LackedSpace);
+        Assert.Equal(SnapshotRoom.Lacking, incoming.Room);
         Assert.Empty(disk.ListFiles(IncomingDirectory));
 
         // These were in flight when the first one failed.
@@ -377,6 +377,7 @@ public sealed class IncomingSnapshotTests
         using (NodeFiles files = Open(disk))
         {
             Install(files);
+            files.LogUpkeep.CopyConfiguration();
             files.Close();
         }
 

@@ -1,4 +1,6 @@
+using HarmonyDB.DataFolder;
 using HarmonyDB.Node;
+using HarmonyDB.Replication;
 using HarmonyDB.Storage.Log;
 using Xunit;
 
@@ -14,16 +16,16 @@ public sealed class RepairPolicyTests
     {
         var policy = new RepairPolicy(Day);
 
-        Assert.All(Enumerable.Range(0, RepairPolicy.MaxRepairs), _ => Assert.Null(policy.TryBegin(Damage, false, Day)));
-        Assert.Contains("Replace its disk", policy.TryBegin(Damage, false, 1.9 * Day), StringComparison.Ordinal);
-        Assert.Null(policy.TryBegin(Damage, false, 2 * Day));
+        Assert.All(Enumerable.Range(0, RepairPolicy.MaxRepairs), _ => Assert.Null(policy.TryBegin(Damage, Day)));
+        Assert.Contains("Replace its disk", policy.TryBegin(Damage, 1.9 * Day), StringComparison.Ordinal);
+        Assert.Null(policy.TryBegin(Damage, 2 * Day));
     }
 
     [Fact]
-    public void Node_StopsIfItIsAlone_IfRepairsAreOff_OrOnAnotherFailure()
+    public void Node_StopsIfRepairsAreOff_OrOnAnotherFailure_ButRepairsWhatItWasStartedWith()
     {
-        Assert.Contains("restore", new RepairPolicy(Day).TryBegin(Damage, true, Day), StringComparison.Ordinal);
-        Assert.NotNull(new RepairPolicy(null).TryBegin(Damage, false, Day));
-        Assert.NotNull(new RepairPolicy(Day).TryBegin(new IOException(), false, Day));
+        Assert.Null(new RepairPolicy(null).TryBegin(new RepairException(new RepairEffect("")), Day));
+        Assert.NotNull(new RepairPolicy(null).TryBegin(Damage, Day));
+        Assert.NotNull(new RepairPolicy(Day).TryBegin(new IOException(), Day));
     }
 }

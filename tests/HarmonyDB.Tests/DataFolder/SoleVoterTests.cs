@@ -33,7 +33,8 @@ public sealed class SoleVoterTests
             files.Close();
         }
 
-        disk.FlipBits(Segments(disk)[0], 4096 + 24, 0x10);
+        // The last entry, in front of the mark of the clean close.
+        disk.FlipBits(Segments(disk)[0], Array.FindLastIndex(Read(disk, Segments(disk)[0]), b => b != 0) - 50, 0x10);
         string refusal = Assert.Throws<DataFolderException>(() => Open(disk)).Message;
         Assert.Contains("No other member is a voter", refusal, StringComparison.Ordinal);
         Assert.False(disk.DirectoryExists(DataDirectory + "/quarantine"));

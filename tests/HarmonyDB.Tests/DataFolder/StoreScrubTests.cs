@@ -1,5 +1,6 @@
 using HarmonyDB.DataFolder;
 using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.Time.Testing;
@@ -56,7 +57,8 @@ public sealed class StoreScrubTests : IDisposable
         _time.Advance(TimeSpan.FromDays(crashes ? 0 : 1));
 
         Assert.Equal(crashes ? 0 : 86_400, Create().AgeSeconds);
-        await Assert.ThrowsAsync<StoreDamagedException>(() => TickUntilAsync(restarted, () => false));
+        Assert.Null(_files.Findings.Damage);
+        await TickUntilAsync(restarted, () => _files.Findings.Damage is not null);
     }
 
     [Theory]
@@ -84,6 +86,28 @@ public sealed class StoreScrubTests : IDisposable
         await TickUntilAsync(scrub, () => scrub.AgeSeconds == 0);
 
         Assert.Equal(_time.GetUtcNow().ToUnixTimeSeconds(), ScrubProgress.Read(_folder.FullPath).FinishedAt);
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    [InlineData(2, true)]
+    public void Scrub_RewritesMetadata(int part, bool isUnreadable)
+    {
+        using IDiskFile file = _disk.Open(StorePath, DiskFileMode.ReadOnly);
+        long page = part < 2 ? part : (long)RecoveredMetas.Read(file).Newest.MapRoot;
+        _disk.FlipBits(StorePath, (page * 4096) + 40, 1);
+        if (isUnreadable)
+        {
+            _disk.MakeUnreadable(StorePath, (page * 8) + 7);
+        }
+
+        Assert.False(_files.Store.IsMetadataIntact());
+        new ScrubPass(_files, _files.Store.RewriteMetadata).Step(1);
+
+        Assert.True(_files.Store.IsMetadataIntact());
+        Assert.True(StoreFileCheck.Run(StorePath, _disk).IsHealthy);
     }
 
     private static Task TickUntilAsync(StoreScrub scrub, Func<bool> condition) => Poll.UntilAsync("it is done", () =>

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Testing;
 using HarmonyDB.Tests.Keyspace;
@@ -98,7 +99,56 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
         IHarmonyDb patient = victim.Database.WithTimeout(TimeSpan.FromMinutes(1));
         KeyValue? read = await patient.GetAsync(Bytes("k500"), consistency);
 
-        Assert.Equal((Value, 1), (Text(read!.Value), QuarantinedStores));
+        Assert.Equal(Value, Text(read!.Value));
+        await Poll.UntilAsync("n3 has replaced its store", () => QuarantinedStores == 1);
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task NoSoundMemberRuns_TheDamagedOnesServeAndSaySo_UntilOneReturns()
+    {
+        await FillAsync();
+        foreach (EmbeddedNode node in _cluster.Nodes)
+        {
+            string first = Directory.GetFiles(NodeFiles.LogPath(_cluster.DataFolder(node.Name)), "*.log").Single();
+            await node.Database.DefragmentAsync();
+            await Poll.UntilAsync("the log is compacted", () => !File.Exists(first));
+        }
+
+        await _cluster.StopAsync("n1");
+        EmbeddedNode[] damaged = [_cluster["n2"], _cluster["n3"]];
+        foreach (EmbeddedNode node in damaged)
+        {
+            using FileStream store = Open(NodeFiles.StorePath(_cluster.DataFolder(node.Name)));
+            byte[] bytes = new byte[store.Length];
+            store.ReadExactly(bytes);
+            Enumerable.Range(0, bytes.Length / PageBytes)
+                .Where(page => bytes.AsSpan(page * PageBytes, PageBytes).IndexOf("k500"u8) >= 0)
+                .ToList().ForEach(page => Damage(store, page, onlyValues: true));
+        }
+
+        foreach (EmbeddedNode node in damaged)
+        {
+            await VotesAsync(node);
+            string path = _folder.File($"{node.Name}.blocked");
+            var blocked = await Assert.ThrowsAsync<RequestTimeoutException>(() => node.SaveAsync(path));
+            Assert.Contains("which is corrupt", blocked.Message, StringComparison.Ordinal);
+            await Poll.UntilAsync("it names the next step", async () =>
+                (await node.Database.StatusAsync()).Damage?.Contains("waits for a copy") == true);
+            Assert.Equal(HealthLevel.Degraded, node.Database.Readiness.IfReadable.Level);
+            await node.PutAsync("z", node.Name);
+            Assert.Equal(Value, await node.GetAsync("k0"));
+        }
+
+        await _cluster.StartAsync("n1");
+        foreach (EmbeddedNode node in damaged)
+        {
+            await Poll.UntilAsync("it is repaired", () => node.Database.View.Damage is null);
+            await VotesAsync(node);
+            await node.SaveAsync(_folder.File(node.Name));
+        }
+
+        ulong[] ids = await Task.WhenAll(damaged.Select(IdOfAsync));
+        Assert.Equal([2ul, 3ul], ids);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]

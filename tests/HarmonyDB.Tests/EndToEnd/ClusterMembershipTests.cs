@@ -15,7 +15,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 public sealed class ClusterMembershipTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 180_000;
-    private const int FirstRecordOffset = 4096 + 24;
 
     private readonly LeaderKeeper _keeper = new();
     private readonly TemporaryFolder _folder = new();
@@ -105,11 +104,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         await StartThreeAsync();
         await _nodes[2].StopAsync();
         _nodes.RemoveAt(2);
-        string segment =
-            Directory.GetFiles(Path.Combine(_folder.File("n2"), "log"), "*.log").Order(StringComparer.Ordinal).First();
-        byte[] bytes = await File.ReadAllBytesAsync(segment);
-        bytes[FirstRecordOffset] ^= 0x10;
-        await File.WriteAllBytesAsync(segment, bytes);
+        await DamageEndToEndTests.DamageEndOfLogAsync(_folder.File("n2"));
 
         EmbeddedNode back = await StartAsync(2);
         _nodes.Add(back);

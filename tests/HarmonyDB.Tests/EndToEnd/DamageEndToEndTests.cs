@@ -8,7 +8,6 @@ namespace HarmonyDB.Tests.EndToEnd;
 public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture<EmbeddedCluster>
 {
     private const int TestTimeoutMilliseconds = 90_000;
-    private const int FirstRecordOffset = 4096 + 24;
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task W4_LogIsDamaged_NodeComesBackAsANewMemberWithAllThatWasWritten()
@@ -115,13 +114,18 @@ public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture
         }
     }
 
-    private async Task<byte[]> DamageLogAsync(string node)
+    private Task<byte[]> DamageLogAsync(string node) => DamageEndOfLogAsync(cluster.DataFolder(node));
+
+    /// <summary>Damages a stopped node's log beyond repair, and returns the segment's new content.</summary>
+    internal static async Task<byte[]> DamageEndOfLogAsync(string directory)
     {
-        string segment = Directory.GetFiles(Path.Combine(cluster.DataFolder(node), "log"), "*.log")
+        string segment = Directory.GetFiles(Path.Combine(directory, "log"), "*.log")
             .Order(StringComparer.Ordinal)
-            .First();
+            .Last();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
-        bytes[FirstRecordOffset] ^= 0x10;
+
+        // The last batch, in front of the marks that vouch for it. No later record says what it held.
+        bytes.AsSpan(Array.FindLastIndex(bytes, b => b != 0) - 160, 100).Clear();
         await File.WriteAllBytesAsync(segment, bytes);
         return bytes;
     }

@@ -160,7 +160,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
 
         // A long read of the old store may only now run into it.
         Assert.IsType<RequestTimeoutException>(
-            node.StoppedBy(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));
+            node.ReportDamage(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));
         NodeStopReason reason = await node.StopAsync(StopLimit);
         Assert.False(reason.Failed, reason.Reason);
     }

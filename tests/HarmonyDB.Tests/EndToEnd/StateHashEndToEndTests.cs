@@ -71,7 +71,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task R52_LogDoesNotReachBack_ItComesBackByItselfAsANewMember()
+    public async Task R52_LogDoesNotReachBack_ItComesBackByItselfAsTheSameMember()
     {
         EmbeddedNode diverged = _cluster["n3"];
         string first = LogFiles()[0];
@@ -102,7 +102,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
             }
         });
 
-        // A local read waits for the rejoin and the snapshot.
+        // A local read waits for the snapshot.
         Task<KeyValue?> local = diverged.Database.WithTimeout(TimeSpan.FromMinutes(1))
             .GetAsync(Bytes($"k{written}"), ReadConsistency.Local);
 
@@ -124,9 +124,6 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         });
 
         HarmonyDb other = _cluster["n1"].Database;
-        await Poll.UntilAsync(
-            "n3 has another id",
-            async () => (await other.StatusAsync()).Members.Where(m => !m.IsLearner).Select(m => m.Id).Max() == 4);
         Assert.NotNull(await local);
         await diverged.PutAsync("b", "after");
         Assert.NotNull(await diverged.Database.GetAsync(Bytes("b"), ReadConsistency.Local));
@@ -134,8 +131,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         await _cluster.LeaderAsync();
         await _cluster.EqualContentAsync();
 
-        // Only the leader is left to clear the alarm of its former member.
-        Assert.NotEqual(before.Header.MemberId, (await diverged.Database.StatusAsync()).Header.MemberId);
+        Assert.Equal(before.Header.MemberId, (await diverged.Database.StatusAsync()).Header.MemberId);
         await Poll.UntilAsync("there is no alarm", async () => (await other.AlarmsAsync()).Alarms.Count == 0);
 
         string[] LogFiles() =>

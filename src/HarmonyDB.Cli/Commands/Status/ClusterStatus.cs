@@ -37,6 +37,11 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
 
         MemberHealth[] down = [.. members.Where(member => member.Progress.IsDown)];
         Array.ForEach(down, member => terminal.WriteError(member.DescribeDown()));
+        if (_status.Damage is { } damage)
+        {
+            terminal.WriteRemark($"warning: {node.Endpoint}: {damage}");
+        }
+
         if (!node.IsHealthy)
         {
             int voters = members.Count(member => !member.Member.IsLearner);
@@ -79,6 +84,11 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
             json.WriteString("role", member.Role);
             JsonReport.Zone(json, member.Member.Zone);
             json.WriteBoolean("down", member.Progress.IsDown);
+            if (member.Progress.IsDamaged)
+            {
+                json.WriteBoolean("damaged", true);
+            }
+
             JsonReport.Number(json, "lag", member.Progress.Lag ?? -1);
             JsonReport.Number(json, "last_contact_ms", (long?)member.Progress.LastContact?.TotalMilliseconds ?? -1);
             json.WriteNumber("supported_cluster_version", member.Progress.SupportedClusterVersion);

@@ -66,7 +66,7 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
                     : (long)(status.RaftAppliedIndex - Math.Min(status.RaftAppliedIndex, response.RaftIndex));
                 var progress = new MemberProgress(
                     member.Id, lag, TimeSpan.Zero, false, (int)own.SupportedClusterVersion);
-                return new MemberHealth(member, progress, status.Leader);
+                return new MemberHealth(member, progress with { IsDamaged = response.Damage is not "" }, status.Leader);
             }
 
             string error = own is null ? "it has no usable client URL" : own.Error ?? $"{own.Endpoint} is another node";
@@ -81,7 +81,11 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
 
     /// <summary>Sentences about its incoming snapshot and its read lease, if it has them.</summary>
     public IEnumerable<string> Remarks(IReadOnlyList<Member> members) =>
-        new[] { DescribeSnapshot(members), DescribeReadLease() }.OfType<string>();
+        new[] { DescribeDamage(), DescribeSnapshot(members), DescribeReadLease() }.OfType<string>();
+
+    private string? DescribeDamage() => Progress.IsDamaged
+        ? $"member {Name} has a damaged store; harmony status of its endpoint has the next step"
+        : null;
 
     private string? DescribeReadLease() => Progress.ReadLease is not { } lease
         ? OthersUseReadLeases && !Progress.IsDown

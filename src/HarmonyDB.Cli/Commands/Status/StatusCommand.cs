@@ -83,6 +83,11 @@ internal sealed class StatusCommand : ICommand
             _host.Terminal.WriteRemark(remark);
         }
 
+        foreach (EndpointReport report in reports.Where(report => report.Status is { Damage: not "" }))
+        {
+            _host.Terminal.WriteRemark($"warning: {report.Endpoint}: {report.Status!.Damage}");
+        }
+
         return reports.All(report => report.IsHealthy) ? ExitCode.Success : ExitCode.Unavailable;
 
         Task<EndpointReport> AskAsync(Uri endpoint) =>

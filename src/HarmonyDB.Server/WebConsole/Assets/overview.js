@@ -19,7 +19,11 @@ export default function overviewPage(signal) {
   onUpdate(() => {
     const { status, samples, error } = cluster;
     const archiveProblem = !error && status?.archive_problem && `Archive: ${visible(status.archive_problem)}`;
-    const notices = [error, ...(status?.errors ?? []).map(describeError), archiveProblem].filter(Boolean);
+    const damage = (status?.member_progress ?? [])
+      .filter(member => member.damaged && member.ID !== status.header.member_id)
+      .map(member => `The store of ${memberName(member.ID)} is damaged. Its console and its log have the next step.`);
+    const notices =
+      [error, status?.damage, ...damage, ...(status?.errors ?? []).map(describeError), archiveProblem].filter(Boolean);
     if (problems.textContent !== notices.join('')) {
       fill(problems, notices.map(text => notice(text)));
     }

@@ -31,11 +31,20 @@ internal sealed record SnapshotOpened(ulong TransferId, LogIndex Index, long Tot
 /// <summary>From SnapshotActor: the next chunk of a pinned state.</summary>
 internal sealed record SnapshotRead(ulong TransferId, ReadOnlyMemory<byte> Data, bool IsEnd) : ILocalMessage;
 
+/// <summary>From SnapshotActor: a pinned state has a corrupt page.</summary>
+internal sealed record SnapshotReadFailed(ulong TransferId) : ILocalMessage;
+
+/// <summary>From LogActor: a segment that ends at this entry is damaged.</summary>
+internal sealed record LogDamaged(LogIndex Through) : ILocalMessage;
+
+/// <summary>To RaftActor and StorageActor: damage of the store is confirmed, or with null is gone.</summary>
+internal sealed record StoreDamageChanged(StoreDamage? Damage) : ILocalMessage;
+
 /// <summary>From SnapshotActor: this many bytes of a snapshot are staged.</summary>
 internal sealed record SnapshotWritten(long Bytes) : ILocalMessage;
 
 /// <summary>From SnapshotActor: the snapshot is staged as a store, or is unusable for the given reason.</summary>
-internal sealed record SnapshotChecked(string? Problem, bool LackedSpace = false) : ILocalMessage;
+internal sealed record SnapshotChecked(string? Problem, SnapshotRoom Room = SnapshotRoom.Enough) : ILocalMessage;
 
 /// <summary>From StorageActor: the snapshot has replaced the store.</summary>
 internal sealed class StoreSwapped : ILocalMessage

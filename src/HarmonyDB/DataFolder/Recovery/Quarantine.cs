@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
@@ -7,7 +8,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The directory <c>quarantine/</c>. Corrupt files are moved there, never deleted, and the node continues without them.
+/// The directory <c>quarantine/</c>. Corrupt files are moved there, and the node continues without them.
+/// <see cref="QuarantineBudget"/> deletes them once they are replaced.
 /// After a crash at any point the same steps are repeated.
 /// </summary>
 /// <remarks>
@@ -15,7 +17,7 @@ namespace HarmonyDB.DataFolder;
 /// So the directory first gets a new identity, which has never voted or acknowledged anything, and then the old files
 /// are moved. A marker records the decision in between.
 /// </remarks>
-internal static class Quarantine
+internal static partial class Quarantine
 {
     private const string DirectoryName = "quarantine";
     private const string StoreMark = "store.damaged";
@@ -24,35 +26,15 @@ internal static class Quarantine
     private const string FindingName = "damage.txt";
     private const int FindingBytesMaximum = 64 << 10;
 
+    [GeneratedRegex(@"^([0-9]{1,9})-(removed-)?(store\.hdb|identity|damage\.txt|[0-9a-f-]{33}\.log(\.new)?)$")]
+    private static partial Regex OwnName { get; }
+
     /// <summary>The quarantine of a data directory.</summary>
     public static string PathIn(string directory) => Path.Combine(directory, DirectoryName);
 
-    /// <summary>Records that the running node found the store corrupt. The next start quarantines it.</summary>
-    /// <param name="disk">The disk.</param>
-    /// <param name="directory">The data directory.</param>
-    /// <param name="unreadable">
-    /// The page that the device could not read, if that is the only problem. The next start first retries the read.
-    /// </param>
-    public static void MarkStore(Disk disk, string directory, PageId? unreadable = null)
-    {
-        if (unreadable is not { } page)
-        {
-            Mark(disk, directory, StoreMark);
-            return;
-        }
-
-        // Write the marker before it gets its name, since an empty marker would condemn the store.
-        string unfinished = Path.Combine(directory, StoreMark + ".new");
-        using (IDiskFile mark = disk.Open(unfinished, DiskFileMode.OpenOrCreate))
-        {
-            mark.SetLength(0);
-            mark.Write(0, Encoding.ASCII.GetBytes($"{page}"));
-            mark.Flush();
-        }
-
-        disk.Rename(unfinished, Path.Combine(directory, StoreMark));
-        disk.FlushDirectory(directory);
-    }
+    /// <summary>Records that the store has diverged, so that nothing of it may be read.</summary>
+    /// <remarks>Releases before 0.8.0 also mark a corrupt store, and name the page if it was unreadable.</remarks>
+    public static void MarkStore(Disk disk, string directory) => Mark(disk, directory, StoreMark);
 
     /// <summary>Whether the running node found the store corrupt, and it still is.</summary>
     /// <exception cref="DeviceFailedException">
@@ -96,6 +78,7 @@ internal static class Quarantine
         }
 
         Unmark(disk, directory, StoreMark);
+        FindingMark.Clear(disk, directory);
         return taken;
     }
 
@@ -182,12 +165,12 @@ internal static class Quarantine
     public static string ReadFinding(Disk disk, string directory)
     {
         string folder = Path.Combine(directory, DirectoryName);
-        string where = $"All files of the directory are in '{folder}'; harmony store salvage recovers what is readable "
-            + "of a store.";
+        string where = $"All files of the directory are in '{folder}'; if no other member has the data, run "
+            + "harmony recover --salvage-to.";
         string? newest = !disk.DirectoryExists(folder) ? null
             : disk.ListFiles(folder)
                 .Where(name => name.EndsWith("-" + FindingName, StringComparison.Ordinal))
-                .MaxBy(Number);
+                .MaxBy(NumberOf);
         if (newest is null)
         {
             return where;
@@ -199,10 +182,10 @@ internal static class Quarantine
         return $"{Encoding.UTF8.GetString(bytes, 0, read)} {where}";
     }
 
-    private static int Number(string name) =>
-        int.TryParse(name[..name.IndexOf('-')], NumberStyles.None, CultureInfo.InvariantCulture, out int number)
-            ? number
-            : 0;
+    /// <summary>The number of a file's incident; 0 if the node has not given the file its name.</summary>
+    public static int NumberOf(string name) => OwnName.Match(name) is { Success: true } match
+        ? int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)
+        : 0;
 
     private static PageId? ReadPage(Disk disk, string mark)
     {
@@ -235,7 +218,8 @@ internal static class Quarantine
 
     private static string NewPath(Disk disk, string folder, string name)
     {
-        for (int number = 1; ; number++)
+        // Numbers rise, also after the oldest files were deleted.
+        for (int number = disk.ListFiles(folder).Select(NumberOf).Append(1).Max(); ; number++)
         {
             string path = Path.Combine(folder, $"{number}-{name}");
             if (!disk.FileExists(path))

@@ -11,12 +11,15 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// Opens the log and store of a locked directory, and handles corruption. A corrupt store is quarantined and rebuilt by
-/// replaying the log, if the log is complete. If the log is corrupt, or cannot rebuild the store, the member must be
-/// replaced. docs/internals/architecture.md has the reasoning.
+/// Opens the log and store of a locked directory, and handles corruption. A damaged store stays until a complete log or
+/// a verified copy replaces it. Only a log that may have lost a vote or an uncommitted entry costs the member its id.
+/// docs/internals/architecture.md has the reasoning.
 /// </summary>
 internal sealed class StartupRecovery
 {
+    private const string Remedy = "Put an intact copy of the whole directory back, or restore a backup with harmony "
+        + "snapshot restore or harmony archive restore. Without one, run harmony recover --salvage-to.";
+
     private readonly HarmonySettings _settings;
     private readonly Disk _disk;
     private readonly Func<Guid> _newBirthId;
@@ -64,36 +67,17 @@ internal sealed class StartupRecovery
         SegmentedLog log;
         try
         {
-            log = OpenLog(identity);
+            log = OpenLogPastDamage(identity);
         }
-        catch (LogDamagedException damage) when (!damage.IsForeign)
+        catch (LogDamagedException damage)
         {
-            identity = Rebuild(identity, FindConfiguration(identity, log: null), damage.Message, damage);
+            identity = Rejoin(identity, damage);
             log = OpenLog(identity);
         }
 
         try
         {
-            if (TryOpenStore(identity, log, out string damage) is { } store)
-            {
-                return (log, store);
-            }
-
-            if (log.FirstIndex == 1 || IncomingSnapshot.IsComplete(_disk, Folder, log))
-            {
-                QuarantineStore(damage);
-            }
-            else
-            {
-                // Without the state that the log begins after there is nothing to apply its entries to.
-                damage += $" The log begins at entry {log.FirstIndex}, so it cannot rebuild the store.";
-                ClusterConfiguration? configuration = FindConfiguration(identity, log);
-                log.Dispose();
-                identity = Rebuild(identity, configuration, damage, null);
-                log = OpenLog(identity);
-            }
-
-            return (log, OpenStore(identity, log));
+            return (log, RecoverStore(identity, log));
         }
         catch
         {
@@ -116,7 +100,23 @@ internal sealed class StartupRecovery
         IsLockedByCaller = true,
     };
 
-    private SegmentedLog OpenLog(StoredIdentity identity)
+    // The second try reads the device again.
+    private SegmentedLog OpenLogPastDamage(StoredIdentity identity)
+    {
+        try
+        {
+            return OpenLog(identity);
+        }
+        catch (LogDamagedException damage) when (identity.ClusterId != 0)
+        {
+            SegmentedLog log = OpenLog(identity, skipsDamageThrough: ReadApplied(identity)?.Applied ?? 0);
+            _tell($"{Describe(damage)} A second read has the vote, and all entries from {log.FirstIndex} on. Any "
+                + "earlier ones are committed, so the member continues. Check its disk.");
+            return log;
+        }
+    }
+
+    private SegmentedLog OpenLog(StoredIdentity identity, ulong? skipsDamageThrough = null)
     {
         string directory = NodeFiles.LogPath(Folder);
         var progress = new RecoveryProgress(_tell, TimeProvider.System);
@@ -126,6 +126,7 @@ internal sealed class StartupRecovery
             SegmentBytes = (int)SegmentSizes.Of(_settings).MinBytes,
             MaximumEntryBytes = LimitSettings.RequestBytesLargest + LimitSettings.RequestOverheadBytes,
             Progress = progress.Report,
+            SkipsDamageThrough = skipsDamageThrough,
         };
         SegmentedLog log;
         try
@@ -153,13 +154,60 @@ internal sealed class StartupRecovery
         return log;
     }
 
-    // Returns null and the reason if there is no usable store. Nothing is changed then.
+    private OpenStore RecoverStore(StoredIdentity identity, SegmentedLog log)
+    {
+        TryInstallRepair(log);
+        OpenStore? open = TryOpenStore(identity, log, out string damage);
+        if (open is { DamagedPage: null })
+        {
+            return open;
+        }
+
+        // Opening has just verified the log, so it is a replacement already.
+        if (log.FirstIndex == 1 || (open is null && IncomingSnapshot.IsComplete(_disk, Folder, log)))
+        {
+            open?.Dispose();
+            long bytes = log.FirstIndex == 1 ? QuarantineBudget.LengthOf(_disk, NodeFiles.StorePath(Folder)) : 0;
+            QuarantineStore(damage);
+            new QuarantineBudget(_disk, Folder).MakeRoom(bytes);
+            return OpenStore(identity, log);
+        }
+
+        bool isAlone = IsAlone(identity, log);
+        if (isAlone ? open is null : !_settings.RejoinsWhenDamaged)
+        {
+            open?.Dispose();
+            throw new DataFolderException($"{damage} The log begins at entry {log.FirstIndex}, so it cannot rebuild "
+                + $"the store. {RejoinBlocker(identity, FindConfiguration(identity, log))}");
+        }
+
+        _tell($"{damage} The member keeps its log and its vote.");
+        return open ?? DataFolder.OpenStore.Placeholder(
+            "The store is missing, does not open, or has diverged.",
+            NodeFiles.StorePath(Folder),
+            _settings.Store.ReadersMaximum);
+    }
+
+    private bool TryInstallRepair(SegmentedLog log)
+    {
+        if (StagedRepair.Find(_disk, Folder, log) is not { } path)
+        {
+            return false;
+        }
+
+        QuarantineStore("A verified copy replaces the damaged store.");
+        _disk.Rename(path, NodeFiles.StorePath(Folder));
+        IncomingSnapshot.FlushReplacement(_disk, Folder);
+        return true;
+    }
+
+    // Returns null and the reason if there is no usable store.
     private OpenStore? TryOpenStore(
         StoredIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
     {
         string path = NodeFiles.StorePath(Folder);
         damage = "The store was found corrupt, or diverged from the other members, while the node ran.";
-        if (Quarantine.IsStoreMarked(_disk, Folder))
+        if (Quarantine.IsStoreMarked(_disk, Folder) && !TryRefuteMark(identity, log))
         {
             return null;
         }
@@ -176,6 +224,8 @@ internal sealed class StartupRecovery
             ulong mark = store.Store.DurableMark;
             if (log.FirstIndex == 1 || mark >= log.FirstIndex - 1)
             {
+                store = store with { DamagedPage = ConfirmFinding(store.Store) };
+                damage = $"{store.DamagedPage}";
                 return store;
             }
 
@@ -186,24 +236,81 @@ internal sealed class StartupRecovery
         catch (StoreDamagedException e)
         {
             damage = e.Message;
-            if (e.IsUnreadable && StoreFileCheck.IsReadable(path, _disk, e.Page))
+            // This throws if the device reads nothing, which says nothing about the file.
+            if (e.IsUnreadable && StoreFileCheck.IsReadable(path, _disk, e.Page) && isSecondTry)
             {
-                // The device was unavailable for some seconds.
-                return isSecondTry
-                    ? throw new DataFolderException($"Reading page {e.Page} of '{path}' fails intermittently. Check "
-                        + "the disk, then start this node again.", e)
-                    : TryOpenStore(identity, log, out damage, isSecondTry: true);
+                throw new DataFolderException($"Reading page {e.Page} of '{path}' fails intermittently. Check the "
+                    + "disk, then start this node again.", e);
+            }
+
+            if (!isSecondTry)
+            {
+                DropCache(path);
+                return TryOpenStore(identity, log, out damage, isSecondTry: true)
+                    ?? (TryRepairSpaceMap(log) ? TryOpenStore(identity, log, out damage, isSecondTry: true) : null);
             }
         }
 
         return null;
     }
 
+    private bool TryRepairSpaceMap(SegmentedLog log) =>
+        log.FirstIndex > 1 && StagedRepair.TryCopyOwnTrees(_disk, Folder, log) && TryInstallRepair(log);
+
+    private void DropCache(string path)
+    {
+        using IDiskFile file = _disk.Open(path, DiskFileMode.ReadOnly);
+        file.DropCache();
+    }
+
+    private DamagedPage? ConfirmFinding(Store store)
+    {
+        if (FindingMark.Read(_disk, Folder) is { } page && new DamageCheck(store).Persists(page))
+        {
+            return page;
+        }
+
+        FindingMark.Clear(_disk, Folder);
+        return null;
+    }
+
+    // Releases before 0.8.0 write the same mark for a corrupt page. A lone node can have diverged only from its hash.
+    private bool TryRefuteMark(StoredIdentity identity, SegmentedLog log)
+    {
+        string path = NodeFiles.StorePath(Folder);
+        try
+        {
+            if (log.FirstIndex == 1 || !_disk.FileExists(path) || !IsAlone(identity, log)
+                || ContentCheck.FindMismatch(_disk, path, CancellationToken.None) is not null)
+            {
+                return false;
+            }
+        }
+        catch (StoreDamagedException)
+        {
+            // That explains the mark.
+        }
+
+        // Without the mark of a clean close, the scrub begins at once.
+        using (IDiskFile file = _disk.Open(path, DiskFileMode.Open))
+        {
+            file.TakeCleanMark();
+        }
+
+        Quarantine.UnmarkStore(_disk, Folder);
+        return true;
+    }
+
+    private bool IsAlone(StoredIdentity identity, SegmentedLog log) =>
+        identity.ClusterId == 0 || (FindConfiguration(identity, log) is { } configuration
+            ? configuration.Members.All(member => member.Id.Value == identity.MemberId)
+            : _settings.Members.Count <= 1 && !_settings.Discovery.IsOn);
+
     private void QuarantineStore(string damage)
     {
         string? taken = Quarantine.TakeStore(_disk, Folder);
         NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Store);
-        _tell($"{damage} It is quarantined as '{taken}'.");
+        _tell(taken is null ? damage : $"{damage} It is quarantined as '{taken}'.");
     }
 
     // Reads the pages that a start needs, so that their corruption shows now and not later.
@@ -249,17 +356,18 @@ internal sealed class StartupRecovery
         return store!;
     }
 
-    private StoredIdentity Rebuild(
-        StoredIdentity identity, ClusterConfiguration? configuration, string damage, Exception? cause)
+    // The exception's own advice applies only to an unchanged directory.
+    private static string Describe(LogDamagedException damage) =>
+        $"The log '{damage.Path}' is corrupt at byte {damage.Offset}: {damage.Finding}.";
+
+    private StoredIdentity Rejoin(StoredIdentity identity, LogDamagedException damage)
     {
-        if (RebuildBlocker(identity, configuration) is { } obstacle)
+        if (RejoinBlocker(identity, FindConfiguration(identity, log: null)) is { } obstacle)
         {
-            throw new DataFolderException($"{damage} {obstacle}", cause);
+            throw new DataFolderException($"{damage.Message} {obstacle}", damage);
         }
 
-        // The exception's advice applies only to an unchanged directory.
-        string finding = cause is LogDamagedException log ?
-            $"The log '{log.Path}' is corrupt at byte {log.Offset}: {log.Finding}." : damage;
+        string finding = Describe(damage);
         StoredIdentity claimed = Quarantine.ClaimDirectory(_disk, Folder, identity, _newBirthId, finding);
         NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Log);
         _tell($"{finding} All files of member {identity.MemberId:x} are quarantined in "
@@ -268,12 +376,8 @@ internal sealed class StartupRecovery
         return claimed;
     }
     // Why this node cannot rejoin as a new member, with the remedy; null if it can.
-    private string? RebuildBlocker(StoredIdentity identity, ClusterConfiguration? configuration)
+    private string? RejoinBlocker(StoredIdentity identity, ClusterConfiguration? configuration)
     {
-        const string Remedy = "Put an intact copy of the whole directory back, or restore a backup with harmony "
-            + "snapshot restore or harmony archive restore; harmony store salvage recovers what is "
-            + "readable of a store.";
-
         // Exclude the members that a joint configuration removes, since the cluster continues without them. Exclude
         // learners, which cannot readmit a member.
         bool hasLearners = configuration?.Members.Any(m => m.IsLearner && m.Id.Value != identity.MemberId) ?? false;
@@ -309,21 +413,11 @@ internal sealed class StartupRecovery
     /// <summary>The newest configuration that can be read although log or store is corrupt; null if none can.</summary>
     private ClusterConfiguration? FindConfiguration(StoredIdentity identity, SegmentedLog? log)
     {
-        (ulong Index, ClusterConfiguration? Configuration) newest = default;
-        try
-        {
-            using var store = Store.Open(
-                NodeFiles.StorePath(Folder), new StoreOptions { Disk = _disk, ReadOnly = true });
-            (ulong index, byte[] payload) = new KeyspaceStateMachine(store).Configuration;
-            newest = index == 0 || store.StoreId != identity.BirthId
-                ? default
-                : (index, ClusterConfiguration.Parse(payload));
-        }
-        catch (Exception e) when (e
-            is StoreDamagedException or FileNotFoundException or NotSupportedException or KeyspaceCorruptException)
-        {
-            // Then only the log can have it.
-        }
+        ConfigurationCopy?[] copies = [ReadApplied(identity), ConfigurationCopy.Read(_disk, Folder, identity)];
+        (ulong Index, ClusterConfiguration? Configuration) newest =
+            copies.MaxBy(copy => copy?.Applied) is { } applied && applied.Applied + 1 >= (log?.FirstIndex ?? 0)
+                ? (applied.Index, ClusterConfiguration.Parse(applied.Payload))
+                : default;
 
         // The store is behind the log. Members that joined since are in the log, as far as it can be read.
         var inLog = (log is null
@@ -339,7 +433,21 @@ internal sealed class StartupRecovery
         bool mayLack = log is null && newest.Configuration is null && inLog.Configuration.Members.Count == 1;
         return mayLack ? null : inLog.Configuration;
     }
-}
 
-/// <summary>A store and the keyspace in it.</summary>
-internal sealed record OpenStore(Store Store, KeyspaceStateMachine Keyspace);
+    // What the closed store has applied; null if that is nothing, or cannot be read.
+    private ConfigurationCopy? ReadApplied(StoredIdentity identity)
+    {
+        try
+        {
+            using var store = Store.Open(
+                NodeFiles.StorePath(Folder), new StoreOptions { Disk = _disk, ReadOnly = true });
+            (ulong index, byte[] payload) = new KeyspaceStateMachine(store).Configuration;
+            return index == 0 || store.StoreId != identity.BirthId ? null : new(store.DurableMark, index, payload);
+        }
+        catch (Exception e) when (e
+            is StoreDamagedException or FileNotFoundException or NotSupportedException or KeyspaceCorruptException)
+        {
+            return null;
+        }
+    }
+}

@@ -27,14 +27,30 @@ internal static class StoreEviction
             files.Log.FirstIndex > 1 ? Math.Max(0, forSnapshot / 11 * 10) : 0);
     }
 
+    /// <summary>Deletes the quarantine and a damaged store of closed files, if the step says so.</summary>
+    public static void MakeRoom(Disk disk, NodeFiles closed, RepairEffect step)
+    {
+        if (!step.MakesRoom)
+        {
+            return;
+        }
+
+        closed.QuarantineBudget.Clear();
+        if (closed.Findings.Damage is not null)
+        {
+            disk.Delete(closed.Store.Path);
+        }
+    }
+
     /// <summary>Deletes the store of a closed data directory, opens it, and deletes the quarantined log.</summary>
-    /// <remarks>After a crash in between, the next start finds the store missing, and rejoins too.</remarks>
+    /// <remarks>After a crash in between, the next start finds the store missing, and asks for a copy.</remarks>
     public static T Run<T>(Disk disk, string directory, Func<T> open)
     {
         string quarantine = Quarantine.PathIn(directory);
         string[] earlier = disk.DirectoryExists(quarantine) ? [.. disk.ListFiles(quarantine)] : [];
         string[] segments = [.. disk.ListFiles(NodeFiles.LogPath(directory))];
         disk.Delete(NodeFiles.StorePath(directory));
+        Quarantine.MarkForRejoin(disk, directory, "The disk had no space to continue with the store and the log.");
         T opened = open();
         foreach (string name in disk.ListFiles(quarantine).Except(earlier).ToArray())
         {

@@ -18,7 +18,7 @@ internal sealed class SurvivorFiles : IDisposable
     private const long MaxUnwrittenBytes = 48 << 20;
 
     private const string Remedy =
-        "Use another member's directory or a snapshot; harmony store salvage recovers what is readable of a store.";
+        "Use another member's directory or a snapshot. Without either, add --salvage-to.";
 
     private readonly Disk _disk;
     private readonly bool _skipsHash;

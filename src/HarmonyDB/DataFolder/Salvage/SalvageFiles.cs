@@ -37,7 +37,7 @@ internal sealed class SalvageFiles : IDisposable
                 : 0;
             UInt128?[] foreign =
                 [.. identities.Where(i => cluster != 0 && i.ClusterId != 0 && i.ClusterId != cluster).Select(OwnerOf)];
-            StoreFile[] stores = [.. Named(".hdb").Select(OpenStore).OfType<StoreFile>()
+            StoreFile[] stores = [.. Named(".hdb").Concat(Named(".repair")).Select(OpenStore).OfType<StoreFile>()
                 .Where(store => !foreign.Contains(store.Owner)).OrderByDescending(store => store.Mark)];
 
             Generation newest = paths.Select(path => LogRemains.OwnerOf(_disk, path))

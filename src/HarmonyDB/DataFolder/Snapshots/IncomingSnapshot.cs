@@ -29,12 +29,16 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
     private readonly string _directory = DirectoryIn(dataDirectory);
     private IDiskFile? _file;
     private BackupReceiver? _receiver;
+    private SnapshotRoom _expectedRoom;
 
     /// <summary>Whether a complete snapshot must match its recorded state hash.</summary>
     public bool ChecksHash { get; set; } = true;
 
-    /// <summary>Whether the last operation failed because the disk is full.</summary>
-    public bool LackedSpace { get; private set; }
+    /// <summary>Whether the last operation failed for lack of space, and what would help.</summary>
+    public SnapshotRoom Room { get; private set; }
+
+    /// <summary>Frees space for a snapshot of so many bytes, and says whether it fits then.</summary>
+    public Func<long, SnapshotRoom> MakeRoom { get; init; } = _ => SnapshotRoom.Enough;
 
     /// <summary>
     /// How many bytes of the snapshot have been accepted, as reported to <see cref="Replica.SnapshotWritten"/>.
@@ -51,6 +55,14 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
         if (part.Offset == 0)
         {
             Begin(part.Resumable);
+            _expectedRoom = MakeRoom(part.TotalBytes);
+
+            // A member that is being repaired still appends, and must not fill its disk in vain.
+            if (_expectedRoom != SnapshotRoom.Enough && part.Resumable is { IsRepair: true })
+            {
+                Room = _expectedRoom;
+                throw new InvalidDataException($"the disk has no space for its {part.TotalBytes >> 10} KiB");
+            }
         }
 
         if (part.Offset != Receiver.LengthBytes)
@@ -178,12 +190,12 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
 
     private BackupReceiver Receiver => _receiver ?? throw new InvalidDataException("its beginning was not received");
 
-    private static string DirectoryIn(string dataDirectory) => Path.Combine(dataDirectory, "incoming");
+    internal static string DirectoryIn(string dataDirectory) => Path.Combine(dataDirectory, "incoming");
 
-    private static string StorePath(string directory, ulong index, ulong term) =>
+    internal static string StorePath(string directory, ulong index, ulong term) =>
         Path.Combine(directory, $"{index}-{term}.hdb");
 
-    private static IEnumerable<string> Files(Disk disk, string dataDirectory)
+    internal static IEnumerable<string> Files(Disk disk, string dataDirectory)
     {
         string directory = DirectoryIn(dataDirectory);
         return disk.DirectoryExists(directory)
@@ -230,7 +242,7 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
 
     private string? Attempt(Action operation)
     {
-        LackedSpace = false;
+        Room = SnapshotRoom.Enough;
         try
         {
             operation();
@@ -239,7 +251,11 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
         catch (Exception e) when (
             e is InvalidDataException or StoreDamagedException or DiskFullException or NotSupportedException)
         {
-            LackedSpace = e is DiskFullException;
+            if (e is DiskFullException)
+            {
+                Room = _expectedRoom == SnapshotRoom.Enough ? SnapshotRoom.Lacking : _expectedRoom;
+            }
+
             Discard();
             return e.Message;
         }

@@ -24,7 +24,7 @@ internal sealed class BaseUpload(ArchiveSource source, TimelineRecord timeline)
         }
         catch (StoreDamagedException e)
         {
-            throw source.Node.StoppedBy(incarnation, e);
+            throw source.Node.ReportDamage(incarnation, e);
         }
     }
 

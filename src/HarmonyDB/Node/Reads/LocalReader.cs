@@ -113,7 +113,7 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
         }
         catch (StoreDamagedException e)
         {
-            throw node.StoppedBy(incarnation, e);
+            throw node.ReportDamage(incarnation, e);
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
         }
         catch (StoreDamagedException e) when (!isInReader)
         {
-            throw node.StoppedBy(incarnation, e);
+            throw node.ReportDamage(incarnation, e);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using HarmonyDB.Client;
 using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
@@ -45,8 +46,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         ReadConsistency consistency,
         CancellationToken token)
     {
-        NodeIncarnation incarnation = node.Incarnation;
-        NodeIncarnation? damaged = null;
+        RequestTimeoutException? damaged = null;
         try
         {
             if (IsOpen(consistency, scope, token))
@@ -56,7 +56,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         }
         catch (RequestTimeoutException e) when (MayRepeat(e))
         {
-            damaged = incarnation;
+            damaged = e;
         }
 
         byte[] key = scope.Key.ToArray();
@@ -79,8 +79,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
     /// <inheritdoc cref="IHarmonyDb.RangeAsync"/>
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken token)
     {
-        NodeIncarnation incarnation = node.Incarnation;
-        NodeIncarnation? damaged = null;
+        RequestTimeoutException? damaged = null;
         try
         {
             if (IsOpen(request.Consistency, ScopeOf(request), token))
@@ -90,7 +89,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         }
         catch (RequestTimeoutException e) when (MayRepeat(e))
         {
-            damaged = incarnation;
+            damaged = e;
         }
 
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
@@ -250,15 +249,14 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         Func<RemoteReader, TCall, CancellationToken, Task<TResponse>> readRemote,
         Func<TResponse, TCall, TResult> convert,
         CancellationToken token,
-        NodeIncarnation? damaged = null)
+        RequestTimeoutException? damaged = null)
     {
         TimeSpan began = node.Clock();
         while (true)
         {
             if (damaged is not null)
             {
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(damaged.Ended, token);
-                await Task.Delay(terms.Timeout, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await AwaitSoundStoreAsync(damaged, token).ConfigureAwait(false);
                 terms = Remaining(Terms(Linearizable), began);
             }
 
@@ -271,21 +269,36 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
                 }
             }
 
-            NodeIncarnation incarnation = node.Incarnation;
             try
             {
                 return readLocal(Local, call);
             }
             catch (RequestTimeoutException e) when (MayRepeat(e) && node.Clock() - began < options.Timeout)
             {
-                damaged = incarnation;
+                damaged = e;
             }
         }
     }
 
-    // The application's read that finds a corrupt page is repeated once the node has restarted without that store.
-    // Network clients go to another member instead.
+    // The application's read that finds a corrupt page is repeated on a sound store, here or on another member.
+    // Network clients go to another member themselves.
     private bool MayRepeat(Exception failure) => _mayDivert && failure.InnerException is StoreDamagedException;
+
+    // A leader first has to transfer its leadership. If no member is sound, the read fails with the damage.
+    private async Task AwaitSoundStoreAsync(RequestTimeoutException damaged, CancellationToken token)
+    {
+        TimeSpan end = node.Clock() + (options.Timeout / 2);
+        do
+        {
+            if (node.Clock() >= end)
+            {
+                ExceptionDispatchInfo.Throw(damaged);
+            }
+
+            await Task.Delay(node.Settings.Raft.HeartbeatInterval, token).ConfigureAwait(false);
+        }
+        while (!Diverts && node.Incarnation.OpenFiles?.Findings.Damage is not null);
+    }
 
     // One response; none if the store has caught up first.
     private IAsyncEnumerable<TResponse> DivertAsync<TCall, TResponse>(

@@ -1,6 +1,7 @@
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Node;
@@ -44,7 +45,7 @@ internal static class StoreReads
         }
         catch (StoreDamagedException e)
         {
-            throw node.StoppedBy(incarnation, e);
+            throw node.ReportDamage(incarnation, e);
         }
     }
 
@@ -65,27 +66,44 @@ internal static class StoreReads
         }
         catch (StoreDamagedException e)
         {
-            throw node.StoppedBy(incarnation, e);
+            throw node.ReportDamage(incarnation, e);
         }
     }
 
     /// <summary>
-    /// Has the node rebuilt or stopped because a reader found a corrupt page, and returns the reader's error. A store
-    /// that is already being replaced does not affect the node.
+    /// Reports the corrupt page that a reader has met, and returns the reader's error. A store that is already being
+    /// replaced does not affect the node.
     /// </summary>
-    public static HarmonyException StoppedBy(
-        this LocalNode node, NodeIncarnation incarnation, StoreDamagedException damage)
+    public static HarmonyException ReportDamage(
+        this LocalNode node, NodeIncarnation incarnation, StoreDamagedException damage, bool isMaintenance = false)
     {
         if (incarnation.FoundCorrupt.IsCancellationRequested)
         {
             return incarnation.IsOver(damage);
         }
 
+        bool wasKnown = node.View.Damage is not null;
+        bool isConfirmed;
+        try
+        {
+            isConfirmed = incarnation.Files.Findings.Confirm(damage);
+        }
+        catch (DeviceFailedException failure)
+        {
+            node.Fail(new PartFailed("The disk has failed", failure));
+            return new NodeStoppedException($"The node is stopping: {failure.Message}", failure);
+        }
+
         string finding = damage.IsUnreadable ? "cannot be read" : "is corrupt";
-        node.Fail(new PartFailed($"The store {finding}", damage));
-        return node.IsAlone || node.Settings.RefetchInterval is null
+        return isConfirmed && node.Settings.RefetchInterval is null
             ? new NodeStoppedException($"The node is stopping because its store {finding}: {damage.Message}", damage)
             : new RequestTimeoutException(
-                $"This node's store {finding}, and is being rebuilt. Retry later or use another node.", damage);
+                $"This needs page {damage.Page} of the node's store, which {finding}. Use another node, or retry after "
+                    + "the repair. harmony status has the next step (docs/operate/recovery.md).",
+                damage)
+            {
+                // Clients take "no leader" as the sign to try another member, which helps only if one is sound.
+                NamesDamage = isMaintenance || node.IsAlone || (wasKnown && !node.Serving.Diverts),
+            };
     }
 }

@@ -24,6 +24,9 @@ internal sealed class MemberMonitor(
     /// <summary>Returns the status of a member's read lease, on the leader.</summary>
     public Func<MemberId, RaftNode, Client.ReadLeaseStatus?> ReadLeaseOf { get; init; } = (_, _) => null;
 
+    /// <summary>Whether a member's store is known to be damaged.</summary>
+    public Func<MemberId, bool> IsDamaged { get; init; } = _ => false;
+
     /// <summary>The latest report of the current leader; empty if there is none.</summary>
     public IReadOnlyList<MemberProgress> Report(RaftNode? node) =>
         node is { Leader.IsNone: false } && node.Term == _reportTerm ? _report : [];
@@ -63,8 +66,9 @@ internal sealed class MemberMonitor(
             return;
         }
 
+        var own = new MemberProgress(node.Id.Value, 0, TimeSpan.Zero, false, ownVersion);
         List<MemberProgress> report =
-            [new(node.Id.Value, 0, TimeSpan.Zero, false, ownVersion) { ReadLease = ReadLeaseOf(node.Id, node) }];
+            [own with { ReadLease = ReadLeaseOf(node.Id, node), IsDamaged = IsDamaged(node.Id) }];
         foreach (PeerStatus peer in node.Peers)
         {
             if (configuration.Find(peer.Member) is not { } member)
@@ -80,6 +84,7 @@ internal sealed class MemberMonitor(
             report.Add(new MemberProgress(member.Id.Value, lag, isKnown ? now - last.At : null, isDown, last.Version)
             {
                 Snapshot = snapshotOf(member.Id),
+                IsDamaged = IsDamaged(member.Id),
                 ReadLease = ReadLeaseOf(member.Id, node),
             });
             _unsent.Add(member.Id);

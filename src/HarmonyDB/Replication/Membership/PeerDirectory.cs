@@ -15,6 +15,18 @@ internal sealed class PeerDirectory
     private readonly Dictionary<MemberId, string> _addresses = [];
     private readonly HashSet<string> _refused = [];
 
+    /// <summary>The members whose address is known.</summary>
+    public IEnumerable<MemberId> Known => _addresses.Keys;
+
+    /// <summary>Remembers a member that has introduced itself.</summary>
+    public void Remember(NodeIdentity member)
+    {
+        if (_addresses.Count < AddressesMaximum)
+        {
+            _addresses[new MemberId(member.MemberId)] = member.RaftAddress;
+        }
+    }
+
     /// <summary>Records the addresses of a configuration.</summary>
     public void Remember(ClusterConfiguration? configuration)
     {

@@ -12,6 +12,7 @@ namespace HarmonyDB.Replication;
 /// </summary>
 /// <remarks>
 /// Only the leader begins a transfer. A snapshot is committed state, so the transfer may continue in later terms.
+/// The exception is a repair, which any member sends on request, and of which Raft learns nothing.
 /// </remarks>
 internal sealed class SnapshotReceiving
 {
@@ -59,25 +60,37 @@ internal sealed class SnapshotReceiving
         Checking,
     }
 
+    /// <summary>Whether this member's store is damaged, so that it accepts a repair.</summary>
+    public bool WantsRepair { get; set; }
+
+    /// <summary>The repair that is verified and durable, if there is one.</summary>
+    public SnapshotMetadata? Replacement { get; private set; }
+
+    /// <summary>The log must keep the entries after this index, which follow a repair.</summary>
+    public LogIndex OldestNeeded => Replacement?.Index ?? _incoming?.Transfer.Index ?? new LogIndex(ulong.MaxValue);
+
     /// <summary>
     /// The progress reported to the leader with each response; null if no snapshot is arriving, or if its sender seems
     /// to be gone. A new leader begins no transfer of its own while one is reported.
     /// </summary>
-    public SnapshotProgress? Progress(TimeSpan now)
+    public SnapshotProgress? Progress(TimeSpan now) =>
+        IsActive(now) && _incoming is { Transfer: { IsRepair: false } transfer } incoming
+            ? new(transfer.Sender.Value, transfer.Index.Value, incoming.WrittenBytes, incoming.Latest?.TotalBytes ?? 0)
+            : null;
+
+    /// <summary>Whether a snapshot is arriving, from a sender that does not seem to be gone.</summary>
+    public bool IsActive(TimeSpan now)
     {
         if (_incoming is not { } incoming)
         {
-            return null;
+            return false;
         }
 
         // After a start, the wait for the sender begins with the first response to a leader.
         incoming.HeardAt ??= now;
         double waitSeconds = Math.Min(
             MaxWaitSeconds, MinWaitSeconds + (incoming.WrittenBytes / AssumedBytesPerSecond));
-        (MemberId sender, _, _, LogIndex index) = incoming.Transfer;
-        return (now - incoming.HeardAt.Value).TotalSeconds < waitSeconds
-            ? new SnapshotProgress(sender.Value, index.Value, incoming.WrittenBytes, incoming.Latest?.TotalBytes ?? 0)
-            : null;
+        return (now - incoming.HeardAt.Value).TotalSeconds < waitSeconds;
     }
 
     /// <summary>A chunk has arrived.</summary>
@@ -88,7 +101,15 @@ internal sealed class SnapshotReceiving
             return;
         }
 
-        if (chunk.Snapshot.Index <= node.Commit)
+        bool isCurrent = _incoming?.Transfer == SnapshotTransfer.Of(chunk);
+        if (chunk.IsRepair && !isCurrent
+            && (!Repairs(chunk.Snapshot.Index, node) || Replacement is not null || IsActive(now)))
+        {
+            Respond(chunk, 0, SnapshotStatus.Complete);
+            return;
+        }
+
+        if (!chunk.IsRepair && chunk.Snapshot.Index <= node.Commit)
         {
             // The snapshot contains nothing new. Raft reports that to the leader, and replication continues from there.
             Respond(chunk, chunk.Offset + chunk.Data.Length, SnapshotStatus.Complete);
@@ -96,7 +117,7 @@ internal sealed class SnapshotReceiving
             return;
         }
 
-        if ((_incoming?.Transfer == SnapshotTransfer.Of(chunk) ? _incoming : Begin(chunk, node)) is not { } incoming)
+        if ((isCurrent ? _incoming : Begin(chunk, node)) is not { } incoming)
         {
             return;
         }
@@ -160,7 +181,14 @@ internal sealed class SnapshotReceiving
         if (problem is null)
         {
             Respond(latest, incoming.ReceivedBytes, SnapshotStatus.Complete);
-            Offer(latest, node);
+            if (latest.IsRepair)
+            {
+                Replacement = latest.Snapshot;
+            }
+            else
+            {
+                Offer(latest, node);
+            }
         }
         else
         {
@@ -181,7 +209,13 @@ internal sealed class SnapshotReceiving
     /// <param name="now">The monotonic clock.</param>
     public void Settle(RaftNode node, bool isInstalling, TimeSpan now)
     {
-        if (!_hasFiles || (_incoming is { } incoming && IsWanted(incoming, node, now)))
+        if (Replacement is { } staged && (!Repairs(staged.Index, node)
+            || (staged.Index <= node.Commit && !node.Log.Matches(staged.Index, staged.Term))))
+        {
+            Replacement = null;
+        }
+
+        if (!_hasFiles || Replacement is not null || (_incoming is { } incoming && IsWanted(incoming, node, now)))
         {
             return;
         }
@@ -221,8 +255,12 @@ internal sealed class SnapshotReceiving
         bool isServed = incoming.Latest is { IsResumable: false }
             ? incoming.Transfer.Term >= node.Term
             : now - (incoming.HeardAt ?? now) < _pinTimeout;
-        return incoming.Phase == Phase.Checking || (isServed && incoming.Transfer.Index > node.Commit);
+        LogIndex index = incoming.Transfer.Index;
+        bool isUseful = incoming.Transfer.IsRepair ? Repairs(index, node) : index > node.Commit;
+        return incoming.Phase == Phase.Checking || (isServed && isUseful);
     }
+
+    private bool Repairs(LogIndex index, RaftNode node) => WantsRepair && index.Next >= node.FirstIndex;
 
     private Incoming? Begin(SnapshotChunk chunk, RaftNode node)
     {
@@ -232,7 +270,8 @@ internal sealed class SnapshotReceiving
         }
 
         var transfer = SnapshotTransfer.Of(chunk);
-        bool isNewest = chunk.Term >= node.Term && (_incoming is null || transfer.IsNewerThan(_incoming.Transfer));
+        bool isNewest = chunk.IsRepair
+            || (chunk.Term >= node.Term && (_incoming is null || transfer.IsNewerThan(_incoming.Transfer)));
         if (isNewest && _unreported > 0)
         {
             // The sender repeats the chunk, and by then the host has finished with the earlier transfer.
@@ -253,6 +292,7 @@ internal sealed class SnapshotReceiving
             return null;
         }
 
+        Replacement = null;
         return _incoming = new Incoming(transfer);
     }
 
@@ -278,7 +318,8 @@ internal sealed class SnapshotReceiving
         }
 
         // The chunk is resent when the disk has caught up, or when there is a leader to install the snapshot for.
-        if (_unreported >= MaxUnreported || (chunk.IsLast && chunk.Term < node.Term && !FollowsLeader(node)))
+        if (_unreported >= MaxUnreported
+            || (chunk is { IsLast: true, IsRepair: false } && chunk.Term < node.Term && !FollowsLeader(node)))
         {
             return;
         }
@@ -286,6 +327,7 @@ internal sealed class SnapshotReceiving
         Request(new WriteSnapshotEffect(incoming.ReceivedBytes, chunk.Data[^(int)newBytes..])
         {
             Resumable = chunk.IsResumable ? incoming.Transfer : null,
+            TotalBytes = chunk.TotalBytes,
         });
         incoming.ReceivedBytes += newBytes;
         _hasFiles = true;

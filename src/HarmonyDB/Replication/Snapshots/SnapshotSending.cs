@@ -67,6 +67,9 @@ internal sealed class SnapshotSending
     /// <summary>When <see cref="Tick"/> is next due.</summary>
     public TimeSpan NextDeadline => _transfers.Count == 0 ? TimeSpan.MaxValue : _transfers.Values.Min(t => t.DueAt);
 
+    /// <summary>Whether this member's store is damaged, so that no transfer begins.</summary>
+    public bool IsStoreDamaged { get; set; }
+
     /// <summary>The snapshot that a member is receiving, from any sender; null if there is none.</summary>
     public SnapshotProgress? ProgressOf(MemberId member) => _reports.Of(member);
 
@@ -99,7 +102,7 @@ internal sealed class SnapshotSending
     /// <summary>Has the core request a snapshot in place of a peer's entries, if a transfer can begin now.</summary>
     public void Prefer(LogRead read, CatchUpCost cost, RaftNode node)
     {
-        if (_transfers.Count < TransfersMaximum
+        if (_transfers.Count < TransfersMaximum && !IsStoreDamaged
             && read.From > _replaysThrough.GetValueOrDefault(read.Peer)
             && node.TryPreferSnapshot(read))
         {
@@ -135,26 +138,30 @@ internal sealed class SnapshotSending
                 Close(former);
             }
 
-            if (_pausing.TryGetValue(request.Peer, out (TimeSpan Pause, TimeSpan Until) pausing) && now < pausing.Until)
+            if (!TryOpen(request, node, now))
             {
                 node.SnapshotFailed(request.Peer);
-                continue;
             }
+        }
+    }
 
-            if (_transfers.Count == TransfersMaximum)
-            {
-                Transfer quietest = _transfers.Values.MinBy(t => t.HeardAt)!;
-                if (now - quietest.HeardAt < WaitLimit)
-                {
-                    node.SnapshotFailed(request.Peer);
-                    continue;
-                }
+    /// <summary>A member asks for a snapshot to repair its store. It asks again if none arrives.</summary>
+    public void BeginRepair(MemberId peer, LogIndex minimumIndex, RaftNode node, TimeSpan now)
+    {
+        if (node.Applied >= minimumIndex && node.Configuration.IsMember(peer)
+            && _transfers.Values.All(t => t.Request.Peer != peer))
+        {
+            TryOpen(new SnapshotRequest(peer, minimumIndex, Term.Zero), node, now);
+        }
+    }
 
-                Fail(quietest, node, "another member needs one, and this one does not respond");
-            }
-
-            _transfers.Add(++_lastId, new Transfer(_lastId, request, now));
-            _emit(new OpenSnapshotEffect(_lastId));
+    /// <summary>The host has met a corrupt page in a pinned state.</summary>
+    public void ReadFailed(ulong id, RaftNode node, TimeSpan now)
+    {
+        if (_transfers.TryGetValue(id, out Transfer? transfer))
+        {
+            Pause(transfer, now);
+            Fail(transfer, node, "a page of this member's store is corrupt");
         }
     }
 
@@ -236,6 +243,9 @@ internal sealed class SnapshotSending
 
         switch (response.Status)
         {
+            case SnapshotStatus.Complete when transfer.IsRepair:
+                Close(transfer);
+                break;
             case SnapshotStatus.Complete:
                 Close(transfer);
                 _pausing.Remove(response.From);
@@ -280,7 +290,7 @@ internal sealed class SnapshotSending
             {
                 Fail(transfer, node, "it is no longer a member");
             }
-            else if (transfer.Metadata is { } metadata && metadata.Index.Next < node.FirstIndex)
+            else if (transfer is { IsRepair: false, Metadata: { } metadata } && metadata.Index.Next < node.FirstIndex)
             {
                 Fail(transfer, node, "the entries after it were compacted, so a newer one is needed");
             }
@@ -321,6 +331,29 @@ internal sealed class SnapshotSending
         return ~crc;
     }
 
+    private bool TryOpen(SnapshotRequest request, RaftNode node, TimeSpan now)
+    {
+        if (IsStoreDamaged || now < _pausing.GetValueOrDefault(request.Peer).Until)
+        {
+            return false;
+        }
+
+        if (_transfers.Count == TransfersMaximum)
+        {
+            Transfer quietest = _transfers.Values.MinBy(t => t.HeardAt)!;
+            if (now - quietest.HeardAt < WaitLimit)
+            {
+                return false;
+            }
+
+            Fail(quietest, node, "another member needs one, and this one does not respond");
+        }
+
+        _transfers.Add(++_lastId, new Transfer(_lastId, request, now));
+        _emit(new OpenSnapshotEffect(_lastId));
+        return true;
+    }
+
     private void Describe(Transfer transfer, RaftNode node, TimeSpan now)
     {
         if (transfer.Pinned > node.Applied)
@@ -340,8 +373,9 @@ internal sealed class SnapshotSending
         _emit(new NoticeEffect(
             NoticeKind.Snapshot,
             false,
-            $"Sending member {transfer.Request.Peer} a snapshot: "
-                + $"it lacks entries up to {transfer.Request.MinimumIndex}, the store has {metadata.Index}."));
+            $"Sending member {transfer.Request.Peer} a snapshot: " + (transfer.IsRepair
+                ? "its store is damaged."
+                : $"it lacks entries up to {transfer.Request.MinimumIndex}, the store has {metadata.Index}.")));
         Continue(transfer, node, now);
     }
 
@@ -428,7 +462,10 @@ internal sealed class SnapshotSending
         _emit(new NoticeEffect(NoticeKind.Snapshot, true,
             $"The snapshot transfer to member {transfer.Request.Peer} was aborted: {reason}."));
         Close(transfer);
-        node.SnapshotFailed(transfer.Request.Peer);
+        if (!transfer.IsRepair)
+        {
+            node.SnapshotFailed(transfer.Request.Peer);
+        }
     }
 
     // A full disk stays full for a while, and each attempt reads the store up to the point of failure. An attempt that
@@ -462,6 +499,8 @@ internal sealed class SnapshotSending
         public ulong Id { get; } = id;
 
         public SnapshotRequest Request { get; } = request;
+
+        public bool IsRepair => Request.Term == Term.Zero;
 
         public TimeSpan BeganAt { get; } = now;
 

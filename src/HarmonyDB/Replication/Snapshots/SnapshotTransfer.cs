@@ -10,6 +10,9 @@ namespace HarmonyDB.Replication;
 /// <param name="Index">The last entry that the snapshot includes.</param>
 internal readonly record struct SnapshotTransfer(MemberId Sender, Term Term, ulong Id, LogIndex Index)
 {
+    /// <inheritdoc cref="SnapshotChunk.IsRepair"/>
+    public bool IsRepair => Term == Term.Zero;
+
     /// <summary>The transfer that a chunk belongs to.</summary>
     public static SnapshotTransfer Of(SnapshotChunk chunk) =>
         new(chunk.From, chunk.Term, chunk.TransferId, chunk.Snapshot.Index);

@@ -1,0 +1,36 @@
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tools;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.DataFolder;
+
+/// <summary>A store and the keyspace in it.</summary>
+internal sealed record OpenStore(Store Store, KeyspaceStateMachine Keyspace) : IDisposable
+{
+    private const int PlaceholderBytes = 1 << 20;
+
+    /// <summary>The damage that the start has confirmed.</summary>
+    public DamagedPage? DamagedPage { get; init; }
+
+    /// <summary>Why the member's store cannot be used, if this is only a placeholder.</summary>
+    public string? Loss { get; private init; }
+
+    private SimulatedDisk? Memory { get; init; }
+
+    /// <summary>An empty store in memory, so that a member can vote without its store and without disk space.</summary>
+    public static OpenStore Placeholder(string loss, string path, int maxReaders)
+    {
+        var memory = new SimulatedDisk(0, PlaceholderBytes);
+        memory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        var store = Store.Open(path, new StoreOptions { Disk = memory, MaximumReaders = maxReaders });
+        return new OpenStore(store, new KeyspaceStateMachine(store)) { Loss = loss, Memory = memory };
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Store.Dispose();
+        Memory?.Dispose();
+    }
+}

@@ -1,0 +1,41 @@
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Raft.Messages;
+
+namespace HarmonyDB.Replication;
+
+/// <summary>What the peers have last said of their stores. A follower hears only its leader. Pure.</summary>
+/// <param name="activeFor">How long a peer counts as present after it was heard.</param>
+internal sealed class PeerStores(TimeSpan activeFor)
+{
+    private readonly Dictionary<MemberId, (StoreHealth Health, TimeSpan? NeedsRoomSince)> _reports = [];
+    private Term _term;
+
+    /// <summary>Whether a message of this kind carries the report.</summary>
+    public static bool IsCarriedBy(RaftMessage message) => message is Heartbeat or HeartbeatResponse;
+
+    /// <summary>A peer's store; null if it has not reported in this term.</summary>
+    public StoreHealth? HealthOf(MemberId peer) => _reports.TryGetValue(peer, out var report) ? report.Health : null;
+
+    /// <summary>Whether a peer has asked for a permit so long ago that every active peer has reported since.</summary>
+    public bool NeedsRoom(MemberId peer, TimeSpan now) =>
+        now - _reports.GetValueOrDefault(peer).NeedsRoomSince >= activeFor;
+
+    /// <summary>Raft has processed a peer's frame.</summary>
+    public void Heard(PeerFrame frame, RaftNode node, TimeSpan now)
+    {
+        if (_term != node.Term)
+        {
+            _term = node.Term;
+            _reports.Clear();
+        }
+
+        RaftMessage message = frame.Message;
+        if (IsCarriedBy(message) && message.Term == _term
+            && (message.From == node.Leader || node.Configuration.IsMember(message.From)))
+        {
+            TimeSpan since = _reports.GetValueOrDefault(message.From).NeedsRoomSince ?? now;
+            _reports[message.From] = (frame.Store, frame.NeedsRoom ? since : null);
+        }
+    }
+}

@@ -1,0 +1,194 @@
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Raft.Messages;
+
+namespace HarmonyDB.Replication;
+
+/// <summary>
+/// Decides how a member replaces its damaged store: by replaying a complete log, or with a snapshot that it requests
+/// from one member after another. The member votes and appends all the while. Pure.
+/// </summary>
+/// <param name="emit">Receives the effects.</param>
+/// <param name="request">Asks a member for a snapshot of at least an entry.</param>
+/// <param name="receiving">Receives that snapshot.</param>
+/// <param name="handover">Transfers leadership.</param>
+/// <param name="peers">The members that can be asked if the configuration is lost.</param>
+internal sealed class StoreRepair(
+    Action<ReplicaEffect> emit,
+    Action<MemberId, LogIndex> request,
+    SnapshotReceiving receiving,
+    DamageHandover handover,
+    PeerDirectory peers)
+{
+    private const string Manual = "(docs/operate/recovery.md).";
+    private const string Restore = "restore a backup, or run harmony recover --salvage-to " + Manual;
+
+    private static readonly TimeSpan RequestInterval = TimeSpan.FromSeconds(1);
+
+    private StoreDamage? _damage;
+    private string? _nextStep;
+    private TimeSpan _requestsAt;
+    private int _requests;
+    private SnapshotRoom _room;
+    private bool _isReopening;
+
+    /// <summary>This member's store.</summary>
+    public StoreHealth Health => _damage?.Health ?? StoreHealth.Sound;
+
+    /// <summary>Whether no damage is known.</summary>
+    public bool IsSound => _damage is null;
+
+    /// <inheritdoc cref="StoreDamage.IsLost"/>
+    public bool IsLost => _damage is { IsLost: true };
+
+    /// <inheritdoc cref="PeerFrame.NeedsRoom"/>
+    public bool NeedsRoom => _room == SnapshotRoom.InPlaceOfDamagedFiles;
+
+    /// <inheritdoc cref="ReplicaView.Damage"/>
+    public string? Report { get; private set; }
+
+    /// <summary>The host has confirmed damage, or the damage is gone.</summary>
+    public void Changed(StoreDamage? damage)
+    {
+        if (damage == _damage)
+        {
+            return;
+        }
+
+        (_damage, _nextStep, Report) = (damage, null, damage?.Finding);
+        receiving.WantsRepair = damage is not null;
+        if (damage is null)
+        {
+            _room = SnapshotRoom.Enough;
+            emit(new NoticeEffect(NoticeKind.Repair, false, "The store is no longer damaged."));
+        }
+    }
+
+    /// <summary>The host has found how a snapshot fits on its disk.</summary>
+    public void Measured(SnapshotRoom room) => _room = room;
+
+    /// <summary>Raft has processed a peer's frame.</summary>
+    public void Heard(PeerFrame frame, RaftNode node, TimeSpan now)
+    {
+        if (frame.Message is TimeoutNow)
+        {
+            handover.PassOver(frame.Message.From, now);
+        }
+
+        bool isPermitted = frame.MayEvictThrough > LogIndex.Zero && frame.Store == StoreHealth.Sound
+            && frame.Message.Term == node.Term && frame.Message.From == node.Leader;
+        if (NeedsRoom && isPermitted)
+        {
+            Reopen(new RepairEffect("A snapshot fits only in place of the damaged files. They are deleted, since a "
+                + "quorum of sound members remains.")
+            {
+                MakesRoom = true,
+            });
+        }
+    }
+
+    /// <summary>Takes the step that is due. Call it after every event.</summary>
+    public void Continue(RaftNode node, bool isDiskFull, TimeSpan now)
+    {
+        if (_damage is null || _isReopening)
+        {
+            return;
+        }
+
+        Explain(_damage, NextStep(node, now));
+        if (node.Role == Role.Leader && node.TransferTarget.IsNone)
+        {
+            handover.TryTransfer(node, Health, now);
+        }
+
+        // A successor may need this member's vote, so nothing is reopened until it leads.
+        _requestsAt = node.TransferTarget.IsNone ? _requestsAt : now + RequestInterval;
+        if (!node.TransferTarget.IsNone || (node.Leader.IsNone && now < _requestsAt))
+        {
+            return;
+        }
+
+        if (receiving.Replacement is { } snapshot)
+        {
+            // The same entry in this member's own log proves that the sender has the same history.
+            if (node.Log.Matches(snapshot.Index, snapshot.Term) && snapshot.Index <= node.DurableIndex)
+            {
+                Reopen(new RepairEffect($"{_damage.Finding} A copy replaces the store.") { Replacement = snapshot });
+            }
+        }
+        else if (HasWholeLog(node) && !isDiskFull)
+        {
+            Reopen(new RepairEffect($"{_damage.Finding} The log rebuilds the store."));
+        }
+        else if (now >= _requestsAt && !receiving.IsActive(now))
+        {
+            Request(node, now);
+        }
+    }
+
+    private static bool HasWholeLog(RaftNode node) => node.FirstIndex.Previous == LogIndex.Zero;
+
+    // The leader comes first, since it is known to run.
+    private void Request(RaftNode node, TimeSpan now)
+    {
+        IEnumerable<MemberId> members = node.Configuration.IsEmpty ? peers.Known : node.Configuration.Members;
+        MemberId[] sources = [.. members.Prepend(node.Leader).Except([node.Id, MemberId.None])];
+        _requestsAt = now + RequestInterval;
+        if (sources.Length > 0)
+        {
+            request(sources[_requests++ % sources.Length], LogIndex.Max(new(1), node.FirstIndex.Previous));
+        }
+    }
+
+    private string NextStep(RaftNode node, TimeSpan now)
+    {
+        if (_room != SnapshotRoom.Enough)
+        {
+            return "A copy does not fit on its disk. Add space " + Manual;
+        }
+
+        if (HasWholeLog(node) || receiving.IsActive(now) || receiving.Replacement is not null)
+        {
+            return "It is being repaired. Check its disk " + Manual;
+        }
+
+        return node.Configuration.Members.Length == 1
+            ? "No other member has the data: " + Restore
+            : "It waits for a copy from a sound member of release 0.8.0 or later. Start or upgrade the others. If all "
+                + "are damaged, " + Restore;
+    }
+
+    private void Explain(StoreDamage damage, string nextStep)
+    {
+        if (nextStep != _nextStep)
+        {
+            string effect = damage.Health == StoreHealth.Stalled
+                ? "This member votes, but applies no writes."
+                : "This member serves all that does not need that page, but makes no backup.";
+            (_nextStep, Report) = (nextStep, $"{damage.Finding} {effect} {nextStep}");
+            emit(new NoticeEffect(NoticeKind.Repair, true, Report));
+        }
+    }
+
+    private void Reopen(RepairEffect step)
+    {
+        if (!_isReopening)
+        {
+            _isReopening = true;
+            emit(step);
+        }
+    }
+}
+
+/// <summary>How an incoming snapshot fits on the disk.</summary>
+internal enum SnapshotRoom
+{
+    /// <summary>No lack of space is known.</summary>
+    Enough,
+
+    /// <summary>Only without a damaged store, or without quarantined files that have no replacement yet.</summary>
+    InPlaceOfDamagedFiles,
+
+    /// <summary>Not even then.</summary>
+    Lacking,
+}

@@ -1,0 +1,51 @@
+using Xunit;
+using Xunit.Abstractions;
+using static HarmonyDB.Simulation.RepairRound;
+using static HarmonyDB.Simulation.Rot;
+
+namespace HarmonyDB.Simulation.Tests;
+
+/// <summary>Damage beside a second fault. The round and the simulator's checks throw if a rule is broken.</summary>
+public sealed class RepairTests(ITestOutputHelper output)
+{
+    [Theory]
+    [InlineData(0, Beside.Nothing, History)]
+    [InlineData(0, Beside.Nothing, SpaceMapAtStart)]
+    [InlineData(0, Beside.Nothing, LogAtStart)]
+    [InlineData(0, Beside.Nothing, WrongRead, WrongRead, WrongRead)]
+    [InlineData(0, Beside.Nothing, Log, Metadata, Identity)]
+    [InlineData(1, Beside.Nothing, MetaPagesAtStart, None)]
+    [InlineData(1, Beside.Nothing, None, MissingFiles)]
+    [InlineData(1, Beside.Nothing, CurrentKeys, History)]
+    [InlineData(2, Beside.Nothing, LatentHistory, History, None)]
+    [InlineData(0, Beside.Nothing, History, History, History)]
+    [InlineData(1, Beside.MemberDown, None, History, None)]
+    [InlineData(2, Beside.MemberDown, History, History, None)]
+    [InlineData(2, Beside.FullDisk, None, History, None)]
+    [InlineData(1, Beside.FullDisk | Beside.MemberDown, None, History, None)]
+    [InlineData(1, Beside.FullDisk, None, History)]
+    [InlineData(2, Beside.FullDisk, None, History, History)]
+    [InlineData(1, Beside.OlderRelease, History, None, None)]
+    [InlineData(3, Beside.Crash | Beside.NewMember, History, CurrentKeys, MetaPagesAtStart, LogAtStart, None)]
+    internal void MembersKeepTheirIds(int minRepairs, Beside beside, params Rot[] rots)
+    {
+        SeedSettings settings = SeedSettings.Draw(1, rots.Length, TimeSpan.Zero, Canary.None).WithRepairs();
+        var simulation = new ClusterSimulation(settings, new Trace(SeedRun.LastEvents));
+        var world = new Orchestrator(simulation, new SimulatedRandom(1));
+        try
+        {
+            simulation.BeginOperations();
+            var round = new RepairRound(world, new SimulatedRandom(2));
+            round.Age();
+            round.Run(rots, beside);
+
+            Assert.Equal(Enumerable.Range(1, rots.Length), world.Voters.Select(voter => (int)voter.Id.Value));
+            Assert.InRange(simulation.RepairCount, minRepairs, 2 * rots.Count(rot => rot >= History));
+            simulation.Finish();
+        }
+        finally
+        {
+            Scripts.End(world, output);
+        }
+    }
+}
