@@ -25,6 +25,9 @@ public abstract class HarmonyException : Exception
         or DiskSpaceException or TooManyRequestsException { IsTooLarge: false }
         or NodeStoppedException { IsRemote: true }
         or MembershipException { Reason: MembershipRefusal.Busy or MembershipRefusal.TransferTimedOut };
+
+    /// <summary>Whether the message names damage, and network clients get it in place of etcd's text.</summary>
+    internal bool NamesDamage { get; init; }
 }
 
 /// <summary>
@@ -100,9 +103,6 @@ public sealed class RequestTimeoutException : HarmonyException
 
     /// <summary>Whether there is a leader, and earlier writes took the time.</summary>
     internal bool IsOverload { get; init; }
-
-    /// <summary>Whether the message names a damaged page, and network clients get it in place of "no leader".</summary>
-    internal bool NamesDamage { get; init; }
 }
 
 /// <summary>

@@ -35,6 +35,19 @@ public sealed class ClusterStatusTests(RealCluster cluster) : IClassFixture<Real
         Assert.True(member.GetProperty("down").GetBoolean());
     }
 
+    [Theory]
+    [InlineData("status")]
+    [InlineData("status", "--cluster")]
+    public async Task DamagedStore_FailsTheCommandOnceItIsStalled(params string[] command)
+    {
+        var fake = new FakeCluster();
+        fake.Status!.Damage = "Page 7 of store.hdb is corrupt.";
+        Assert.Equal(ExitCode.Success, (await CommandRun.OfAsync(fake, command)).ExitCode);
+
+        fake.Status.Errors.Add("the store applies no writes");
+        Assert.Equal(ExitCode.Unavailable, (await CommandRun.OfAsync(fake, command)).ExitCode);
+    }
+
     [Fact]
     public async Task NoLeader_MembersAreAskedDirectly()
     {

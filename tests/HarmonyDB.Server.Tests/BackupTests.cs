@@ -10,7 +10,7 @@ namespace HarmonyDB.Server.Tests;
 public sealed class BackupTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("harmony-backup-").FullName;
-    private readonly IReadOnlyList<int> _ports = FreePorts.Take(2);
+    private readonly IReadOnlyList<int> _ports = FreePorts.Take(4);
 
     private string Backups => Path.Combine(_root, "backups");
 
@@ -102,6 +102,34 @@ public sealed class BackupTests : IDisposable
         Assert.Contains("inside harmony.data-dir", Assert.Single(rejected.Problems), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task AllStoresAreLost_BackupsAndStatusNameTheDamage()
+    {
+        await WithTwoMembersAsync("", async node =>
+        {
+            await node.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+            string first = Directory.GetFiles(Path.Combine(node.Settings.DataDirectory, "log"), "*.log").Single();
+            await node.DefragmentAsync();
+            await UntilAsync(() =>
+                !File.Exists(first) && File.Exists(Path.Combine(node.Settings.DataDirectory, "configuration")));
+        });
+        Array.ForEach(Directory.GetFiles(_root, "store.hdb", SearchOption.AllDirectories), File.Delete);
+
+        await WithTwoMembersAsync($"backup {{ dir = {HoconPath.Quote(Backups)}, interval = 1d }}", async node =>
+        {
+            using var http = new HttpClient { BaseAddress = new Uri(node.Settings.Self.ClientUrls[0]) };
+            await Poll.UntilAsync("a leader", async () => (await node.StatusAsync()).Leader != 0);
+            await UntilAsync(() => Metric("failures") > 0);
+            foreach (string call in (string[])["status", "snapshot"])
+            {
+                using var body = new StringContent("{}");
+                using var response = await http.PostAsync(new Uri($"v3/maintenance/{call}", UriKind.Relative), body);
+                string text = await response.Content.ReadAsStringAsync();
+                Assert.Contains("The store is missing", text, StringComparison.Ordinal);
+            }
+        });
+    }
+
     private static double? Metric(string name)
     {
         double? seen = null;
@@ -128,6 +156,26 @@ public sealed class BackupTests : IDisposable
         {
             await timer.WaitForNextTickAsync(deadline.Token);
         }
+    }
+
+    private async Task WithTwoMembersAsync(string settings, Func<HarmonyDb, Task> each)
+    {
+        HarmonyNode[] nodes = await Task.WhenAll(Enumerable.Range(0, 2).Select(i =>
+            HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""
+                akka { loglevel = OFF, stdout-loglevel = OFF }
+                harmony {
+                  name = n{{i}}
+                  data-dir = {{HoconPath.Quote($"{_root}/{i}")}}
+                  cluster.members = [{{Member(0)}}, {{Member(1)}}]
+                  limits.request-timeout = 5m, store.checkpoint-interval = 1s
+                  {{settings}}
+                }
+                """))));
+        await using HarmonyNode first = nodes[0], second = nodes[1];
+        await Task.WhenAll(nodes.Select(node => each((HarmonyDb)node.Database)));
+
+        string Member(int i) => $"{{ name = n{i}, raft-address = \"127.0.0.1:{_ports[i]}\", "
+            + $"client-urls = [\"http://127.0.0.1:{_ports[2 + i]}\"] }}";
     }
 
     private Task<HarmonyNode> StartAsync(string backup) => HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""

@@ -42,6 +42,9 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
     /// <summary>Whether it responded and knows a leader.</summary>
     public bool IsHealthy => Status is { Header.MemberId: not 0, Leader: not 0 };
 
+    /// <summary>Whether damage keeps its store from applying writes.</summary>
+    public bool IsStalled => Status?.Errors.Contains(EtcdErrors.StoreStalled) == true;
+
     /// <summary>The node's errors, such as <c>memberID:161 alarm:NOSPACE</c>.</summary>
     public IEnumerable<string> Errors =>
         Status?.Errors.Select(error => error.TrimEnd()).Concat(Status.Damage is "" ? [] : ["damaged store"]) ?? [];

@@ -67,7 +67,8 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
 
         // "server stopped" is not among these: etcd also reports it for writes in flight.
         GrpcStatusCode.Unavailable =>
-            status == EtcdErrors.NoLeader || status == EtcdErrors.Overloaded || status == EtcdErrors.TransferTimedOut,
+            status == EtcdErrors.NoLeader || status == EtcdErrors.Overloaded || status == EtcdErrors.TransferTimedOut
+            || status.Message.EndsWith("Nothing was written.", StringComparison.Ordinal),
         _ => false,
     };
 

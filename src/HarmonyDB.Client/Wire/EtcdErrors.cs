@@ -9,6 +9,9 @@ namespace HarmonyDB.Server.Client;
 /// </summary>
 internal static class EtcdErrors
 {
+    /// <summary>Among the errors of a member's status.</summary>
+    public const string StoreStalled = "the store applies no writes";
+
     /// <summary>How the text of a <see cref="ClusterVersionException"/> starts; its message follows.</summary>
     public const string ClusterVersionPrefix = "harmonydb: cluster version too old: ";
 
@@ -166,7 +169,7 @@ internal static class EtcdErrors
             _ => new GrpcStatus(GrpcStatusCode.InvalidArgument, $"etcdserver: {invalid.Message}"),
         },
 
-        RequestTimeoutException { NamesDamage: true } => new(GrpcStatusCode.Unavailable, exception.Message),
+        HarmonyException { NamesDamage: true } => new(GrpcStatusCode.Unavailable, exception.Message),
 
         // Nothing was written, which is what separates it from OutcomeUnknown.
         RequestTimeoutException timeout => timeout.IsOverload ? Overloaded : NoLeader,

@@ -84,8 +84,12 @@ internal sealed class MaintenanceService
             response.Errors.Add(EtcdErrors.NoLeader.Message);
         }
 
-        // Not among the errors, with which etcd's tools take a member for unhealthy.
+        // etcd's tools take a member with errors for unhealthy, so only a stall is among them.
         response.Damage = status.Damage ?? "";
+        if (_database is HarmonyDb { Serving.IsStalled: true })
+        {
+            response.Errors.Add(EtcdErrors.StoreStalled);
+        }
 
         // Formatted as etcd formats an alarm there, including the trailing space.
         response.Errors.AddRange(status.Alarms.Select(alarm =>

@@ -38,6 +38,11 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     private Task _shrinking = Task.CompletedTask;
     private bool _hasFailed;
 
+    // Read only when entries were applied. A page that every tick read would always count as verified, and a bad
+    // sector under such a page kills the process.
+    private (ulong Applied, KeyspaceState State, AlarmSet Alarms)? _stored;
+    private ((long Keys, long Changes) History, long StreamBytes) _sizes;
+
     /// <summary>Creates the actor.</summary>
     /// <param name="settings">What it needs.</param>
     /// <param name="client">The ClientActor of this node.</param>
@@ -55,11 +60,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         {
             try
             {
-                Tick();
-            }
-            catch (StoreDamagedException damage)
-            {
-                _settings.ReportDamage(damage);
+                DespiteDamage(Tick);
             }
             catch (TooManyReadersException)
             {
@@ -111,20 +112,22 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     {
         _settings.CheckDisk();
         TimeSpan now = _settings.Clock();
-        ulong applied;
-        KeyspaceState state;
-        AlarmSet alarms;
-        List<Command> streamCommands;
-        SpacePressure space;
+        List<Command> streamCommands = [];
         using (ReadTransaction read = _settings.BeginRead())
         {
-            (applied, state, alarms) = (read.Mark, KeyspaceReader.State(read), AlarmSet.Read(read));
-            streamCommands = _streams.Due(now, read);
-            _upkeep.TurnOnCompaction(read);
-            space = new SpacePressure(_settings.Space(), _settings.QuotaBytes, _settings.Health().IsDiskFull);
-            CheckSpace(now, read, space.Store, alarms);
+            if (read.Mark != _stored?.Applied)
+            {
+                _stored = (read.Mark, KeyspaceReader.State(read), AlarmSet.Read(read));
+                DespiteDamage(() => _sizes = (HistorySize.Count(read), StreamTotals.Of(read).StoredBytes));
+            }
+
+            DespiteDamage(() => streamCommands = _streams.Due(now, read));
+            DespiteDamage(() => _upkeep.TurnOnCompaction(read, _stored!.Value.State.Revision));
         }
 
+        (ulong applied, KeyspaceState state, AlarmSet alarms) = _stored!.Value;
+        var space = new SpacePressure(_settings.Space(), _settings.QuotaBytes, _settings.Health().IsDiskFull);
+        CheckSpace(now, space.Store, alarms);
         ulong self = _settings.Members().Self;
         foreach (AlarmCommand change in _alarms.Due(now, self, _settings.Health(), alarms, _upkeep.IsLeader))
         {
@@ -141,10 +144,22 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _upkeep.ProposeDue(now, state, streamCommands);
     }
 
-    private void CheckSpace(TimeSpan now, ReadTransaction read, StoreSpace space, AlarmSet alarms)
+    private void DespiteDamage(Action step)
     {
-        (long keys, long changes) = HistorySize.Count(read);
-        if (_space.ShouldWarn(now, space, keys, changes, StreamTotals.Of(read).StoredBytes))
+        try
+        {
+            step();
+        }
+        catch (StoreDamagedException damage)
+        {
+            _settings.ReportDamage(damage);
+        }
+    }
+
+    private void CheckSpace(TimeSpan now, StoreSpace space, AlarmSet alarms)
+    {
+        (long keys, long changes) = _sizes.History;
+        if (_space.ShouldWarn(now, space, keys, changes, _sizes.StreamBytes))
         {
             _log.HistoryFillsStore(space.UsedBytes >> 20, changes, keys);
         }

@@ -22,6 +22,7 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
     private AutoCompaction _compaction = new(settings.Compaction);
     private ulong _lastProposal;
     private bool _isProposing;
+    private long _probedRevision;
     private TimeSpan _checkedAt = settings.Clock();
     private StateSummary? _checked;
 
@@ -42,14 +43,16 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
     }
 
     /// <summary>With <c>mode = auto</c>, turns on periodic compaction once a feature needs it.</summary>
-    public void TurnOnCompaction(ReadTransaction read)
+    public void TurnOnCompaction(ReadTransaction read, long revision)
     {
+        bool hasChanged = revision != _probedRevision;
+        _probedRevision = revision;
         bool isWaiting = !CompactsItself && settings.Compaction.AutoRetention is not null;
         if (isWaiting && settings.CurrentCompaction?.Invoke() is { Mode: CompactionMode.Periodic } current)
         {
             _compaction = new(current);
         }
-        else if (isWaiting && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
+        else if (isWaiting && hasChanged && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
         {
             const string Cause = "An entry of the cache";
             CompactionSettings turnedOn = settings.Compaction.TurnOn(Cause);
@@ -155,7 +158,15 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
     private List<(ulong Id, SessionRecord Record)> ReadSessions()
     {
         using ReadTransaction read = settings.BeginRead();
-        return SessionReader.All(read);
+        try
+        {
+            return SessionReader.All(read);
+        }
+        catch (StoreDamagedException damage)
+        {
+            settings.ReportDamage(damage);
+            return [];
+        }
     }
 
     private void Propose(CommandBatch batch)

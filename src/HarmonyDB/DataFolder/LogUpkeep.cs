@@ -15,9 +15,13 @@ internal sealed class LogUpkeep(NodeFiles files, Disk disk, string directory)
     private volatile bool _isVerificationDue;
     private ulong? _copiedAt;
     private ulong? _damagedThrough;
+    private long _droppableBytes;
 
     /// <summary>How much a scrub of the log reads. For any thread.</summary>
     public long FlushedBytes => _flushed.Sum(segment => segment.End);
+
+    /// <summary>The last result of <see cref="MeasureDroppable"/>. For any thread.</summary>
+    public long DroppableBytes => Volatile.Read(ref _droppableBytes);
 
     /// <summary>Begins a scrub of the log, and has the next tick verify the small files. For any thread.</summary>
     public LogScrubber BeginScrub(Func<bool> isDeviceReading)
@@ -32,6 +36,7 @@ internal sealed class LogUpkeep(NodeFiles files, Disk disk, string directory)
     public LogIndex? Tick(Action<string> tell)
     {
         _flushed = files.Log.ListFlushed();
+        MeasureDroppable();
         try
         {
             if (_isVerificationDue)
@@ -74,8 +79,73 @@ internal sealed class LogUpkeep(NodeFiles files, Disk disk, string directory)
         }
     }
 
+    /// <summary>The space that <see cref="DropCommitted"/> gains; 0 for a sound store. For the log's thread.</summary>
+    public long MeasureDroppable()
+    {
+        long committed = files.Findings.Damage is null ? 0 : files.Log.ListFlushed().SkipLast(1)
+            .TakeWhile(part => part.Segment.IsBefore(files.Log.HardState.Commit + 1))
+            .Sum(part => part.Segment.Header.LengthBytes);
+
+        // The reserve and a new segment take their part first.
+        long allocated = (SpaceReserve.Shares + 1) * files.SegmentSizes.MinBytes;
+        Volatile.Write(ref _droppableBytes, Math.Max(0, committed - allocated));
+        return DroppableBytes;
+    }
+
+    /// <summary>
+    /// Deletes committed entries that the damaged store may lack, as the leader has permitted. The vote and the
+    /// configuration stay. The directory must be reopened next.
+    /// </summary>
+    public void DropCommitted(ulong permitted)
+    {
+        SegmentedLog log = files.Log;
+        ulong through = Math.Min(permitted, log.HardState.Commit);
+        if (through < log.FirstIndex)
+        {
+            return;
+        }
+
+        ConfigurationCopy? copy = FindConfiguration(through);
+        try
+        {
+            files.Reserve.GiveUp();
+            copy?.Write(disk, directory, files.Identity);
+        }
+        catch (DiskFullException)
+        {
+            // After a crash in between, the member votes but cannot campaign until it has its new store.
+            log.TruncatePrefix(through + 1, maximumSegments: 1);
+            copy?.Write(disk, directory, files.Identity);
+        }
+
+        log.TruncatePrefix(through + 1);
+    }
+
     private static bool IsShortage(Exception e) =>
         e is DiskFullException or TooManyReadersException or TooManyOpenFilesException;
+
+    // The configuration in force at a committed entry or later; null if it is lost.
+    private ConfigurationCopy? FindConfiguration(ulong at)
+    {
+        SegmentedLog log = files.Log;
+        ConfigurationCopy? known;
+        try
+        {
+            known = files.ReadApplied();
+        }
+        catch (Exception e) when (e is StoreDamagedException or TooManyReadersException)
+        {
+            known = ConfigurationCopy.Read(disk, directory, files.Identity);
+        }
+
+        known = known is { Index: > 0 } && known.Applied + 1 >= log.FirstIndex ? known : null;
+        ulong index = ConfigurationReader.Read(log, known?.Applied + 1 ?? log.FirstIndex)
+            .LastOrDefault(found => found.Index.Value <= at).Index.Value;
+        List<LogEntry> entry = [];
+        return log.Read(index, index + 1, 0, entry) > 0 ? new ConfigurationCopy(at, index, entry[0].Payload.ToArray())
+            : known?.Applied < at ? known with { Applied = at }
+            : known;
+    }
 
     private void VerifyIdentity(Action<string> tell)
     {

@@ -587,10 +587,14 @@ internal sealed class NodeFiles : IDisposable
     // Reopening verifies the log. With a checkpoint and a new header, it can do without whatever has rotted there.
     private void PrepareRepair(RepairEffect step)
     {
-        Findings.TrySave();
         TryCheckpoint();
         try
         {
+            if (Findings.Damage is not null)
+            {
+                LogUpkeep.DropCommitted(step.DropsLogThrough.Value);
+            }
+
             if (step.Replacement is { } snapshot)
             {
                 StagedRepair.Accept(_disk, _directory, snapshot);
@@ -615,8 +619,10 @@ internal sealed class NodeFiles : IDisposable
 
         long lacking = needed - MeasureFreeBytes();
         long damaged = Findings.Damage is null ? 0 : QuarantineBudget.LengthOf(_disk, StorePath(_directory));
+        damaged += QuarantineBudget.MeasureBytes();
         return lacking <= 0 ? SnapshotRoom.Enough
-            : lacking <= damaged + QuarantineBudget.MeasureBytes() ? SnapshotRoom.InPlaceOfDamagedFiles
+            : lacking <= damaged ? SnapshotRoom.InPlaceOfDamagedFiles
+            : lacking <= damaged + LogUpkeep.DroppableBytes ? SnapshotRoom.InPlaceOfCommittedLog
             : SnapshotRoom.Lacking;
     }
 

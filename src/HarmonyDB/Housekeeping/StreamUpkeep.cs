@@ -12,6 +12,9 @@ internal sealed class StreamUpkeep(TimeSpan uploadTimeout)
     // For each open upload, as the command that would drop it: when it was first seen with its number of chunks.
     private Dictionary<StreamCommand, TimeSpan> _unchangedSince = [];
 
+    // The applied index at which there was neither an upload nor garbage.
+    private ulong? _idleAt;
+
     /// <summary>One step of freeing space.</summary>
     public static Command Sweep => new() { Stream = new StreamCommand { Sweep = true } };
 
@@ -20,6 +23,11 @@ internal sealed class StreamUpkeep(TimeSpan uploadTimeout)
     /// </summary>
     public List<Command> Due(TimeSpan now, ReadTransaction snapshot)
     {
+        if (snapshot.Mark == _idleAt)
+        {
+            return [];
+        }
+
         Dictionary<StreamCommand, TimeSpan> open = [];
         if (snapshot.TryOpenTree(StreamLayout.NameOf(StreamTree.Uploads), out TreeReader uploads))
         {
@@ -45,6 +53,7 @@ internal sealed class StreamUpkeep(TimeSpan uploadTimeout)
             due.Add(Sweep);
         }
 
+        _idleAt = open.Count + due.Count == 0 ? snapshot.Mark : null;
         return due;
     }
 }

@@ -28,18 +28,12 @@ internal static class CommandSpace
             select (key.Memory, operation.Put is not null));
 
     /// <summary>Whether an encoded <see cref="CommandBatch"/> has commands, and a full disk takes them all.</summary>
-    public static bool FitsOnFullDisk(ReadOnlySpan<byte> batch)
-    {
-        try
-        {
-            return WireParser.Parse(CommandBatch.Parser, batch).Commands is { Count: > 0 } commands
-                && commands.All(FitsOnFullDisk);
-        }
-        catch (MalformedMessageException)
-        {
-            return false;
-        }
-    }
+    public static bool FitsOnFullDisk(ReadOnlySpan<byte> batch) =>
+        TryParse(batch)?.Commands is { Count: > 0 } commands && commands.All(FitsOnFullDisk);
+
+    /// <summary>Whether an encoded <see cref="CommandBatch"/> begins a compaction.</summary>
+    public static bool Compacts(ReadOnlySpan<byte> batch) =>
+        TryParse(batch)?.Commands.Any(command => command.Compact is { SweepOnly: false }) == true;
 
     /// <summary>The deletes that a command can run, in any branch.</summary>
     public static IEnumerable<DeleteRangeCommand> Deletes(Command command) =>
@@ -50,4 +44,16 @@ internal static class CommandSpace
     /// <summary>The operations of a transaction and of those inside it, in any branch.</summary>
     public static IEnumerable<OperationCommand> Operations(TxnCommand txn) => txn.Success.Concat(txn.Failure)
         .SelectMany(operation => operation.Txn is { } inner ? Operations(inner) : [operation]);
+
+    private static CommandBatch? TryParse(ReadOnlySpan<byte> batch)
+    {
+        try
+        {
+            return WireParser.Parse(CommandBatch.Parser, batch);
+        }
+        catch (MalformedMessageException)
+        {
+            return null;
+        }
+    }
 }

@@ -155,8 +155,8 @@ internal enum BatchOutcome
     DiskFull,
 
     /// <summary>
-    /// Rejected because the leader's limits or version forbid one of its commands, or their total size. Each command
-    /// may be retried alone.
+    /// Rejected because the leader's limits, version or damaged store forbid one of its commands, or their total size.
+    /// Each command may be retried alone.
     /// </summary>
     Invalid,
 }

@@ -53,7 +53,9 @@ internal sealed class BackupScheduler(LocalNode node, BackupSettings settings, N
         var directory = new BackupDirectory(
             settings.Directory, node.Settings.Name, node.View.Identity.ClusterId, settings.Compress);
         bool hasBackup = FindLast(directory);
-        await UntilAsync(() => !node.View.Leader.IsNone && node.Serving.IsReadable, stopping).ConfigureAwait(false);
+        await UntilAsync(
+            () => node.Serving.IsStalled || (!node.View.Leader.IsNone && node.Serving.IsReadable), stopping)
+            .ConfigureAwait(false);
         TimeSpan wait = hasBackup ? settings.Interval - Age : TimeSpan.Zero;
         while (true)
         {
@@ -80,6 +82,7 @@ internal sealed class BackupScheduler(LocalNode node, BackupSettings settings, N
     private async Task BackUpAsync(BackupDirectory directory, CancellationToken stopping)
     {
         (TimeSpan started, DateTimeOffset time) = (Now, _time.GetUtcNow());
+        node.Serving.ThrowIfStalled();
 
         // A partitioned node must not replace good backups with copies of its stale state.
         await node.Barrier.ConfirmAsync(node.Settings.Limits.RequestTimeout, stopping).ConfigureAwait(false);

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
+using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Node;
 
@@ -143,7 +145,15 @@ internal sealed class HarmonySupervisor : ReceiveActor
         }
 
         _rebuildCause = failed;
-        _log.Rebuilding(TextOf(failed));
+        if (failed.Failure is RepairException repair)
+        {
+            _log.Recovery(LogLevel.Warning, $"{repair.Message} The node reopens its data directory.");
+        }
+        else
+        {
+            _log.Rebuilding(TextOf(failed));
+        }
+
         _parts.Stopping();
         StopAllParts();
     }

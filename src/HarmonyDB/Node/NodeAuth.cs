@@ -59,6 +59,9 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     /// <summary>The header of a response now.</summary>
     public ResponseHeader Header => node.Header(node.Files.Keyspace.Revision);
 
+    /// <inheritdoc cref="ServingState.ThrowIfStalled"/>
+    public void ThrowIfStalled() => node.Serving.ThrowIfStalled();
+
     /// <summary>The state, read linearizably.</summary>
     /// <exception cref="HarmonyException">No leader confirmed the read in time.</exception>
     public async Task<AuthState> ReadAsync(CancellationToken cancellationToken)

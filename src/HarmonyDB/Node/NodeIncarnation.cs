@@ -34,6 +34,7 @@ internal sealed class NodeIncarnation
     private readonly Lock _servingGate = new();
     private readonly bool _restoresIfEmpty;
     private volatile ServingState _serving = new(ServingMode.Empty);
+    private volatile CancellationTokenSource _stalled = new();
     private ReplicaView? _view;
     private volatile bool _lacksData;
     private bool _isCorrupt;
@@ -61,6 +62,9 @@ internal sealed class NodeIncarnation
     /// Cancelled when its state was found corrupt, which is before it ends. Reads in progress are then invalid.
     /// </summary>
     public CancellationToken FoundCorrupt => _foundCorrupt.Token;
+
+    /// <summary>Cancelled when its store stalls. If the stall ends, there is a new token.</summary>
+    public CancellationToken Stalled => _stalled.Token;
 
     /// <summary>Cancelled before its actors stop, to abort their long-running work.</summary>
     public CancellationToken Stopping => _stopping.Token;
@@ -331,6 +335,15 @@ internal sealed class NodeIncarnation
         if (!ReferenceEquals(next, before))
         {
             _serving = next;
+            if (next.IsStalled)
+            {
+                _ = _stalled.CancelAsync();
+            }
+            else if (before.IsStalled)
+            {
+                _stalled = new();
+            }
+
             if (before.Mode == ServingMode.Held && next.Mode != ServingMode.Held)
             {
                 _released.TrySetResult();

@@ -124,4 +124,8 @@ internal enum DiskPart
 /// <param name="MaxSnapshotBytes">
 /// The largest state that it could receive without its files; 0 if it keeps them.
 /// </param>
-internal sealed record DiskMeasure(long StoreBytes, long RoomBytes, long MaxSnapshotBytes);
+internal sealed record DiskMeasure(long StoreBytes, long RoomBytes, long MaxSnapshotBytes)
+{
+    /// <summary>Whether its store is damaged, and it would gain space without its committed entries.</summary>
+    public bool CanDropLog { get; init; }
+}

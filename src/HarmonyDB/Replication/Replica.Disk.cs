@@ -193,6 +193,11 @@ internal sealed partial class Replica
     private void TruncateLog(RaftNode node, bool retainsBytes = true)
     {
         _keepsLogOnFullDisk = AwaitsFollowers(node);
+        if (_repair.NeedsWholeLog(node))
+        {
+            return;
+        }
+
         long retainBytes = retainsBytes && !_space.IsFull ? _options.RetainLogBytes : 0;
         _effects.Add(new TruncateLogEffect(_truncatedTo, retainBytes)
         {

@@ -135,6 +135,7 @@ internal sealed partial class Replica
         IsHeld = _node is not null && IsHeld,
         IsBehind = _lag.IsBehind || (!_repair.IsSound && _node is not null && HealthOf(_node.Leader) < _repair.Health),
         Damage = _repair.Report,
+        Stall = _repair.IsSound || _node is null ? Stall.None : _repair.JudgeStall(_node, HealthOf(_node.Leader)),
         UnlistedLeaderAddress = FindUnlistedLeader(),
         AwaitsArchive = _options.RestoresIfEmpty && FindFounders() is not null,
         MissingMajority = _majority.Reason,
@@ -348,6 +349,12 @@ internal sealed partial class Replica
         if (_repair.Health == StoreHealth.Stalled)
         {
             _effects.Add(new CompleteBatchEffect(batchId, BatchOutcome.NotTaken, []));
+        }
+        else if (!_repair.IsSound && _node is { Role: Role.Leader, TransferTarget.IsNone: true }
+            && CommandSpace.Compacts(payload.Span))
+        {
+            // No voter is known to be sound, and each that met its bad page would stall.
+            _effects.Add(new CompleteBatchEffect(batchId, BatchOutcome.Invalid, []));
         }
         else if (_node is { Role: Role.Leader } leader
             && (_space.IsFull || _fullPeers.QuorumRoom(leader, _now) is not null)
@@ -578,9 +585,10 @@ internal sealed partial class Replica
         if (_node is not null)
         {
             TickSpace(_node);
+            _repair.Observe(_node, _space.IsFull, _disk, _now);
             if (!IsHeld && !_writes.IsInstalling)
             {
-                _repair.Continue(_node, _space.IsFull, _now);
+                _repair.Continue(_node, _now);
             }
 
             if (_startsAlone && !IsHeld)

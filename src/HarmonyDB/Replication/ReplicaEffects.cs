@@ -203,7 +203,7 @@ internal sealed record StopEffect(string Reason) : ReplicaEffect
 /// <summary>Reopen the data directory, quarantine its files, and rejoin under a new id.</summary>
 internal sealed record RejoinEffect(string Reason) : ReplicaEffect;
 
-/// <summary>Reopen the data directory for a step of a repair. The log, the vote and the id stay.</summary>
+/// <summary>Reopen the data directory for a step of a repair. The vote and the id stay.</summary>
 internal sealed record RepairEffect(string Reason) : ReplicaEffect
 {
     /// <summary>The staged snapshot that replaces the store. Without one, a complete log rebuilds it.</summary>
@@ -211,6 +211,9 @@ internal sealed record RepairEffect(string Reason) : ReplicaEffect
 
     /// <summary>Whether the quarantine and a damaged store are deleted, as the leader has permitted.</summary>
     public bool MakesRoom { get; init; }
+
+    /// <summary>Committed entries up to this one are deleted too. A quorum of sound members has them.</summary>
+    public LogIndex DropsLogThrough { get; init; }
 }
 
 /// <summary>

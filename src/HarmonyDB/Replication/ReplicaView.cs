@@ -80,6 +80,9 @@ internal sealed record ReplicaView(
     /// <summary>What is wrong with its store, and the next step; null if no damage is known.</summary>
     public string? Damage { get; init; }
 
+    /// <summary>Whether that damage keeps it from applying entries.</summary>
+    public Stall Stall { get; init; }
+
     /// <summary>Where a leader was heard that this member's configuration does not list yet.</summary>
     public string? UnlistedLeaderAddress { get; init; }
 

@@ -6,4 +6,8 @@ namespace HarmonyDB.Replication;
 /// <param name="Finding">A sentence for the operator, without paths.</param>
 /// <param name="Health">What the store can still do.</param>
 /// <param name="IsLost">Whether nothing of it may be read: it is missing, does not open, or has diverged.</param>
-internal sealed record StoreDamage(string Finding, StoreHealth Health, bool IsLost = false);
+internal sealed record StoreDamage(string Finding, StoreHealth Health, bool IsLost = false)
+{
+    /// <summary>Whether a start would find the damage recorded, and have room to replay a complete log.</summary>
+    public bool MayRebuild { get; init; }
+}

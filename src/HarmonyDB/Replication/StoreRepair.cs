@@ -31,6 +31,9 @@ internal sealed class StoreRepair(
     private int _requests;
     private SnapshotRoom _room;
     private bool _isReopening;
+    private bool _hasWholeLog;
+    private bool _canRebuild;
+    private bool _isLogInTheWay;
 
     /// <summary>This member's store.</summary>
     public StoreHealth Health => _damage?.Health ?? StoreHealth.Sound;
@@ -42,10 +45,25 @@ internal sealed class StoreRepair(
     public bool IsLost => _damage is { IsLost: true };
 
     /// <inheritdoc cref="PeerFrame.NeedsRoom"/>
-    public bool NeedsRoom => _room == SnapshotRoom.InPlaceOfDamagedFiles;
+    /// <remarks>A complete log rebuilds the store in its place, even if no snapshot would fit.</remarks>
+    public bool NeedsRoom => _isLogInTheWay || _room switch
+    {
+        SnapshotRoom.Enough => false,
+        SnapshotRoom.Lacking => _hasWholeLog,
+        _ => true,
+    };
 
     /// <inheritdoc cref="ReplicaView.Damage"/>
     public string? Report { get; private set; }
+
+    /// <summary>Whether the store is damaged, and only this member's own log can repair it.</summary>
+    public bool NeedsWholeLog(RaftNode node) => !IsSound && IsAlone(node) && HasWholeLog(node);
+
+    /// <summary>What it means for callers that the store applies nothing.</summary>
+    public Stall JudgeStall(RaftNode node, StoreHealth? leader) => Health != StoreHealth.Stalled ? Stall.None
+        : leader < StoreHealth.Stalled ? Stall.LeftBehind
+        : IsAlone(node) && !_canRebuild && !_isReopening ? Stall.NeedsOperator
+        : Stall.Waiting;
 
     /// <summary>The host has confirmed damage, or the damage is gone.</summary>
     public void Changed(StoreDamage? damage)
@@ -56,6 +74,7 @@ internal sealed class StoreRepair(
         }
 
         (_damage, _nextStep, Report) = (damage, null, damage?.Finding);
+        _canRebuild = damage is { MayRebuild: true };
         receiving.WantsRepair = damage is not null;
         if (damage is null)
         {
@@ -66,6 +85,17 @@ internal sealed class StoreRepair(
 
     /// <summary>The host has found how a snapshot fits on its disk.</summary>
     public void Measured(SnapshotRoom room) => _room = room;
+
+    /// <summary>Notes what the log and the disk allow. Call it after every event.</summary>
+    public void Observe(RaftNode node, bool isDiskFull, DiskMeasure? disk, TimeSpan now)
+    {
+        _hasWholeLog = !IsSound && HasWholeLog(node);
+        _canRebuild = _hasWholeLog && _damage!.MayRebuild && !isDiskFull;
+
+        // A stalled member cannot compact. Even a copy that fits is of no use if the log has no space to reach it.
+        _isLogInTheWay = Health == StoreHealth.Stalled && isDiskFull && disk is { CanDropLog: true }
+            && !receiving.IsActive(now);
+    }
 
     /// <summary>Raft has processed a peer's frame.</summary>
     public void Heard(PeerFrame frame, RaftNode node, TimeSpan now)
@@ -79,16 +109,19 @@ internal sealed class StoreRepair(
             && frame.Message.Term == node.Term && frame.Message.From == node.Leader;
         if (NeedsRoom && isPermitted)
         {
-            Reopen(new RepairEffect("A snapshot fits only in place of the damaged files. They are deleted, since a "
-                + "quorum of sound members remains.")
+            bool dropsLog = _isLogInTheWay || _room == SnapshotRoom.InPlaceOfCommittedLog;
+            string files = dropsLog ? "the damaged files and the committed log" : "the damaged files";
+            Reopen(new RepairEffect(
+                $"A new store fits only in place of {files}. They are deleted, since a sound quorum remains.")
             {
                 MakesRoom = true,
+                DropsLogThrough = dropsLog ? frame.MayEvictThrough : LogIndex.Zero,
             });
         }
     }
 
-    /// <summary>Takes the step that is due. Call it after every event.</summary>
-    public void Continue(RaftNode node, bool isDiskFull, TimeSpan now)
+    /// <summary>Takes the step that is due. Call it after <see cref="Observe"/>.</summary>
+    public void Continue(RaftNode node, TimeSpan now)
     {
         if (_damage is null || _isReopening)
         {
@@ -116,7 +149,7 @@ internal sealed class StoreRepair(
                 Reopen(new RepairEffect($"{_damage.Finding} A copy replaces the store.") { Replacement = snapshot });
             }
         }
-        else if (HasWholeLog(node) && !isDiskFull)
+        else if (_canRebuild)
         {
             Reopen(new RepairEffect($"{_damage.Finding} The log rebuilds the store."));
         }
@@ -127,6 +160,8 @@ internal sealed class StoreRepair(
     }
 
     private static bool HasWholeLog(RaftNode node) => node.FirstIndex.Previous == LogIndex.Zero;
+
+    private static bool IsAlone(RaftNode node) => node.Configuration.Members.Length == 1;
 
     // The leader comes first, since it is known to run.
     private void Request(RaftNode node, TimeSpan now)
@@ -147,15 +182,15 @@ internal sealed class StoreRepair(
             return "A copy does not fit on its disk. Add space " + Manual;
         }
 
-        if (HasWholeLog(node) || receiving.IsActive(now) || receiving.Replacement is not null)
+        if (_canRebuild || receiving.IsActive(now) || receiving.Replacement is not null)
         {
             return "It is being repaired. Check its disk " + Manual;
         }
 
-        return node.Configuration.Members.Length == 1
-            ? "No other member has the data: " + Restore
-            : "It waits for a copy from a sound member of release 0.8.0 or later. Start or upgrade the others. If all "
-                + "are damaged, " + Restore;
+        return _hasWholeLog ? "A rebuilt store does not fit on its disk. Add space " + Manual
+            : IsAlone(node) ? "No other member has the data: " + Restore
+            : "It waits for a copy from a sound member of release 0.8.0 or later. Start the others. If they are older, "
+                + "upgrade another member, or roll this one back. If all are damaged, " + Restore;
     }
 
     private void Explain(StoreDamage damage, string nextStep)
@@ -188,6 +223,9 @@ internal enum SnapshotRoom
 
     /// <summary>Only without a damaged store, or without quarantined files that have no replacement yet.</summary>
     InPlaceOfDamagedFiles,
+
+    /// <summary>Only without those, and without the committed entries of the log.</summary>
+    InPlaceOfCommittedLog,
 
     /// <summary>Not even then.</summary>
     Lacking,

@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
+using HarmonyDB.Replication;
 
 namespace HarmonyDB.Requests;
 
@@ -50,6 +51,9 @@ internal sealed class PendingWrites
 
     /// <summary>Whether a leader is known, so that load is the reason if a write cannot start.</summary>
     public bool HasLeader { get; set; }
+
+    /// <summary>How the node serves, for errors that name its damage.</summary>
+    public ServingState Serving { get; set; } = ServingState.Current;
 
     /// <inheritdoc cref="Permits{T}.Lines"/>
     public IReadOnlyList<WaitingLine<PendingCommand>> Lines => _permits.Lines;
@@ -256,6 +260,26 @@ internal sealed class PendingWrites
         Release();
     }
 
+    /// <summary>Fails this node's writes, since no store can apply them.</summary>
+    public void FailAll(string damage)
+    {
+        foreach ((ulong batchId, InflightBatch batch) in _inflight.Where(b => b.Value.Proposer is null).ToArray())
+        {
+            FailEach(batch.Commands);
+            Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
+        }
+
+        FailEach(TakeAllWaiting());
+
+        void FailEach(IEnumerable<PendingCommand> commands)
+        {
+            foreach (PendingCommand command in commands)
+            {
+                Fail(command, WriteOutcomes.Damaged(damage, wasSent: command.SendCount > 0));
+            }
+        }
+    }
+
     /// <summary>Fails all pending writes when the node stops.</summary>
     public void Stop()
     {
@@ -360,9 +384,9 @@ internal sealed class PendingWrites
             // A command that was resent is decided by its new batch.
             if (!command.IsSafeToRepeat || !(repeats || (isRefused && batch.IsRepeated)))
             {
-                Fail(
-                    command,
-                    command.SendCount > 0 ? WriteOutcomes.Unknown() : WriteOutcomes.Failure(outcome, command.Command));
+                Fail(command, command.SendCount > 0
+                    ? WriteOutcomes.Unknown()
+                    : WriteOutcomes.Failure(outcome, command.Command, Serving.Damage));
             }
         }
     }
@@ -488,6 +512,7 @@ internal sealed class PendingWrites
     private void Refuse(PendingCommand command, bool isHeld) => Fail(
         command,
         command.HasStarted ? WriteOutcomes.Unknown()
+        : HasLeader && Serving.Stall == Stall.Waiting ? WriteOutcomes.Damaged(Serving.Damage!, wasSent: false)
         : HasLeader && _isLeaderOverloaded ? WriteOutcomes.Failure(BatchOutcome.Overloaded, command.Command)
         : HasLeader && isHeld ? WriteOutcomes.NotStarted()
         : WriteOutcomes.NoLeader());

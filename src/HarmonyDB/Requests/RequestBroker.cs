@@ -111,7 +111,12 @@ internal sealed class RequestBroker
             _writes.ClusterChanged();
         }
 
-        (_cluster, _writes.HoldsUserWrites) = (Node.ClusterId, HoldsUserWrites);
+        (_cluster, _writes.HoldsUserWrites, _writes.Serving) = (Node.ClusterId, HoldsUserWrites, Node.Serving);
+        if (Node.Serving is { Stall: Stall.NeedsOperator, Damage: { } damage })
+        {
+            _writes.FailAll(damage);
+        }
+
         while (_leader is { IsSelf: true } or { Address: not null }
             && _writes.AnyWaiting
             && Now >= _sendFrom

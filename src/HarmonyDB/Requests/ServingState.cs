@@ -19,6 +19,15 @@ internal sealed record ServingState(
     /// <summary>The state of a member that has no problem.</summary>
     public static ServingState Current { get; } = new(ServingMode.Current);
 
+    /// <inheritdoc cref="ReplicaView.Damage"/>
+    public string? Damage { get; init; }
+
+    /// <inheritdoc cref="ReplicaView.Stall"/>
+    public Stall Stall { get; init; }
+
+    /// <summary>Whether damage keeps the store from applying entries.</summary>
+    public bool IsStalled => Stall != Stall.None;
+
     /// <summary>Whether the store may be read.</summary>
     public bool IsReadable => Mode is ServingMode.Current or ServingMode.Behind;
 
@@ -48,9 +57,11 @@ internal sealed record ServingState(
             (StoreCondition.Incomplete, _) when restoresIfEmpty => RestoreWait.Data,
             _ => RestoreWait.None,
         };
-        return (mode, restore, view?.MissingMajority) == (Mode, Restore, WhyWritesWait)
+        Stall stall = view?.Stall ?? Stall.None;
+        return (mode, restore, view?.MissingMajority, view?.Damage, stall)
+            == (Mode, Restore, WhyWritesWait, Damage, Stall)
             ? this
-            : new ServingState(mode, restore, view?.MissingMajority);
+            : new ServingState(mode, restore, view?.MissingMajority) { Damage = view?.Damage, Stall = stall };
     }
 
     /// <summary>The error for a caller that needs the store while it is not readable.</summary>
@@ -58,7 +69,22 @@ internal sealed record ServingState(
         ? new RequestTimeoutException(
             "This node has not compared its database with the other nodes' yet, and cannot serve requests before. "
             + "Retry later or use another node.")
+        : IsStalled ? StallRefusal()
         : WriteOutcomes.NotServing();
+
+    /// <summary>The error for a call that a stalled store cannot serve.</summary>
+    /// <remarks>Clients take "no leader" as the sign to try another member, which helps only if one applies.</remarks>
+    public RequestTimeoutException StallRefusal(bool isMaintenance = false) =>
+        new($"{Damage}") { NamesDamage = isMaintenance || Stall != Stall.LeftBehind };
+
+    /// <summary>Fails a backup or other maintenance at once if the store is stalled.</summary>
+    public void ThrowIfStalled()
+    {
+        if (IsStalled)
+        {
+            throw StallRefusal(isMaintenance: true);
+        }
+    }
 
     /// <summary>Adds this state to a node's health.</summary>
     public Readiness Judge(Readiness readiness, bool knowsLeader) => Restore switch
@@ -71,6 +97,7 @@ internal sealed record ServingState(
 
         // Without a leader, it may be waiting for nodes that an ordered rollout starts only after it is ready.
         RestoreWait.Data when knowsLeader => readiness with { IfNotReadable = Receiving },
+        _ when IsStalled && knowsLeader => readiness with { IfNotReadable = new(HealthLevel.Unhealthy, null) },
         _ => readiness,
     };
 }

@@ -40,12 +40,18 @@ internal static class WriteOutcomes
         "This node is rebuilding its store from its log or a peer's snapshot and cannot serve requests yet. "
         + "Retry later or use another node.");
 
+    /// <summary>The write fails because a store is damaged.</summary>
+    public static HarmonyException Damaged(string damage, bool wasSent) => wasSent
+        ? new OutcomeUnknownException($"{damage} The write may take effect after the repair.") { NamesDamage = true }
+        : new RequestTimeoutException($"{damage} Nothing was written.") { NamesDamage = true };
+
     /// <summary>The write was applied. The values that it replaced or read may be omitted.</summary>
     public static CommandResponse Applied(CommandResult result) =>
         result.PreviousLeftOut ? new CommandResponse(null, LeftOut(result)) : new CommandResponse(result, null);
 
     /// <summary>A batch was not applied.</summary>
-    public static HarmonyException Failure(BatchOutcome outcome, Command command) => outcome switch
+    public static HarmonyException Failure(
+        BatchOutcome outcome, Command command, string? damage = null) => outcome switch
     {
         BatchOutcome.DiskFull when !CommandSpace.AddsData(command) => new DiskSpaceException(
             "The leader or its majority has a full disk, without space for the history of this delete. Nothing was "
@@ -55,6 +61,10 @@ internal static class WriteOutcomes
         BatchOutcome.DiskFull => new DiskSpaceException(
             "The leader or its majority has a full disk. Nothing was written. Compact and defragment, or add space, "
             + "then retry."),
+        BatchOutcome.Invalid when command.Compact is { SweepOnly: false } => Damaged(
+            "The leader's store is damaged, so a compaction could stop all writes. "
+                + (damage ?? "harmony status has the next step (docs/operate/recovery.md)."),
+            wasSent: false),
         BatchOutcome.Invalid => new InvalidRequestException(InvalidRequestReason.Malformed,
             "The leader rejected the request: its harmony.limits are lower than this node's, or its version is older. "
                 + "Its log has the reason. Nothing was written."),

@@ -333,6 +333,29 @@ public sealed class HousekeepingActorTests : TestKit
             OwnAlarms.Change(1, AlarmKind.NoSpace, isRaised: false), _client.ExpectMsg<SubmitCommand>().Command.Alarm);
     }
 
+    [Fact]
+    public void Tick_ContinuesPastADamagedLeaf_AndDoesNotReadAnIdleStoreAgain()
+    {
+        int findings = 0;
+        _keyspace.Put("a", "1");
+        _keyspace.DamageRoot(KeyspaceLayout.LatestTree);
+        IActorRef housekeeping = Start(_settings with
+        {
+            Compaction = _settings.Compaction with { Mode = CompactionMode.Off, AutoRetention = TimeSpan.FromHours(1) },
+            Health = () => _health with { IsDiskFull = true },
+            ReportDamage = _ => findings++,
+        });
+        housekeeping.Tell(ClockTick.Instance);
+        Settle(housekeeping);
+        Assert.True(_client.HasMessages);
+        Assert.NotNull(_client.ExpectMsg<SubmitCommand>().Command.Alarm);
+
+        _keyspace.DamageRoot(KeyspaceLayout.SystemTree);
+        housekeeping.Tell(ClockTick.Instance);
+        Settle(housekeeping);
+        Assert.Equal(1, findings);
+    }
+
     protected override void Dispose(bool disposing)
     {
         base.Dispose(disposing);

@@ -339,6 +339,25 @@ public sealed class DamageTests
     }
 
     [Fact]
+    public void Open_LoneNodeLacksAnEntryThatHasRotted_NamesTheLog()
+    {
+        using SimulatedDisk disk = Member(lastIndex: 3);
+        using (NodeFiles files = Open(disk))
+        {
+            for (ulong index = 4; index < 10; index++)
+            {
+                byte[] payload = index == 6 ? [.. "rots"u8] : [];
+                files.Log.Append(new LogHardState(1, 0, index - 1), [new(index, 1, (byte)EntryKind.Noop, payload)]);
+                files.Log.Flush();
+            }
+        }
+
+        disk.FlipBits(Segments(disk)[0], Read(disk, Segments(disk)[0]).AsSpan().IndexOf("rots"u8), 1);
+
+        AssertRefusedUnchanged(disk, Alone, ".log' is corrupt at byte", "recover --salvage-to");
+    }
+
+    [Fact]
     public void Open_LoneNodeThatAnEarlierReleaseHasMarked_KeepsItsStore()
     {
         using SimulatedDisk disk = Shortened();

@@ -107,24 +107,10 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
     public async Task NoSoundMemberRuns_TheDamagedOnesServeAndSaySo_UntilOneReturns()
     {
         await FillAsync();
-        foreach (EmbeddedNode node in _cluster.Nodes)
-        {
-            string first = Directory.GetFiles(NodeFiles.LogPath(_cluster.DataFolder(node.Name)), "*.log").Single();
-            await node.Database.DefragmentAsync();
-            await Poll.UntilAsync("the log is compacted", () => !File.Exists(first));
-        }
-
+        await CompactLogsAsync();
         await _cluster.StopAsync("n1");
         EmbeddedNode[] damaged = [_cluster["n2"], _cluster["n3"]];
-        foreach (EmbeddedNode node in damaged)
-        {
-            using FileStream store = Open(NodeFiles.StorePath(_cluster.DataFolder(node.Name)));
-            byte[] bytes = new byte[store.Length];
-            store.ReadExactly(bytes);
-            Enumerable.Range(0, bytes.Length / PageBytes)
-                .Where(page => bytes.AsSpan(page * PageBytes, PageBytes).IndexOf("k500"u8) >= 0)
-                .ToList().ForEach(page => Damage(store, page, onlyValues: true));
-        }
+        Array.ForEach(damaged, node => DamageKey(node, "k500"));
 
         foreach (EmbeddedNode node in damaged)
         {
@@ -139,6 +125,11 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
             Assert.Equal(Value, await node.GetAsync("k0"));
         }
 
+        foreach (EmbeddedNode node in damaged)
+        {
+            await NamesDamageAsync<RequestTimeoutException>(node.Database.CompactAsync(new CompactRequest(1000)));
+        }
+
         await _cluster.StartAsync("n1");
         foreach (EmbeddedNode node in damaged)
         {
@@ -149,6 +140,51 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
 
         ulong[] ids = await Task.WhenAll(damaged.Select(IdOfAsync));
         Assert.Equal([2ul, 3ul], ids);
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task StalledMember_SendsNetworkClientsAway_WhileItsApplicationReadsOnTheLeader()
+    {
+        await FillAsync();
+        await CompactLogsAsync();
+        EmbeddedNode leader = await _cluster.MoveLeaderAsync(2);
+        await _cluster.StopAsync("n1");
+        EmbeddedNode victim = _cluster["n3"];
+        IHarmonyDb network = victim.Database.WithoutSession;
+        var request = new WatchRequest(Bytes("k500"));
+        await using IAsyncEnumerator<WatchResponse> watch = network.WatchAsync(request).GetAsyncEnumerator();
+        await using IAsyncEnumerator<WatchResponse> own = victim.Database.WatchAsync(request).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync() && await own.MoveNextAsync());
+
+        // The leader can apply, but has no copy to send.
+        DamageKey(leader, "k200");
+        DamageKey(victim, "k500");
+        await leader.PutAsync("k500", "new");
+        await Poll.UntilAsync("it stalls", () => victim.Database.Serving.Stall == Stall.LeftBehind);
+
+        await NamesDamageAsync<RequestTimeoutException>(watch.MoveNextAsync().AsTask());
+        await NamesDamageAsync<RequestTimeoutException>(network.WatchAsync(request).FirstAsync().AsTask());
+        await NamesDamageAsync<RequestTimeoutException>(network.GetAsync(Bytes("k0"), ReadConsistency.Serializable));
+        await NamesDamageAsync<RequestTimeoutException>(network.SnapshotAsync().FirstAsync().AsTask());
+        Assert.True(await own.MoveNextAsync());
+        Assert.Equal("new", await victim.GetAsync("k500"));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task StalledLoneNode_FailsWritesAtOnce_AndIsUnhealthy()
+    {
+        await FillAsync();
+        EmbeddedNode node = await _cluster.MoveLeaderAsync(3);
+        await CompactLogsAsync();
+        await node.Database.RemoveMemberAsync(1);
+        await node.Database.RemoveMemberAsync(2);
+        DamageKey(node, "k500");
+
+        IHarmonyDb patient = node.Database.WithTimeout(TimeSpan.FromHours(1));
+        await NamesDamageAsync<OutcomeUnknownException>(patient.PutAsync(new PutRequest(Bytes("k500"), default)));
+        await NamesDamageAsync<RequestTimeoutException>(patient.PutAsync(new PutRequest(Bytes("z"), default)));
+        Assert.Equal(HealthLevel.Unhealthy, node.Database.Readiness.IfNotReadable.Level);
+        Assert.Equal(Value, Text((await patient.GetAsync(Bytes("k0"), ReadConsistency.Serializable))!.Value));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -217,6 +253,13 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
         }
     }
 
+    private static async Task NamesDamageAsync<TException>(Task call)
+        where TException : HarmonyException
+    {
+        var failure = await Assert.ThrowsAsync<TException>(() => call.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Contains("of store.hdb is corrupt", failure.Message, StringComparison.Ordinal);
+    }
+
     private static async Task<ulong> IdOfAsync(EmbeddedNode node) =>
         (await node.Database.StatusAsync()).Header.MemberId;
 
@@ -257,6 +300,26 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
         await Task.WhenAll(keys.Select(key => _cluster["n1"].PutAsync(key, Value)));
         await _cluster.EqualContentAsync();
         return keys;
+    }
+
+    private async Task CompactLogsAsync()
+    {
+        foreach (EmbeddedNode node in _cluster.Nodes)
+        {
+            string first = Directory.GetFiles(NodeFiles.LogPath(_cluster.DataFolder(node.Name)), "*.log").Single();
+            await node.Database.DefragmentAsync();
+            await Poll.UntilAsync("the log is compacted", () => !File.Exists(first));
+        }
+    }
+
+    private void DamageKey(EmbeddedNode node, string key)
+    {
+        using FileStream store = Open(NodeFiles.StorePath(_cluster.DataFolder(node.Name)));
+        byte[] bytes = new byte[store.Length];
+        store.ReadExactly(bytes);
+        Enumerable.Range(0, bytes.Length / PageBytes)
+            .Where(page => bytes.AsSpan(page * PageBytes, PageBytes).IndexOf(Bytes(key)) >= 0)
+            .ToList().ForEach(page => Damage(store, page, onlyValues: true));
     }
 
     private async Task BackupIsSoundOrFailsAsync(EmbeddedNode node, bool isTried)

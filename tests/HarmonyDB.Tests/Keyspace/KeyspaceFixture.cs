@@ -63,6 +63,17 @@ internal sealed class KeyspaceFixture : IDisposable
     public CommandResult Compact(long revision) =>
         Apply(new Command { Compact = new CompactCommand { Revision = revision } });
 
+    /// <summary>Flips a bit in the root page of a tree, which the next read verifies.</summary>
+    public void DamageRoot(ReadOnlySpan<byte> tree)
+    {
+        Store.Checkpoint();
+        using ReadTransaction read = Store.BeginRead();
+        read.TreeOfTrees.TryGet(tree, out ReadOnlySpan<byte> record);
+        _disk.FlipBits(Path, (BitConverter.ToInt64(record) * _pageBytes) + 40, 1);
+        _disk.DropCaches();
+        read.ExpireVerified();
+    }
+
     public CommandResult Sweep() => Apply(new Command { Compact = new CompactCommand { SweepOnly = true } });
 
     public CommandResult Apply(Command command) => Assert.Single(Apply([new CommandBatch { Commands = { command } }]));

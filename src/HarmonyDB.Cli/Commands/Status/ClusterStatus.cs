@@ -50,7 +50,7 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
                 : $"{node.Endpoint} knows no leader; an election needs {(voters / 2) + 1} of the {voters} voters");
         }
 
-        return node.IsHealthy && down is [] ? ExitCode.Success : ExitCode.Unavailable;
+        return node.IsHealthy && !node.IsStalled && down is [] ? ExitCode.Success : ExitCode.Unavailable;
     }
 
     private IReadOnlyList<string> Row(MemberHealth member) =>

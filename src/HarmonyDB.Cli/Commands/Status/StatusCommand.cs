@@ -40,7 +40,7 @@ internal sealed class StatusCommand : ICommand
 
     /// <inheritdoc/>
     public string Notes =>
-        "Exit code 0 when every endpoint responds and knows a leader, otherwise 4.\n"
+        "Exit code 0 when every endpoint responds, knows a leader and can apply writes,\notherwise 4.\n"
         + "'version' is the cluster version, 'supports' the newest that the member can run.\n"
         + "With --cluster the exit code is also 4 when a member is down. 'lag' counts\n"
         + "committed log entries, and 'version' is the newest that the member can run.";
@@ -88,7 +88,7 @@ internal sealed class StatusCommand : ICommand
             _host.Terminal.WriteRemark($"warning: {report.Endpoint}: {report.Status!.Damage}");
         }
 
-        return reports.All(report => report.IsHealthy) ? ExitCode.Success : ExitCode.Unavailable;
+        return reports.All(report => report.IsHealthy && !report.IsStalled) ? ExitCode.Success : ExitCode.Unavailable;
 
         Task<EndpointReport> AskAsync(Uri endpoint) =>
             EndpointReport.AskAsync(

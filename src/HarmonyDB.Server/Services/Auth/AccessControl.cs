@@ -64,7 +64,9 @@ internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMet
                 await (node.Auth.CannotCheckLogins ? node.Auth.TryCatchUpAsync(cancellationToken) : Task.CompletedTask);
                 if (node.Auth.CannotCheckLogins)
                 {
-                    throw new GrpcStatusException(NoUsersYet);
+                    throw new GrpcStatusException(node.View.Damage is { } damage
+                        ? new(GrpcStatusCode.Unavailable, $"harmonydb: this member cannot check logins. {damage}")
+                        : NoUsersYet);
                 }
 
                 AuthException.ThrowIf(node.Auth.State.RightsOf(CallIdentity.CurrentCaller()).CheckLogin);

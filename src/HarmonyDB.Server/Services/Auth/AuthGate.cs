@@ -99,6 +99,11 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
     private async ValueTask<CallIdentity?> CatchUpAndAdmitAsync(
         RpcCall call, string? token, Access access, bool mustConfirm)
     {
+        if (mustConfirm && !auth.IsKnown)
+        {
+            auth.ThrowIfStalled();
+        }
+
         await (mustConfirm ? auth.ReadAsync(call.Cancellation) : auth.TryCatchUpAsync(call.Cancellation));
         CallIdentity? identity = Identify(call, token);
         AuthException.ThrowIf(Check(identity, access));

@@ -24,6 +24,7 @@ internal sealed class StartupRecovery
     private readonly Disk _disk;
     private readonly Func<Guid> _newBirthId;
     private readonly Action<string> _tell;
+    private LogDamagedException? _skipped;
 
     /// <summary>Creates the recovery of one directory.</summary>
     /// <param name="settings">Names the directory and the node.</param>
@@ -86,6 +87,14 @@ internal sealed class StartupRecovery
         }
     }
 
+    /// <summary>Whether a store of the same content fits in place of this one and the quarantine.</summary>
+    public static bool HasRoomToRebuild(Disk disk, string directory, Store store)
+    {
+        StoreStatistics size = store.Statistics;
+        long lacking = (size.UsedPageCount * size.PageSizeBytes / 10 * 11) - size.FileBytes;
+        return lacking - new QuarantineBudget(disk, directory).MeasureBytes() <= disk.FreeBytesOf(directory);
+    }
+
     /// <summary>The options for opening a directory's store.</summary>
     public StoreOptions StoreOptions(StoredIdentity identity) => new()
     {
@@ -111,7 +120,8 @@ internal sealed class StartupRecovery
         {
             SegmentedLog log = OpenLog(identity, skipsDamageThrough: ReadApplied(identity)?.Applied ?? 0);
             _tell($"{Describe(damage)} A second read has the vote, and all entries from {log.FirstIndex} on. Any "
-                + "earlier ones are committed, so the member continues. Check its disk.");
+                + "earlier ones are committed. Check the disk.");
+            _skipped = damage;
             return log;
         }
     }
@@ -164,7 +174,10 @@ internal sealed class StartupRecovery
         }
 
         // Opening has just verified the log, so it is a replacement already.
-        if (log.FirstIndex == 1 || (open is null && IncomingSnapshot.IsComplete(_disk, Folder, log)))
+        bool isReplaced = open is null
+            ? log.FirstIndex == 1 || IncomingSnapshot.IsComplete(_disk, Folder, log)
+            : log.FirstIndex == 1 && (!_settings.RejoinsWhenDamaged || HasRoomToRebuild(_disk, Folder, open.Store));
+        if (isReplaced)
         {
             open?.Dispose();
             long bytes = log.FirstIndex == 1 ? QuarantineBudget.LengthOf(_disk, NodeFiles.StorePath(Folder)) : 0;
@@ -229,9 +242,11 @@ internal sealed class StartupRecovery
                 return store;
             }
 
-            // The disk lost flushed data: the log is truncated only after the store is durable.
+            // The log is truncated only after the store is durable, so one of them has lost flushed data.
             store.Store.Dispose();
-            damage = mark == 0 ? $"'{path}' is empty." : $"'{path}' has gone back to entry {mark}.";
+            damage = _skipped is not null ? $"{Describe(_skipped)} The store needs the entries after {mark}."
+                : mark == 0 ? $"'{path}' is empty."
+                : $"'{path}' has gone back to entry {mark}.";
         }
         catch (StoreDamagedException e)
         {

@@ -24,7 +24,10 @@ internal static class StoreEviction
         return new DiskMeasure(
             store.UsedBytes,
             capacity - store.UsedBytes,
-            files.Log.FirstIndex > 1 ? Math.Max(0, forSnapshot / 11 * 10) : 0);
+            files.Log.FirstIndex > 1 ? Math.Max(0, forSnapshot / 11 * 10) : 0)
+        {
+            CanDropLog = files.LogUpkeep.MeasureDroppable() > 0,
+        };
     }
 
     /// <summary>Deletes the quarantine and a damaged store of closed files, if the step says so.</summary>

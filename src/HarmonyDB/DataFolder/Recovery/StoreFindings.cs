@@ -19,6 +19,7 @@ internal sealed class StoreFindings
     private Store? _store;
     private DamageCheck? _check;
     private DamagedPage? _page;
+    private bool _isSaved;
     private volatile StoreDamage? _damage;
     private Action<StoreDamage?>? _changed;
 
@@ -57,11 +58,11 @@ internal sealed class StoreFindings
         {
             _store = open?.Store;
             _check = open is { Loss: null } ? new DamageCheck(open.Store) : null;
-            _page = open?.DamagedPage;
+            (_page, _isSaved) = (open?.DamagedPage, true);
             if (open is not null)
             {
                 Publish(open.Loss is not null ? new StoreDamage(open.Loss, StoreHealth.Stalled, IsLost: true)
-                    : _page is not null ? new StoreDamage($"{_page}", StoreHealth.Damaged)
+                    : _page is not null ? Describe(StoreHealth.Damaged)
                     : null);
             }
         }
@@ -84,8 +85,8 @@ internal sealed class StoreFindings
             if (_page is null || stalls)
             {
                 (_page, Cause) = (page, _page is null ? found : Cause);
-                Publish(new StoreDamage($"{page}", stalls ? StoreHealth.Stalled : StoreHealth.Damaged));
                 TrySave();
+                Publish(Describe(stalls ? StoreHealth.Stalled : StoreHealth.Damaged));
             }
 
             return true;
@@ -93,11 +94,23 @@ internal sealed class StoreFindings
     }
 
     /// <summary>Forgets the damage if the device no longer has it, and returns whether that was so.</summary>
+    /// <remarks>Otherwise it looks again for the space to record the damage and to rebuild the store.</remarks>
     public bool TryRefute()
     {
         lock (_gate)
         {
-            return _page is not null && !_check!.Persists(_page) && Forget();
+            if (_page is null || !_check!.Persists(_page))
+            {
+                return _page is not null && Forget();
+            }
+
+            if (!_isSaved)
+            {
+                TrySave();
+            }
+
+            Publish(Describe(_damage?.Health ?? StoreHealth.Damaged));
+            return false;
         }
     }
 
@@ -114,28 +127,33 @@ internal sealed class StoreFindings
         }
     }
 
-    /// <summary>Records the state for the next start, if there is space.</summary>
-    public void TrySave()
+    // Records the state for the next start, if there is space.
+    private void TrySave()
     {
-        lock (_gate)
+        _isSaved = false;
+        try
         {
-            try
+            if (_page is not null)
             {
-                if (_page is not null)
-                {
-                    FindingMark.Write(_disk, _directory, _page);
-                }
-                else if (_check is not null)
-                {
-                    FindingMark.Clear(_disk, _directory);
-                }
+                FindingMark.Write(_disk, _directory, _page);
             }
-            catch (Exception e) when (e is DiskFullException or TooManyOpenFilesException)
+            else
             {
-                // The next access finds the page again, and a start confirms an old mark before it counts.
+                FindingMark.Clear(_disk, _directory);
             }
+
+            _isSaved = true;
+        }
+        catch (Exception e) when (e is DiskFullException or TooManyOpenFilesException)
+        {
+            // The next access finds the page again, and a start confirms an old mark before it counts.
         }
     }
+
+    private StoreDamage Describe(StoreHealth health) => new($"{_page}", health)
+    {
+        MayRebuild = _isSaved && StartupRecovery.HasRoomToRebuild(_disk, _directory, _store!),
+    };
 
     private DamagedPage? Reread(StoreDamagedException found)
     {

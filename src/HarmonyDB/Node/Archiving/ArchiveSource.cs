@@ -17,6 +17,8 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
 
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
 
+    private volatile LastRead? _last;
+
     public LocalNode Node => node;
 
     public ArchiveOptions Options => options;
@@ -34,14 +36,18 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
     /// <summary>The store for a base or a restore. It retries each request, for five minutes by default.</summary>
     public ArchiveObjects RetryingObjects() => objects.Retrying(60 * options.UploadInterval, log.ArchiveDegraded);
 
-    /// <summary>Reads the store.</summary>
-    public AppliedState Read() => node.Read(read =>
+    /// <summary>Reads the store. An idle one is not read again, so that its pages do not stay verified.</summary>
+    public AppliedState Read()
     {
-        ArchiveRecord record = ArchiveRecords.Read(read);
+        NodeIncarnation incarnation = node.Incarnation;
+        LastRead last = _last = node.Read(incarnation, read =>
+            _last is { } known && (known.Incarnation, known.Index) == (incarnation, read.Mark)
+                ? known
+                : new(incarnation, read.Mark, KeyspaceReader.State(read).Hash.Value, ArchiveRecords.Read(read)));
+        ArchiveRecord record = last.Record.Clone();
         bool isOwn = record.Progress?.ClusterId == node.View.Identity.ClusterId;
-        return new AppliedState(
-            read.Mark, KeyspaceReader.State(read).Hash.Value, record, isOwn ? record.Progress : null);
-    });
+        return new AppliedState(last.Index, last.Hash, record, isOwn ? record.Progress : null);
+    }
 
     /// <summary>Commits a mark, and waits until this member has applied it.</summary>
     public async Task MarkAsync(MarkCommand mark, CancellationToken token)
@@ -81,6 +87,8 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
 
         return entries;
     }
+
+    private sealed record LastRead(NodeIncarnation Incarnation, ulong Index, ulong Hash, ArchiveRecord Record);
 }
 
 /// <summary>One state of a member's store.</summary>

@@ -68,18 +68,31 @@ internal sealed class NodeWatches : IDisposable
 
     /// <inheritdoc cref="IHarmonyDb.WatchAsync"/>
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken) =>
-        WatchAsync(request, new WatchTarget(request), cancellationToken);
+        WatchAsync(request, new WatchTarget(request), endsOnStall: false, cancellationToken);
+
+    /// <summary>A watch that no other member feeds. It fails when the store stalls, so that its caller moves.</summary>
+    public IAsyncEnumerable<WatchResponse> WatchUntilStalledAsync(WatchRequest request, CancellationToken token) =>
+        WatchAsync(request, new WatchTarget(request), endsOnStall: true, token);
 
     /// <summary>Ends all reads.</summary>
     public void Dispose() => _turns.Dispose();
 
     private async IAsyncEnumerable<WatchResponse> WatchAsync(
-        WatchRequest request, WatchTarget target, [EnumeratorCancellation] CancellationToken cancellationToken)
+        WatchRequest request,
+        WatchTarget target,
+        bool endsOnStall,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await WhenReleased(cancellationToken).ConfigureAwait(false);
         var incarnation = _incarnation();
+        var stalled = endsOnStall ? incarnation.Stalled : default;
+        if (stalled.IsCancellationRequested)
+        {
+            throw Interrupted(incarnation);
+        }
+
         using var end = CancellationTokenSource.CreateLinkedTokenSource(
-            cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
+            cancellationToken, incarnation.Ended, incarnation.FoundCorrupt, stalled);
         var watcher = new Watcher(
             target, request.ProgressNotify, Budget, _limits)
         { StartRevision = request.StartRevision };
@@ -156,6 +169,11 @@ internal sealed class NodeWatches : IDisposable
         }
     }
 
+    private static HarmonyException Interrupted(NodeIncarnation incarnation) =>
+        incarnation.Ended.IsCancellationRequested || incarnation.FoundCorrupt.IsCancellationRequested
+            ? incarnation.IsOver()
+            : incarnation.Serving.Refusal();
+
     private void Leave(Watcher watcher, WatchProgress? progress, Action askProgress)
     {
         if (progress is not null)
@@ -185,7 +203,7 @@ internal sealed class NodeWatches : IDisposable
         }
         catch (OperationCanceledException) when (!caller.IsCancellationRequested)
         {
-            throw incarnation.IsOver();
+            throw Interrupted(incarnation);
         }
     }
 
@@ -222,7 +240,7 @@ internal sealed class NodeWatches : IDisposable
         }
         catch (OperationCanceledException) when (!caller.IsCancellationRequested)
         {
-            throw incarnation.IsOver();
+            throw Interrupted(incarnation);
         }
     }
 }

@@ -24,7 +24,8 @@ internal sealed class ReadBarrier(LocalNode node)
         switch (consistency)
         {
             case ReadConsistency.Serializable:
-                return node.Serving.IsReadable && (!mayDivert || CoversRemoteResponses);
+                return node.Serving is { IsReadable: true, Stall: not Stall.LeftBehind }
+                    && (!mayDivert || CoversRemoteResponses);
             case ReadConsistency.Local:
                 return node.Freshness.IsCurrent && MayContinue(token);
             case var _ when node.LeaseReads.Judge(consistency, scope) == LeaseVerdict.Local && MayContinue(token):
@@ -49,6 +50,8 @@ internal sealed class ReadBarrier(LocalNode node)
         {
             ReadConsistency.Serializable or ReadConsistency.Local
                 when IsOpen(terms.Consistency, default, terms.MayDivert, token) => Passed,
+            ReadConsistency.Serializable when !terms.MayDivert && node.Serving is { Stall: Stall.LeftBehind } serving =>
+                Task.FromException<ReadOutcome>(serving.StallRefusal()),
             ReadConsistency.Serializable => SerializableAsync(terms, token),
             ReadConsistency.Local when node.Freshness.IsCurrent => AfterAsync(TimeSlice.YieldAsync(token)),
             ReadConsistency.Local => node.Freshness.ConfirmAsync(terms.Timeout, terms.MayDivert, token),
@@ -170,12 +173,19 @@ internal sealed class ReadBarrier(LocalNode node)
         do
         {
             incarnation = node.Incarnation;
-            ReadOutcome outcome = terms.MayDivert && incarnation.Serving.Diverts
-                ? ReadOutcome.Diverted
-                : await node.Gateway.ReadIndexAsync(terms.Timeout, token, terms.MayDivert).ConfigureAwait(false);
-            if (outcome == ReadOutcome.Diverted)
+            try
             {
-                return outcome;
+                ReadOutcome outcome = terms.MayDivert && incarnation.Serving.Diverts
+                    ? ReadOutcome.Diverted
+                    : await node.Gateway.ReadIndexAsync(terms.Timeout, token, terms.MayDivert).ConfigureAwait(false);
+                if (outcome == ReadOutcome.Diverted)
+                {
+                    return outcome;
+                }
+            }
+            catch (RequestTimeoutException) when (node.Serving is { IsStalled: true } serving)
+            {
+                throw serving.StallRefusal();
             }
         }
         while (incarnation != node.Incarnation);

@@ -101,7 +101,7 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         AuthException.ThrowIf(Refusal());
 
         IAsyncEnumerator<WatchResponse> responses =
-            watches.WatchAsync(request, end.Token).GetAsyncEnumerator(end.Token);
+            watches.WatchUntilStalledAsync(request, end.Token).GetAsyncEnumerator(end.Token);
         await using (responses.ConfigureAwait(false))
         {
             while (true)

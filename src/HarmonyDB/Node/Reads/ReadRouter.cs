@@ -3,6 +3,7 @@ using System.Runtime.ExceptionServices;
 using HarmonyDB.Client;
 using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
+using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 
@@ -171,13 +172,18 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
         return _mayDivert
             ? RoutedWatch.RunAsync(node, own, request, options.Timeout, token)
-            : guard?.WatchAsync(request, own, token) ?? own.WatchAsync(request, token);
+            : guard?.WatchAsync(request, own, token) ?? own.WatchUntilStalledAsync(request, token);
     }
 
     /// <inheritdoc cref="IHarmonyDb.SnapshotAsync"/>
     public async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
         NodeMaintenance own, [EnumeratorCancellation] CancellationToken token)
     {
+        if (!_mayDivert || node.Serving.Stall != Stall.LeftBehind)
+        {
+            node.Serving.ThrowIfStalled();
+        }
+
         bool hasBegun = false;
         IAsyncEnumerable<SnapshotPart> parts = BeforeLocalAsync(
             MaintenanceTerms with { MayDivert = _mayDivert },
