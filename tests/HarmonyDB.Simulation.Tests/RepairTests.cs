@@ -27,9 +27,18 @@ public sealed class RepairTests(ITestOutputHelper output)
     [InlineData(2, Beside.FullDisk, None, History, History)]
     [InlineData(1, Beside.OlderRelease, History, None, None)]
     [InlineData(3, Beside.Crash | Beside.NewMember, History, CurrentKeys, MetaPagesAtStart, LogAtStart, None)]
-    internal void MembersKeepTheirIds(int minRepairs, Beside beside, params Rot[] rots)
+    internal void MembersKeepTheirIds(int minRepairs, Beside beside, params Rot[] rots) =>
+        Run(SettingsFor(rots.Length), minRepairs, beside, rots);
+
+    [Fact]
+    public void LogThatNoCompactionReaches_IsCleanedByTheScrub() =>
+        Run(SettingsFor(3) with { RetainLogBytes = 1 << 30 }, 0, Beside.Nothing, [Log, Log, None]);
+
+    private static SeedSettings SettingsFor(int nodes) =>
+        SeedSettings.Draw(1, nodes, TimeSpan.Zero, Canary.None).WithRepairs();
+
+    private void Run(SeedSettings settings, int minRepairs, Beside beside, Rot[] rots)
     {
-        SeedSettings settings = SeedSettings.Draw(1, rots.Length, TimeSpan.Zero, Canary.None).WithRepairs();
         var simulation = new ClusterSimulation(settings, new Trace(SeedRun.LastEvents));
         var world = new Orchestrator(simulation, new SimulatedRandom(1));
         try

@@ -116,6 +116,17 @@ internal sealed class NodeDisk : IDisposable
         return _logIsDamaged = TryDamage(path, sectors, kind, random, isAtEnd ? sectors - 1 : null);
     }
 
+    /// <summary>A segment of a stopped node loses its last sector, which no start can skip.</summary>
+    public void ShortenSegment(string path)
+    {
+        if (Device.FileExists(path))
+        {
+            using IDiskFile file = Device.Open(path, DiskFileMode.Open);
+            file.SetLength(file.LengthBytes - SectorBytes);
+            file.Flush();
+        }
+    }
+
     /// <summary>Damages a sector of the store.</summary>
     /// <returns>False when it could not.</returns>
     public bool TryDamageStore(string path, FaultKind kind, SimulatedRandom random)

@@ -100,7 +100,14 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
             simulation.Faults.Count(kind);
             if (random.Chance(600))
             {
+                string? shortened = strikesLog && random.Chance(400)
+                    ? node.Files!.Log.ListVouchedRanges().First().Path
+                    : null;
                 node.Crash(random.Chance(500) ? CrashKind.PowerLost : CrashKind.ProcessKilled);
+                if (shortened is not null)
+                {
+                    node.Disk.ShortenSegment(shortened);
+                }
                 node.StartIn(random.Ticks(5, 300));
             }
             else if (simulation.Settings.Seed % 2 == 0)
