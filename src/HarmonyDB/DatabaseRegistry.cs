@@ -21,6 +21,8 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 
     private readonly ConcurrentDictionary<string, Lazy<OpenDatabase>> _databases = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<Func<Task>> _beforeStop = new();
+    private readonly Lazy<IActorRef> _secondCluster =
+        new(() => system.SystemActorOf(Props.Create<SecondClusterActor>(), SecondClusterActor.Name));
 
     /// <summary>A database of a system, started if need be. A failure to start is remembered.</summary>
     public static OpenDatabase Open(ActorSystem system, string? database, ILoggerFactory? loggers)
@@ -77,6 +79,12 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         if (setup.Settings.Compaction is { Cause: { } cause } compaction)
         {
             log.CompactionTurnedOn(cause, compaction.Retention);
+        }
+
+        if (system.Settings.HasCluster)
+        {
+            _secondCluster.Value.Tell(new SecondClusterActor.Database(
+                setup.Settings.DatabaseName ?? "", () => header(0).ClusterId, () => (started as HarmonyDb)?.View, log));
         }
 
         shortage.Remind(log);

@@ -21,14 +21,12 @@ internal sealed record VoterSets(IReadOnlyList<IReadOnlyList<string>> Sets)
     /// <summary>The voters that a replica knows; null if it has no configuration.</summary>
     public static VoterSets? Of(ReplicaView view, bool isConfirmed)
     {
-        if (view.Configuration?.ToMessage() is not { } configuration)
+        if (view.Configuration is not { } configuration)
         {
             return null;
         }
 
-        string[] incoming = [.. configuration.Members.Where(m => !m.IsLearner).Select(m => AddressOf(m.MemberId))];
-        string[] outgoing = [.. configuration.Outgoing.Select(m => AddressOf(m.MemberId))];
-        return new VoterSets(outgoing is [] ? [incoming] : [incoming, outgoing])
+        return Of(configuration, AddressOf) with
         {
             IsConfirmed = isConfirmed,
             Leader = view.Leader.IsNone ? "" : AddressOf(view.Leader.Value),
@@ -37,6 +35,15 @@ internal sealed record VoterSets(IReadOnlyList<IReadOnlyList<string>> Sets)
 
         string AddressOf(ulong id) =>
             Spell(id == view.Identity.MemberId ? view.Identity.RaftAddress : view.AddressOf(new MemberId(id)));
+    }
+
+    /// <summary>The voters of a configuration, each under the name that a function gives its member id.</summary>
+    public static VoterSets Of(ClusterConfiguration configuration, Func<ulong, string> nameOf)
+    {
+        var message = configuration.ToMessage();
+        string[] incoming = [.. message.Members.Where(m => !m.IsLearner).Select(m => nameOf(m.MemberId))];
+        string[] outgoing = [.. message.Outgoing.Select(m => nameOf(m.MemberId))];
+        return new VoterSets(outgoing is [] ? [incoming] : [incoming, outgoing]);
     }
 
     /// <summary>The spelling of <c>host:port</c> that these sets use.</summary>

@@ -1,0 +1,163 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Akka.Actor;
+using Akka.Cluster;
+using HarmonyDB.Actors;
+using HarmonyDB.Configuration;
+using HarmonyDB.Replication;
+using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
+
+namespace HarmonyDB.Node;
+
+/// <summary>Asks the voters for <see cref="SecondClusterRule"/>, and downs this node if the rule says so.</summary>
+/// <remarks>It sends strings to a wildcard, so nodes of earlier releases see nothing of it.</remarks>
+internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
+{
+    /// <summary>Its name under <c>/system</c>.</summary>
+    public const string Name = "second-cluster-check";
+
+    private static readonly TimeSpan ReferralLifetime = TimeSpan.FromSeconds(10);
+    private static readonly JsonSerializerOptions Json = new() { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly SecondClusterRule _rule = new();
+    private readonly Dictionary<string, Database> _databases = [];
+    private Database? _decider;
+    private (Referral? Of, TimeSpan Until) _referral;
+
+    public SecondClusterActor()
+    {
+        string? ofResolver = Context.System.Settings.Config.GetString($"{DowningDefaults.Lease}.database");
+        bool mayDown = DowningDefaults.ProviderOf(Context.System.Settings.Config) is [_, ..] provider
+            && Type.GetType(provider) != typeof(NoDowning);
+        Receive<Database>(added =>
+        {
+            _databases[added.Name] = added;
+            _decider = _databases.GetValueOrDefault(SecondClusterRule.Decider(ofResolver, _databases.Keys)!);
+        });
+        Receive<ClockTick>(_ =>
+        {
+            if (Observe() && mayDown && !WouldRejoin())
+            {
+                Send(Contacts(), new Message { AskedAt = _clock.Elapsed });
+            }
+        });
+        Receive<string>(text => Handle(JsonSerializer.Deserialize<Message>(text, Json)!));
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private IEnumerable<string> Nodes => _cluster.State.Members.Select(node => Spell(node.Address));
+
+    private IEnumerable<string> Unreachable => _cluster.State.Unreachable.Select(node => Spell(node.Address));
+
+    private Referral? Referred => _clock.Elapsed < _referral.Until ? _referral.Of : null;
+
+    protected override void PreStart() =>
+        Timers.StartPeriodicTimer("tick", ClockTick.Instance, SecondClusterRule.AnswerLifetime / 2);
+
+    private static string Spell(Address node) => VoterSets.Spell($"{node.Host}:{node.Port}");
+
+    // Returns whether this node is in an Akka.Cluster.
+    private bool Observe()
+    {
+        SideReport? own = null;
+        if (_decider is not null
+            && _cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp or MemberStatus.Up)
+        {
+            ReplicaView? view = _decider.View();
+            own = new SideReport(
+                _decider.ClusterId() is not 0 and var id ? id : Referred?.Database ?? 0,
+                _cluster.SelfUniqueAddress.Uid,
+                [.. _cluster.State.Members.Select(node => node.UniqueAddress.Uid)],
+                $"{view?.Identity.MemberId}",
+                view is { IsHeld: false, Configuration: { } members } ? VoterSets.Of(members, id => $"{id}") : null);
+        }
+
+        _rule.Observe(own, _clock.Elapsed);
+        return own is not null;
+    }
+
+    // With its only seed node on this side, a node would come back here after each restart.
+    private bool WouldRejoin() =>
+        _cluster.Settings.SeedNodes is [var seed] && Nodes.Except(Unreachable).Contains(Spell(seed));
+
+    // A voter that has restarted into another Akka.Cluster stays in this one as unreachable, or only answers in Raft.
+    private IEnumerable<string> Contacts() => Unreachable.Union(MembersOutside()).Union(Referred?.Voters ?? []);
+
+    private string[] MembersOutside()
+    {
+        if (_decider!.View() is not { LeaderAddress: { } leader, Configuration: { } configuration } view)
+        {
+            return [];
+        }
+
+        // The configuration of copied directories has the originals' addresses. Their leader is in their own cluster.
+        bool isLeaderOutside = !Nodes.Contains(VoterSets.Spell(leader));
+        string[] outside =
+        [
+            .. configuration.Members
+                .Where(member => view.Progress.Any(seen => seen.MemberId == member.Id.Value && !seen.IsDown))
+                .Select(member => view.AddressOf(member.Id) ?? (isLeaderOutside ? member.RaftAddress : null))
+                .OfType<string>().Select(VoterSets.Spell).Except(Nodes),
+        ];
+
+        // Listed members may be in different Akka.Clusters on purpose, but then they are not each other's seed nodes.
+        return view.Routes is not null || outside.Intersect(_cluster.Settings.SeedNodes.Select(Spell)).Any()
+            ? outside
+            : [];
+    }
+
+    private void Handle(Message message)
+    {
+        Observe();
+        switch (message)
+        {
+            case { Referral: { } referral }:
+                _referral = (referral, _clock.Elapsed + ReferralLifetime);
+                break;
+            case { Answer: { } answer } when _rule.Hear(Spell(Sender.Path.Address), answer, message.AskedAt) is { } all:
+                DownSelf(answer.Database, all);
+                break;
+            case { Answer: null } when _rule.Answer is { } own:
+                Sender.Tell(JsonSerializer.Serialize(message with { Answer = own }, Json));
+                break;
+        }
+    }
+
+    private void DownSelf(ulong database, string[] voters)
+    {
+        _decider!.Log.Membership(
+            LogLevel.Warning,
+            $"This node downs itself, because most voters are in another Akka.Cluster: {string.Join(", ", voters)}. "
+            + "Singletons and shards would run twice. Restart it, so that it joins them.");
+
+        // Nodes without data may know nobody else to ask.
+        Send(Nodes, new Message { Referral = new(database, voters) });
+        _cluster.Down(_cluster.SelfAddress);
+        Timers.CancelAll();
+        Become(() => ReceiveAny(_ => { }));
+    }
+
+    private void Send(IEnumerable<string> nodes, Message message)
+    {
+        foreach (string node in nodes)
+        {
+            Context.ActorSelection($"{AddressOf(node)}/system/{Name}*").Tell(JsonSerializer.Serialize(message, Json));
+        }
+    }
+
+    private string AddressOf(string node) => $"{_cluster.SelfAddress.Protocol}://{Context.System.Name}@{node}";
+
+    /// <summary>A database that has started on this node. Without data, it has no view.</summary>
+    internal sealed record Database(string Name, Func<ulong> ClusterId, Func<ReplicaView?> View, NodeLog Log)
+        : INoSerializationVerificationNeeded;
+
+    /// <summary>A question, the same with its answer, or the voters that a node of this cluster should ask.</summary>
+    private sealed record Message(TimeSpan AskedAt = default, SideReport? Answer = null, Referral? Referral = null);
+
+    private sealed record Referral(ulong Database, string[] Voters);
+}

@@ -1,0 +1,110 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Cluster.Hosting;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using HarmonyDB.Client;
+using HarmonyDB.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+
+namespace HarmonyDB.Hosting.Tests;
+
+/// <summary>Nodes of one database in two Akka.Clusters. Of each four nodes, the last has no data.</summary>
+public sealed class SecondClusterTests : IAsyncLifetime
+{
+    // The resolver never decides, and a terminated node does not leave.
+    private const string Settings = """
+        akka.cluster { gossip-interval = 100ms, leader-actions-interval = 100ms }
+        akka.cluster.split-brain-resolver.stable-after = 1h
+        akka.coordinated-shutdown.run-by-actor-system-terminate = off
+        """;
+
+    private readonly TestHosts _hosts = new();
+    private readonly IReadOnlyList<int> _ports = FreePorts.Take(7);
+    private readonly Dictionary<int, ActorSystem> _nodes = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_nodes.Values.Select(node => node.Terminate()));
+        await _hosts.DisposeAsync();
+        Environment.ExitCode = 0;
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task MostVotersRestartIntoANewCluster_TheOldOneEnds(bool areListed)
+    {
+        await FormAsync([0, 1, 2, 3], areListed);
+        await WriteAsync(0, 1, 2, 3);
+
+        await Task.WhenAll(_nodes[0].Terminate(), _nodes[1].Terminate());
+        await FormAsync([0, 1], areListed);
+
+        await Poll.UntilAsync("the old cluster has ended", () => HasEnded(2) && HasEnded(3));
+        Assert.True(_hosts.HasWarned("most voters are in another Akka.Cluster"));
+        await WriteAsync(0, 1);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task OneVoterRestartsIntoANewCluster_ThatOneEnds_WithItsNodeWithoutData()
+    {
+        await FormAsync([0, 1, 2]);
+        await WriteAsync(0, 1, 2);
+
+        await _nodes[0].Terminate();
+        await FormAsync([3, 0]);
+
+        await Poll.UntilAsync("the new cluster has ended", () => HasEnded(0) && HasEnded(3));
+        await WriteAsync(1, 2);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task OnlySeedNode_AndListedMembersInClustersOfTheirOwn_KeepRunning()
+    {
+        await FormAsync([4, 5], areListed: true);
+        await FormAsync([6], areListed: true);
+        await FormAsync([0, 1, 2]);
+        await WriteAsync(0, 1, 2, 6);
+
+        await _nodes[0].Terminate();
+        IHost seed = await StartAsync(0, areListed: false, $"akka.tcp://shop@127.0.0.1:{_ports[0]}");
+
+        await Poll.UntilAsync("the split has lasted", async () =>
+            (await seed.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["akka.harmonydb"]
+                .Description?.Contains("in different Akka.Clusters", StringComparison.Ordinal) == true);
+        Assert.False(_hosts.HasWarned("downs itself"));
+        await WriteAsync(0, 6);
+    }
+
+    private bool HasEnded(int node) => _nodes[node].WhenTerminated.IsCompleted;
+
+    private async Task WriteAsync(params int[] nodes) =>
+        await Task.WhenAll(nodes.Select(node => HarmonyDb.Connect(_nodes[node]).PutAsync(new byte[1], new byte[1])));
+
+    private async Task FormAsync(int[] nodes, bool areListed = false)
+    {
+        foreach (int node in nodes)
+        {
+            await StartAsync(node, areListed);
+            Cluster.Get(_nodes[node]).Join(Cluster.Get(_nodes[nodes[0]]).SelfAddress);
+        }
+    }
+
+    private async Task<IHost> StartAsync(int node, bool areListed, params string[] seeds)
+    {
+        string[] members = areListed ? [.. _ports.Skip(node / 4 * 4).Take(3).Select(port => $"127.0.0.1:{port}")] : [];
+        IHost host = await _hosts.StartAsync(akka => akka
+            .WithRemoting("127.0.0.1", _ports[node])
+            .WithClustering(new() { SeedNodes = seeds, Roles = [node == 3 ? "web" : "harmony"] })
+            .AddHocon(Settings, HoconAddMode.Prepend)
+            .WithHarmonyDb(_hosts.In($"{node}", db => db.Members = members)));
+        _nodes[node] = host.Services.GetRequiredService<ActorSystem>();
+        return host;
+    }
+}
