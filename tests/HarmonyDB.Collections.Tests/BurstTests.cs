@@ -11,6 +11,12 @@ public sealed class BurstTests(SharedCluster shared)
 
     private static readonly CollectionOptions Patient = new() { TransactionTimeout = TimeSpan.FromMinutes(5) };
 
+    private static readonly string Page = new('x', 10_000);
+
+    // Room for ten pages.
+    private static readonly CollectionOptions Tight =
+        new() { TransactionTimeout = Patient.TransactionTimeout, ReadRoomBytes = 300_000 };
+
     private readonly CountedDatabase _link = CountedDatabase.Of(shared.Database.WithTimeout(TimeSpan.FromMinutes(1)));
 
     [Fact]
@@ -69,5 +75,64 @@ public sealed class BurstTests(SharedCluster shared)
 
         Assert.Equal(Contenders, await collections.TransactAsync(async _ => (await numbers.TryGetAsync(0)).Value));
         Assert.InRange(tickets.Max(), 1, 3 * Budgets.TurnsPerLine);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task LargeReads_AreCounted_AndWaitForRoom_WhileSmallOnesPass(bool isOnMember)
+    {
+        var link = isOnMember ? _link : CountedDatabase.Of(shared.Cluster["c1"].Database);
+        HarmonyDictionary<int, string> pages = await FillAsync(new(link.Database, Tight), 100);
+        await pages.SetAsync(-1, "small");
+        var commits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        link.BeforeWrite = _ => commits.Task;
+        (int edits, bool hasSmallRead) = (0, false);
+        using var cancel = new CancellationTokenSource();
+
+        Task[] calls = [.. Enumerable.Range(0, 100).Select(
+            i => pages.TryUpdateAsync(i, page => $"{page}{Interlocked.Increment(ref edits)}").AsTask())];
+        await Poll.UntilAsync("the room is full", () => edits >= 10);
+        Task withdrawn = pages.RemoveAsync(0, cancel.Token).AsTask();
+        Task small = pages.TryUpdateAsync(-1, _ => $"{hasSmallRead = true}").AsTask();
+        await Poll.UntilAsync("the small entry was read", () => hasSmallRead);
+
+        // A pause of the machine makes some bodies count as slow.
+        Assert.InRange(edits, 10, 30);
+        Assert.InRange(Budgets.ReadSets.Bytes, 300_000, 1_000_000);
+        await cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => withdrawn);
+        commits.SetResult();
+        await Task.WhenAll([small, .. calls]);
+        Assert.Equal(100, await pages.ScanAsync().CountAsync(entry => entry.Value.Length > Page.Length));
+        Assert.Equal(0, Budgets.ReadSets.Bytes);
+    }
+
+    [Fact]
+    public async Task Bodies_WithLargeReads_ThatWaitForEachOther_MakeWay()
+    {
+        var collections = new HarmonyCollections(_link.Database, Tight);
+        HarmonyDictionary<int, string> pages = await FillAsync(collections, 15);
+        var allHaveRead = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int reads = 0;
+
+        Task all = Task.WhenAll(Enumerable.Range(0, 15).Select(i => collections.TransactAsync(async _ =>
+        {
+            await pages.RemoveAsync(i);
+            Interlocked.Increment(ref reads);
+            await allHaveRead.Task;
+        })));
+
+        await Poll.UntilAsync("all bodies have read", () => reads == 15);
+        allHaveRead.SetResult();
+        await all;
+        Assert.Equal(0, await pages.CountAsync());
+    }
+
+    private static async Task<HarmonyDictionary<int, string>> FillAsync(HarmonyCollections collections, int count)
+    {
+        HarmonyDictionary<int, string> pages = collections.Open(new DictionaryDefinition<int, string>(NewName()));
+        await pages.LoadAsync(Enumerable.Range(0, count).Select(i => KeyValuePair.Create(i, Page)));
+        return pages;
     }
 }

@@ -463,6 +463,48 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         }
     }
 
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Transfers_BeyondTheirShare_WaitForRoom()
+    {
+        IHarmonyDb database = _full.Node!.Database.WithTimeout(TimeSpan.FromMinutes(1));
+        byte[] large = new byte[JournalMethods.PartBytes + 1000];
+        await database.Streams().SaveSnapshotAsync("large", new(1, 1, large));
+        await database.Streams().SaveSnapshotAsync("small", new(1, 1, new byte[1]));
+        await database.Streams().AppendAsync(new("large", [.. Enumerable.Range(1, 6).Select(
+            i => new StreamEvent(i, i % 2 == 0 ? large : default))]));
+        var journal = new JournalService(database, TimeSpan.FromMinutes(1)) { Transfers = new(1000) };
+        await using var server = await HarmonyServer.StartAsync(
+            database, new(Journal.JournalReflection.Descriptor.Services, journal.Methods), new() { Port = 0 }, default);
+        using var client = new HarmonyDbClient(
+            new EtcdClientOptions { Endpoints = [$"{server.Endpoint}"], RequestTimeout = TimeSpan.FromMinutes(1) });
+        IEventStreams streams = client.Streams();
+        IDisposable download = await journal.Transfers.BeginDownloadAsync(large.Length, default);
+        IDisposable upload = await journal.Transfers.BeginUploadAsync(large.Length, default);
+
+        Task<StreamSnapshot?> loaded = streams.LoadSnapshotAsync("large", new());
+        Task<long[]>[] reads = [ReadAsync(limit: 2), ReadAsync(limit: 5)];
+        Task<AppendResult>[] appends =
+            [.. Enumerable.Range(0, 4).Select(i => streams.AppendAsync(new($"upload{i}", [new(1, large)])))];
+        await Poll.UntilAsync("an upload was refused", () => HasFailedAsync("Upload"));
+        Assert.NotNull(await streams.LoadSnapshotAsync("small", new()));
+        Assert.DoesNotContain<Task>([loaded, .. reads, .. appends], call => call.IsCompleted);
+        download.Dispose();
+        upload.Dispose();
+
+        Assert.Equal(large.Length, (await loaded)!.Data.Length);
+        Assert.Equal([[1, 2], [1, 2, 3, 4, 5]], await Task.WhenAll(reads));
+        Assert.All(await Task.WhenAll(appends), result => Assert.True(result.Succeeded));
+        Assert.False(await HasFailedAsync("Read") || await HasFailedAsync("LoadSnapshot"));
+
+        Task<long[]> ReadAsync(int limit) => streams.ReadAsync(new() { Stream = "large", Limit = limit, Follow = true })
+            .SelectMany(page => page).Select(e => e.SequenceNumber).ToArrayAsync().AsTask();
+
+        async Task<bool> HasFailedAsync(string method) =>
+            (await _full.Http.GetStringAsync(new Uri(server.Url, "/metrics"))).Split('\n').Any(line =>
+                line.Contains("\"ResourceExhausted\"", StringComparison.Ordinal)
+                && line.Contains($"\"{method}\"", StringComparison.Ordinal) && line[^2..] != " 0");
+    }
+
     private Task<HarmonyServer> ServeAsync(AnswerBudget answers, TimeSpan sendTimeout, int callsMax = 100)
     {
         var database = _full.Node!.Database;

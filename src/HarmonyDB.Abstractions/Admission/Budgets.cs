@@ -11,7 +11,7 @@ internal static class Budgets
     /// <summary>The size from which a write counts as large.</summary>
     public const int LargeBytes = 32 << 10;
 
-    /// <summary>The memory of a call in the backlog beside its data: its tasks, and what it has read.</summary>
+    /// <summary>The memory of a call in the backlog beside its data: its tasks, and small reads.</summary>
     public const int CallBytes = 3 << 10;
 
     /// <summary>The smallest window of a node's writes in flight.</summary>
@@ -59,6 +59,9 @@ internal static class Budgets
 
     /// <summary>The writes that wait beyond a node's own limits: those with a ticket, and a network client's.</summary>
     public static MemoryBudget Backlog { get; } = Process.Part(Process.MaxBytes / 8 * 7, $"seven eighths of {Remedy}");
+
+    /// <summary>What running transactions have read. It refuses nothing: their reads wait for room.</summary>
+    public static MemoryBudget ReadSets { get; } = Process.Part(Process.MaxBytes / 3 * 2);
 
     /// <summary>The pages of queries that wait for their readers.</summary>
     public static MemoryBudget QueryPages { get; } = Sixth();

@@ -71,6 +71,15 @@ internal sealed class PermitGate(long minWindow, long maxWindow)
         /// <summary>Set if the attempt has succeeded, so that it counts for the pace.</summary>
         public bool HasSucceeded { get; set; }
 
+        /// <inheritdoc cref="Permits{T}.Grow"/>
+        public void Grow(Lane lane, long weight)
+        {
+            lock (gate._permits)
+            {
+                gate._permits.Grow(permit, lane, weight);
+            }
+        }
+
         public void Dispose()
         {
             lock (gate._permits)

@@ -114,12 +114,17 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
         Remove(request);
         if (request.Lane != Lane.Upkeep)
         {
-            long weight = request.Weight;
-            permit.Held[lane] += weight;
-            permit.Weight += weight;
-            _held[lane] += weight;
-            InFlight += weight;
+            Grow(permit, request.Lane, request.Weight);
         }
+    }
+
+    /// <summary>Adds weight to a permit that is held, whether or not the window has room.</summary>
+    public void Grow(Permit permit, Lane lane, long weight)
+    {
+        permit.Held[(int)lane] += weight;
+        permit.Weight += weight;
+        _held[(int)lane] += weight;
+        InFlight += weight;
     }
 
     /// <summary>Takes out the request that <see cref="Peek"/> has returned, without a permit.</summary>

@@ -30,8 +30,13 @@ internal sealed class JournalCaller(EtcdClient etcd)
 
         double seconds = etcd.RequestTimeout.TotalSeconds + (bytes.Length / SlowestBytesPerSecond);
         EtcdClient client = etcd.WithTimeout(TimeSpan.FromSeconds(Math.Min(seconds, TimeSpan.SecondsPerDay)));
-        return TranslateAsync(
-            client.OnAnyNodeAsync((node, deadline) => UploadAsync(node, bytes, deadline), cancellationToken));
+
+        // A node without room refuses an upload at its start, so it waits here. A refusal has written nothing.
+        var untilRoom = new RetryLoop { MaxTime = client.RequestTimeout, While = e => e is TooManyRequestsException };
+        return untilRoom.IdempotentAsync(
+            () => TranslateAsync(
+                client.OnAnyNodeAsync((node, deadline) => UploadAsync(node, bytes, deadline), cancellationToken)),
+            cancellationToken);
     }
 
     /// <summary>Runs a query, and continues it on another node if its call breaks off.</summary>

@@ -51,12 +51,16 @@ public sealed class UniqueIndexException : CollectionException
 }
 
 /// <summary>
-/// A delivery no longer holds its item: the item was claimed again, replaced, cancelled or acknowledged.
+/// A delivery no longer holds its item: the item was claimed again, replaced, cancelled or acknowledged. It is also
+/// thrown for a delivery from another database, which keeps its item; the message then says so.
 /// </summary>
 public sealed class DeliveryLostException : CollectionException
 {
-    internal DeliveryLostException(string queue, string key)
-        : base(queue, key, "the item was claimed again, replaced, cancelled or acknowledged since this delivery.")
+    internal DeliveryLostException(string queue, string key, bool isFromOtherDatabase = false)
+        : base(queue, key, isFromOtherDatabase
+            ? "the delivery is from another database, and no transaction spans two. Acknowledge it through the "
+                + "collections that delivered it, or move the queue and its worker (HarmonyWorkerOptions.Database)."
+            : "the item was claimed again, replaced, cancelled or acknowledged since this delivery.")
     {
     }
 }

@@ -1,3 +1,5 @@
+using HarmonyDB.Client;
+
 namespace HarmonyDB.Collections;
 
 /// <summary>An item as it is stored in a queue, or among its dead letters. Immutable.</summary>
@@ -56,6 +58,9 @@ public sealed class Delivery<T> : QueueItem<T>
     public DateTimeOffset ClaimedUntil => new(Claim.Until, TimeSpan.Zero);
 
     internal Claim Claim { get; }
+
+    /// <summary>The database that has its item.</summary>
+    internal IHarmonyDb? Database { get; init; }
 
     /// <summary>Whether its consumer has begun to acknowledge, retry or defer it.</summary>
     internal bool IsSettling { get; set; }

@@ -163,7 +163,11 @@ public sealed class HarmonyQueue<T>
         await SettleAsync(
             delivery, tx => claim = claim with { Receipt = _store.Put(tx, claim.Record, claim) }, cancellationToken)
             .ConfigureAwait(false);
-        return new Delivery<T>(_store.Stored, _codec, claim) { Original = delivery.Original ?? delivery };
+        return new Delivery<T>(_store.Stored, _codec, claim)
+        {
+            Original = delivery.Original ?? delivery,
+            Database = delivery.Database,
+        };
     }
 
     /// <summary>Reports a failed attempt. The item is due again after the backoff, or becomes a dead letter.</summary>
@@ -270,7 +274,8 @@ public sealed class HarmonyQueue<T>
         _ = await _scope.ReadAsync(tx => _store.FindAsync(tx, delivery.Claim, default), default).ConfigureAwait(false)
             ?? throw Lost(delivery);
 
-    internal Delivery<T> DeliveryOf(Claim claim) => new(_store.Stored, _codec, claim);
+    internal Delivery<T> DeliveryOf(Claim claim) =>
+        new(_store.Stored, _codec, claim) { Database = _store.Runner.Database };
 
     /// <summary>Adds a consumer, which must <see cref="Leave"/>.</summary>
     private Claimer Join()
@@ -366,7 +371,8 @@ public sealed class HarmonyQueue<T>
     private async ValueTask RemoveAsync(Transaction tx, Delivery<T> delivery, CancellationToken token)
     {
         delivery.IsSettling = true;
-        tx.Delete(await _store.FindAsync(tx, delivery.Claim, token).ConfigureAwait(false) ?? throw Lost(delivery));
+        tx.Delete(await _store.FindAsync(tx, delivery.Claim, token).ConfigureAwait(false)
+            ?? throw await NotFoundAsync(delivery, token).ConfigureAwait(false));
         tx.Delete(_store.Keys.Entry(delivery.Record.Id));
         tx.Committed += () => Settled(delivery);
     }
@@ -435,6 +441,23 @@ public sealed class HarmonyQueue<T>
         return delivery.Queue == _store.Stored.Name
             ? delivery.Claim
             : throw new ArgumentException($"The delivery is from the queue \"{delivery.Queue}\".", nameof(delivery));
+    }
+
+    private async Task<DeliveryLostException> NotFoundAsync(Delivery<T> delivery, CancellationToken token)
+    {
+        if (delivery.Database is { } origin && _store.Runner.Database is { } here && origin != here)
+        {
+            // Two objects may stand for one database.
+            Task<NodeStatus[]> both = Task.WhenAll(origin.StatusAsync(token), here.StatusAsync(token));
+            await ((Task)both).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (both is { IsCompletedSuccessfully: true, Result: [var its, var own] }
+                && its.Header.ClusterId != own.Header.ClusterId)
+            {
+                return new(_store.Stored.Name, KeyEncoding.Describe(delivery.Record.Id), isFromOtherDatabase: true);
+            }
+        }
+
+        return Lost(delivery);
     }
 
     private DeliveryLostException Lost(Delivery<T> delivery)

@@ -42,6 +42,9 @@ public sealed record CollectionOptions
     /// <summary>How long a line of <see cref="Turn"/>s may stall before its tickets count as abandoned.</summary>
     internal TimeSpan TurnPatience { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>The memory for what running transactions have read. Beyond it, large reads wait.</summary>
+    internal long ReadRoomBytes { get; init; } = Budgets.Process.MaxBytes / 6;
+
     /// <summary>The name of this node in claims, records of attempts and owners of projections.</summary>
     internal string NodeName { get; init; } = Environment.MachineName;
 

@@ -37,6 +37,10 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     private static KeyValue? Found(TxnOperationResult result) =>
         ((RangeResult)result).KeyValues is [var keyValue] ? keyValue : null;
 
+    private static long SizeOf(TxnOperationResult result) => result is TxnResult several
+        ? several.Results.Sum(SizeOf)
+        : ((RangeResult)result).KeyValues.Sum(found => (long)found.Key.Length + found.Value.Length);
+
     private RangeRequest Pinned(RangeRequest request, bool local) => Revision == 0
         ? request with { Consistency = consistency }
         : request with { Revision = Revision, Serializable = local };
@@ -46,13 +50,15 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     {
         try
         {
-            bool isLocal = database is IInPlaceDatabase && (Revision != 0 || consistency == ReadConsistency.Local);
-            Task<T>? atOnce = isLocal || Admission is null ? StartAsync(read) : null;
+            T? result = await BeginAsync(read, token).ConfigureAwait(false);
+            while (Admission?.Keep(SizeOf(result), token) is { } room)
+            {
+                // Only the result shows its size. It must not stay in memory during the wait.
+                result = null;
+                await room.ConfigureAwait(false);
+                result = await BeginAsync(read, token).ConfigureAwait(false);
+            }
 
-            // A store that is not known to be recent asks the leader, and may have too many such reads.
-            bool needsPermit = atOnce is null or { Exception.InnerException: TooManyRequestsException };
-            T result = await (needsPermit && Admission is { } admission ? AdmitAsync(admission, read, token) : atOnce!)
-                .ConfigureAwait(false);
             Revision = Revision == 0 ? result.Header.Revision : Revision;
             return result;
         }
@@ -61,6 +67,16 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
             Failure = e;
             throw;
         }
+    }
+
+    private Task<T> BeginAsync<T>(Func<bool, Task<T>> read, CancellationToken token)
+    {
+        bool isLocal = database is IInPlaceDatabase && (Revision != 0 || consistency == ReadConsistency.Local);
+        Task<T>? atOnce = isLocal || Admission is null ? StartAsync(read) : null;
+
+        // A store that is not known to be recent asks the leader, and may have too many such reads.
+        bool needsPermit = atOnce is null or { Exception.InnerException: TooManyRequestsException };
+        return needsPermit && Admission is { } admission ? AdmitAsync(admission, read, token) : atOnce!;
     }
 
     private Task<T> AdmitAsync<T>(TransactionAdmission admission, Func<bool, Task<T>> read, CancellationToken token) =>

@@ -31,6 +31,9 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
     public ICollectionReader Reader => reader;
 
+    /// <summary>How it waits in a burst; null if it does not.</summary>
+    public TransactionAdmission? Admission => (reader as SnapshotReader)?.Admission;
+
     public TransactionMode Mode => mode;
 
     public ReadSet Reads { get; } = new();
@@ -162,6 +165,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         ThrowIfReadOnly();
         Writes.Set(key, write);
         WriteCalls++;
+        Admission?.ValueBytes += write.Value?.Length ?? 0;
     }
 
     /// <summary>Takes turns with the other writers of a key, if the transaction has read it.</summary>

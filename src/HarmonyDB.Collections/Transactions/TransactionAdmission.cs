@@ -4,20 +4,34 @@ namespace HarmonyDB.Collections;
 
 /// <summary>
 /// Lets one of the application's transactions wait out a burst. Only its requests wait, each for its own permit, so its
-/// body starts at once and holds none. A retry keeps its place. One call at a time.
+/// body starts at once, and holds only memory. A retry keeps its place. One call at a time.
 /// </summary>
 /// <param name="reads">The permits for reads that take a round trip. The database has those for commits.</param>
+/// <param name="room">The permits for the memory of what attempts have read.</param>
+/// <param name="roomBytes">Their window.</param>
 /// <param name="patience">How long a request may wait.</param>
-internal sealed class TransactionAdmission(PermitGate reads, TimeSpan patience)
+internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, long roomBytes, TimeSpan patience)
 {
     // A larger commit counts against the node's max-pending-bytes, like a put.
     private const int MaxBacklogBytes = 256 << 10;
 
+    // A value is in memory as it is stored, and decoded, where text takes twice as much.
+    private const int MemoryPerByteRead = 3;
+
     private readonly Ticket _commits = new(Lane.Transactions, patience);
     private Ticket? _reads;
+    private Ticket? _room;
+    private ReadMemory? _memory;
+    private long _bytesRead;
+
+    /// <summary>The values that the attempt has been given to write. They count while it waits for room.</summary>
+    public long ValueBytes { get; set; }
+
+    /// <summary>Whether a read waits for room.</summary>
+    public bool WaitsForRoom { get; private set; }
 
     /// <summary>How long load has held its requests back.</summary>
-    public TimeSpan Waited => _commits.Waited + (_reads?.Waited ?? default);
+    public TimeSpan Waited => _commits.Waited + (_reads?.Waited ?? default) + (_room?.Waited ?? default);
 
     /// <summary>The ticket of a commit; null for an ordinary write.</summary>
     public Ticket? TicketFor(Transaction tx) => tx.Writes.Bytes <= MaxBacklogBytes ? _commits : null;
@@ -28,18 +42,59 @@ internal sealed class TransactionAdmission(PermitGate reads, TimeSpan patience)
     {
         using MemoryBudget.Share memory = Budgets.BacklogOrReserve(Budgets.CallBytes).Enter(Budgets.CallBytes);
         _reads ??= new Ticket(Lane.Transactions, default);
-        using PermitGate.Pass? pass =
-            await reads.EnterAsync(Lane.Transactions, 1, patience, _reads, token).ConfigureAwait(false);
-        if (pass is null)
-        {
-            token.ThrowIfCancellationRequested();
-            throw new RequestTimeoutException(
-                "The transaction could not start in time, because earlier ones are not complete. Nothing was written. "
-                + "Write less at once, or raise CollectionOptions.TransactionTimeout.");
-        }
-
+        using PermitGate.Pass pass =
+            await reads.EnterAsync(Lane.Transactions, 1, patience, _reads, token).ConfigureAwait(false)
+            ?? throw NotStarted(token);
         T result = await read().ConfigureAwait(false);
         pass.HasSucceeded = true;
         return result;
+    }
+
+    /// <summary>Counts the result of a read. Only the attempt's first large one can lack room.</summary>
+    /// <returns>Null if it may be kept. Otherwise drop it, await this, and read again.</returns>
+    public Task? Keep(long bytes, CancellationToken token)
+    {
+        // One long scan must leave room for others.
+        long weight = Math.Min(MemoryPerByteRead * (_bytesRead + bytes), roomBytes / 4);
+        if (_memory is null && weight > Budgets.CallBytes
+            && EnterRoomAsync(weight, token) is { IsCompletedSuccessfully: false } wait)
+        {
+            return wait;
+        }
+
+        _bytesRead += bytes;
+        _memory?.GrowTo(weight);
+        return null;
+    }
+
+    /// <inheritdoc cref="ReadMemory.BodyEnded"/>
+    public void BodyEnded() => _memory?.BodyEnded();
+
+    /// <summary>Gives back the attempt's room.</summary>
+    public void AttemptEnded()
+    {
+        _memory?.Dispose();
+        (_memory, _bytesRead, ValueBytes) = (null, 0, 0);
+    }
+
+    private static RequestTimeoutException NotStarted(CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        return new RequestTimeoutException(
+            "The transaction could not start in time, because earlier ones are not complete. Nothing was written. "
+            + "Write less at once, or raise CollectionOptions.TransactionTimeout.");
+    }
+
+    private async Task EnterRoomAsync(long weight, CancellationToken token)
+    {
+        long waiting = Budgets.CallBytes + ValueBytes;
+        MemoryBudget budget = ValueBytes == 0 ? Budgets.BacklogOrReserve(waiting) : Budgets.Backlog;
+        using MemoryBudget.Share memory = budget.Enter(waiting);
+        _room ??= new Ticket(Lane.Transactions, default);
+        WaitsForRoom = true;
+        PermitGate.Pass? pass =
+            await room.EnterAsync(Lane.Transactions, weight, patience, _room, token).ConfigureAwait(false);
+        WaitsForRoom = false;
+        _memory = new ReadMemory(pass ?? throw NotStarted(token), weight);
     }
 }

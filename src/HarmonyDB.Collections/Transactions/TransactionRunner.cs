@@ -45,6 +45,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private static readonly TimeSpan MinPatience = TimeSpan.FromSeconds(30);
 
     private readonly PermitGate _reads = new(Budgets.MinTransactionReads, Budgets.MaxTransactionReads);
+    private readonly PermitGate _room = new(options.ReadRoomBytes, options.ReadRoomBytes);
     private readonly LineEntrances _entrances = new();
     private readonly ExpiryLeases _leases = new(database, slack: 0.01);
     private volatile bool _areLinesDenied;
@@ -75,7 +76,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TurnOwner NewTurnOwner() => new(database, TurnPatience);
 
-    public TransactionAdmission NewAdmission() => new(_reads, Timeout > MinPatience ? Timeout : MinPatience);
+    public TransactionAdmission NewAdmission() =>
+        new(_reads, _room, options.ReadRoomBytes, Timeout > MinPatience ? Timeout : MinPatience);
 
     /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
     public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
@@ -101,7 +103,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     {
         for (int attempt = 1; ; attempt++)
         {
-            Transaction tx = Begin(plan, attempt, turns.Current);
+            Transaction? tx = Begin(plan, attempt, turns.Current);
             AttemptOutcome outcome = AttemptOutcome.Failed;
             T? result;
             try
@@ -110,6 +112,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             }
             finally
             {
+                plan.Admission?.AttemptEnded();
                 turns.Settle(outcome, tx.TurnUse);
             }
 
@@ -134,7 +137,10 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                     break;
             }
 
-            await WaitToRetryAsync(tx, plan, attempt, turns, token).ConfigureAwait(false);
+            // What the attempt has read no longer counts, so it must not stay in memory.
+            Task retry = WaitToRetryAsync(tx, plan, attempt, turns, token);
+            (tx, result) = (null, default);
+            await retry.ConfigureAwait(false);
         }
     }
 
@@ -166,6 +172,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             token.ThrowIfCancellationRequested();
             T result = await body(tx).ConfigureAwait(false);
             isInBody = false;
+            snapshot.Admission?.BodyEnded();
             if (tx.Writes.Count == 0)
             {
                 bool isCurrent = await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
@@ -208,8 +215,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
         // One that lost in its turn has a rival that takes none. It backs off without holding up the line.
         int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
-        return TakesTurns && lost.Turn is null && attempt >= plan.LossesBeforeTurn && lost.Lines.Count > 0
-            ? _entrances.EnterAsync(lost.Lines, rest => turns.TakeAsync(lost.Lines, rest, token), left, token)
+        IReadOnlyList<KeyRange> lines = lost.Lines;
+        return TakesTurns && lost.Turn is null && attempt >= plan.LossesBeforeTurn && lines.Count > 0
+            ? _entrances.EnterAsync(lines, rest => turns.TakeAsync(lines, rest, token), left, token)
             : Task.Delay(Random.Shared.Next(ceiling), token);
     }
 

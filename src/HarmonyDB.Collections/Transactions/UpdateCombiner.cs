@@ -67,8 +67,9 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_lanes)
             {
-                // A commit only waits behind a burst for as long as others get through.
-                bool isStalled = lane.Attempts == attempts && (lane.RunsCalls || runner.Progress == progress);
+                // A commit or a read only waits behind a burst for as long as others get through.
+                bool isInDelegate = lane.Running is { Admission: not { WaitsForRoom: true } };
+                bool isStalled = lane.Attempts == attempts && (isInDelegate || runner.Progress == progress);
                 if (isStalled || left < Patience || call.Token.IsCancellationRequested)
                 {
                     if (!served.IsCompleted && lane.Waiting.Remove(call))
@@ -131,7 +132,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
             batch.AddRange(lane.Waiting.Take(joining));
             lane.Waiting.RemoveRange(0, joining);
             lane.Attempts++;
-            lane.RunsCalls = true;
+            lane.Running = tx;
         }
 
         int done = 0;
@@ -142,7 +143,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
         lock (_lanes)
         {
-            lane.RunsCalls = false;
+            lane.Running = null;
             lane.Waiting.InsertRange(0, batch[done..]);
             batch.RemoveRange(done, batch.Count - done);
 
@@ -166,7 +167,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
         public long Attempts { get; set; }
 
-        public bool RunsCalls { get; set; }
+        /// <summary>The attempt that runs its calls now.</summary>
+        public Transaction? Running { get; set; }
     }
 
     private sealed class Call(Func<Transaction, Task> operation, CancellationToken token)

@@ -299,6 +299,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
             async tx =>
             {
                 tx.ThrowIfReadOnly();
+                tx.Admission?.ValueBytes += write.Value?.Length ?? 0;
                 if (mustExist is not null
                     && mustExist != (await _stored.GetAsync(tx, encoded, token).ConfigureAwait(false) is not null))
                 {

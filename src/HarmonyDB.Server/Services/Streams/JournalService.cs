@@ -18,7 +18,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     // What Kestrel takes of a stream before a write waits.
     private const int StreamBufferBytes = 64 << 10;
 
-    private readonly MemoryBudget _transfers = Budgets.Sixth();
+    /// <summary>Bounds the large content in memory.</summary>
+    public Transfers Transfers { get; init; } = new(Math.Min(Budgets.TransferBytes, Budgets.Process.MaxBytes / 6));
 
     /// <summary>Bounds the pages that wait for their readers.</summary>
     public LargeResponses Pages { get; init; } = new(Budgets.QueryPages.MaxBytes);
@@ -73,11 +74,6 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
 
         return query.Follow ? query : query with { Through = end };
     }
-
-    // A transfer of any size is admitted while the budget is not used up, so that the largest snapshot fits.
-    private MemoryBudget.Share BeginTransfer(long bytes) => bytes > 0 && _transfers.Bytes >= Budgets.TransferBytes
-        ? throw new TooManyRequestsException("Too many large events and snapshots are in transfer.")
-        : _transfers.Enter(bytes);
 
     // A page that waits for its reader is in memory twice. A large event counts as a transfer instead.
     private ValueTask SendAsync<TRequest, TPage>(RpcStream<TRequest, TPage> call, StreamCaller caller, TPage page)
@@ -146,7 +142,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                 : Invalid("the upload has no size");
         }
 
-        using MemoryBudget.Share share = BeginTransfer(part.Size);
+        using IDisposable room = await Transfers.BeginUploadAsync(part.Size, call.Cancellation);
         WriteRequest request = await ReceiveAsync(call, part);
         await call.WriteAsync(await WriteAsync(request, call.Cancellation));
     }
@@ -226,23 +222,47 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                 Follow = request.Follow,
             };
         query = await PinAsync(streams, query, call.Cancellation);
-        IAsyncEnumerable<IReadOnlyList<StoredEvent>> pages = streams.ReadAsync(query, call.Cancellation);
+
+        // An invalid query fails here, before the first response.
+        _ = streams.ReadAsync(query, call.Cancellation);
         ulong clusterId = await ClusterIdAsync(call.Cancellation);
         await call.WriteAsync(new ReadResponse { After = query.After, Through = query.Through, ClusterId = clusterId });
         await using var caller = new StreamCaller(call.Abort);
-        await foreach (IReadOnlyList<StoredEvent> page in pages)
+        while (await SendPagesAsync(query, hasRoom: false) is (long through, int largest))
         {
-            // A reader may pause for as long as it likes, unless its page has a large event or memory is short.
-            int bytes = page.Max(e => e.Data.Length);
-            bool isLarge = bytes > JournalMethods.PartBytes;
-            using MemoryBudget.Share share = BeginTransfer(isLarge ? bytes : 0);
-            await using SendTimeout? timeout = isLarge ? new SendTimeout(sendTimeout, call.Abort, bytes) : null;
-            await SendAsync(call, caller, new ReadResponse
+            // The page has left memory for its wait, and is read again.
+            using IDisposable room = await Transfers.BeginDownloadAsync(largest, call.Cancellation);
+            await SendPagesAsync(query with { Through = through, Follow = false }, hasRoom: true);
+        }
+
+        // Advances the query. Returns the end and the largest event of a page that has found no room.
+        async Task<(long, int)?> SendPagesAsync(EventQuery part, bool hasRoom)
+        {
+            await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(part, call.Cancellation))
             {
-                Events = { page.Select(ToMessage) },
-                After = Number(query, page[^1]),
-                Through = query.Through,
-            });
+                // A reader may pause for as long as it likes, unless its page has a large event or memory is short.
+                (long last, int bytes) = (Number(query, page[^1]), page.Max(e => e.Data.Length));
+                bool isLarge = bytes > JournalMethods.PartBytes;
+                bool needsRoom = isLarge && !hasRoom;
+                using IDisposable? room =
+                    needsRoom ? await Transfers.TryBeginDownloadAsync(bytes, call.Cancellation) : null;
+                if (needsRoom && room is null)
+                {
+                    return (last, bytes);
+                }
+
+                await using SendTimeout? timeout =
+                    isLarge || hasRoom ? new SendTimeout(sendTimeout, call.Abort, bytes) : null;
+                await SendAsync(call, caller, new ReadResponse
+                {
+                    Events = { page.Select(ToMessage) },
+                    After = last,
+                    Through = query.Through,
+                });
+                query = query with { After = last, Limit = query.Limit - page.Count };
+            }
+
+            return null;
         }
     }
 
@@ -293,10 +313,10 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             (database.Streams(request.Journal), ToCriteria(request.Filter));
         SnapshotInfo? found = await streams.ListSnapshotsAsync(request.Stream, criteria, call.Cancellation)
             .FirstOrDefaultAsync(call.Cancellation);
-        using MemoryBudget.Share share = BeginTransfer(found?.Bytes ?? 0);
 
-        // Ends the caller's deadline: loading a large snapshot may take longer.
+        // Ends the caller's deadline: waiting for room and loading a large snapshot may take longer.
         await call.WriteAsync(new LoadSnapshotResponse());
+        using IDisposable room = await Transfers.BeginDownloadAsync(found?.Bytes ?? 0, call.Cancellation);
         if (found is null || await streams.LoadSnapshotAsync(request.Stream, criteria, call.Cancellation) is not { } s)
         {
             return;
