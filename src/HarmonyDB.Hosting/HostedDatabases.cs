@@ -51,6 +51,9 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <summary>The databases whose history is compacted in the mode <c>auto</c>.</summary>
     public DefaultCompaction Compaction { get; } = new();
 
+    /// <summary>The check of Akka.Persistence's default plugins.</summary>
+    public DefaultPlugins Plugins { get; } = new();
+
     private string?[] Deciders => [.. _databases.Where(options => options.DecidesSplitBrain).Select(o => o.Name)];
 
     /// <summary>Those of a builder.</summary>
@@ -176,6 +179,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         var conflicts = new SettingConflicts(system, setups);
         Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
         Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
+        Array.ForEach([.. Plugins.Warnings(system.Settings.Config)], host.Warn);
         host.WarnOfUnusedKeys(system.Settings.Config, _databases, [.. _sections.Select(read => read.Section)]);
         _sections.ForEach(read => host.WarnOfEmptyMembers(read.Section, read.Options));
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;

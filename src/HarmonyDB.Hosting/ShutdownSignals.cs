@@ -24,7 +24,6 @@ internal static class ShutdownSignals
     public static void StopHost(ActorSystem system, Func<Type, object?> serviceOf, TimeSpan? deadline)
     {
         var stop = new SignalledStop(system, serviceOf, deadline);
-        int signals = 0;
         var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
         var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
         AppDomain.CurrentDomain.ProcessExit += OnExit;
@@ -40,13 +39,9 @@ internal static class ShutdownSignals
         void OnSignal(PosixSignalContext signal)
         {
             signal.Cancel = true;
-            if (Interlocked.Increment(ref signals) == 1)
+            if (stop.ActionFor(signal.Signal) is { } action)
             {
-                _ = Task.Run(stop.RunAsync);
-            }
-            else if (signal.Signal == PosixSignal.SIGINT)
-            {
-                _ = Task.Run(stop.EndNowAsync);
+                _ = Task.Run(action);
             }
         }
 

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using HarmonyDB.Client;
 using Microsoft.Extensions.Hosting;
@@ -16,8 +17,12 @@ internal sealed class SignalledStop(ActorSystem system, Func<Type, object?> serv
     private static readonly TimeSpan DefaultShutdownTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(3);
 
+    // A wrapper forwards the signal that the terminal has also sent to the whole process group.
+    private static readonly TimeSpan SameRequest = TimeSpan.FromMilliseconds(500);
+
     private readonly HostConfiguration _host = new(serviceOf);
     private readonly TimeSpan _timeout = ShutdownTimeoutOf(serviceOf);
+    private long _signalledAt;
 
     /// <summary>The clock of the deadline.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -37,6 +42,15 @@ internal sealed class SignalledStop(ActorSystem system, Func<Type, object?> serv
     public static TimeSpan? Valid(TimeSpan? deadline) => deadline < TimeSpan.Zero || deadline > TimeSpan.FromDays(1)
         ? throw new ArgumentOutOfRangeException(nameof(deadline), deadline, "StopDeadline must be from 0 to 1 day.")
         : deadline;
+
+    /// <summary>Notes a signal, on any thread, and returns what it asks for; null for nothing new.</summary>
+    public Func<Task>? ActionFor(PosixSignal signal)
+    {
+        long first = Interlocked.CompareExchange(ref _signalledAt, Time.GetTimestamp(), 0);
+        return first == 0 ? RunAsync
+            : signal == PosixSignal.SIGINT && Time.GetElapsedTime(first) >= SameRequest ? EndNowAsync
+            : null;
+    }
 
     /// <summary>Asks the host to stop, and makes sure that the system ends.</summary>
     public async Task RunAsync()

@@ -33,6 +33,11 @@ public static class HarmonyPersistenceHostingExtensions
         string? database = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        if (isDefaultPlugin == true)
+        {
+            HostedDatabases.Of(builder).Plugins.Chosen.Add(pluginIdentifier);
+        }
+
         Config given = builder.Configuration.GetOrElse(Config.Empty);
         bool IsDefault(string kind) =>
             isDefaultPlugin ?? !PluginSettings.IsOurs(given, given.GetString($"akka.persistence.{kind}.plugin"));
@@ -48,6 +53,10 @@ public static class HarmonyPersistenceHostingExtensions
     }
 
     /// <summary>The same with options objects, which Cluster Sharding's options also take.</summary>
+    /// <remarks>
+    /// Options make their plugin the default one, even in a second call. Create those of a further journal with
+    /// <c>isDefaultPlugin: false</c>.
+    /// </remarks>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="journalOptions">The journal and its read journal; null for none.</param>
     /// <param name="snapshotOptions">The snapshot store; null for none.</param>

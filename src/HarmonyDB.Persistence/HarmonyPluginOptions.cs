@@ -8,7 +8,7 @@ namespace HarmonyDB.Persistence;
 /// <summary>
 /// A journal, for Akka.Hosting. It brings the read journal <c>akka.persistence.query.journal.IDENTIFIER</c>.
 /// </summary>
-/// <param name="isDefaultPlugin">Whether actors that name no journal use it.</param>
+/// <param name="isDefaultPlugin">Whether actors that name no journal use it; false for a second one.</param>
 /// <param name="identifier">The name of its section under <c>akka.persistence.journal</c>.</param>
 public sealed class HarmonyJournalOptions(
     bool isDefaultPlugin = true, string identifier = PluginSettings.DefaultIdentifier)
@@ -58,7 +58,7 @@ public sealed class HarmonyJournalOptions(
 }
 
 /// <summary>A snapshot store, for Akka.Hosting.</summary>
-/// <param name="isDefaultPlugin">Whether actors that name no snapshot store use it.</param>
+/// <param name="isDefaultPlugin">Whether actors that name no snapshot store use it; false for a second one.</param>
 /// <param name="identifier">The name of its section under <c>akka.persistence.snapshot-store</c>.</param>
 public sealed class HarmonySnapshotOptions(
     bool isDefaultPlugin = true, string identifier = PluginSettings.DefaultIdentifier)

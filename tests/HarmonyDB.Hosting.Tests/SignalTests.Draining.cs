@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence.Query;
@@ -142,6 +143,22 @@ public sealed partial class SignalTests
         time.Advance(TimeSpan.FromSeconds(isEnded ? 0 : 1));
         await Task.WhenAll(isEnded ? stop.EndNowAsync() : stopped, system.WhenTerminated).WaitAsync(Wait);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => endless);
+    }
+
+    [Theory]
+    [InlineData(PosixSignal.SIGINT)]
+    [InlineData(PosixSignal.SIGTERM)]
+    public void CtrlC_ThatComesWithTheFirstSignal_IsNoSecondOne(PosixSignal first)
+    {
+        var time = new FakeTimeProvider();
+        var stop = new SignalledStop(null!, _ => null, null) { Time = time };
+
+        Assert.Equal(stop.RunAsync, stop.ActionFor(first));
+        time.Advance(TimeSpan.FromMilliseconds(400));
+        Assert.Null(stop.ActionFor(PosixSignal.SIGINT));
+        time.Advance(TimeSpan.FromMilliseconds(200));
+        Assert.Null(stop.ActionFor(PosixSignal.SIGTERM));
+        Assert.Equal(stop.EndNowAsync, stop.ActionFor(PosixSignal.SIGINT));
     }
 
     private static WebApplication BuildSite(TestHosts hosts, bool hasServices, Action<IServiceCollection>? more = null)

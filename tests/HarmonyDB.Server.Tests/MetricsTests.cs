@@ -15,6 +15,26 @@ public sealed class MetricsTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
+    [Fact]
+    public void Histogram_HasItsOwnBucketsBesideEtcds_ExceptUnderEtcdsName()
+    {
+        using var meter = new Meter("buckets");
+        var series = new MeterSeries(meter.CreateLongDuration("work", "Work."), "", []);
+        var text = new PrometheusText();
+        series.Record(0.1);
+        series.Record(3000);
+
+        series.Write(text, series.Name, "");
+        series.Write(text, "etcd", "");
+
+        string[] lines = $"{text}".Split('\n');
+        Assert.Contains("work_seconds_bucket{le=\"0.128\"} 1", lines);
+        Assert.Contains("work_seconds_bucket{le=\"1800\"} 1", lines);
+        Assert.Contains("work_seconds_bucket{le=\"3600\"} 2", lines);
+        Assert.Contains("etcd_bucket{le=\"0.128\"} 1", lines);
+        Assert.Equal(17, lines.Count(line => line.StartsWith("etcd_bucket", StringComparison.Ordinal)));
+    }
+
     [Fact(Timeout = 60_000)]
     public async Task Metrics_OfANode_AreServedAsTextAndAllDocumented()
     {

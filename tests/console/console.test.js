@@ -221,6 +221,15 @@ describe('web console', () => {
   const event = number => page.getByRole('button', { name: `View event ${number}`, exact: true });
   const numbers = () => page.locator('.browser .stack table').first().locator('td:first-child').allTextContents();
 
+  test('the overview and the default journal lead to the other journals', async () => {
+    await node.call('journal/write', { journal: MARKUP, stream: 'bill', append: { events: [{ sequence_number: 1 }] } });
+    await open('');
+    await link('More in other journals').click();
+    await page.locator('.tile', { hasText: 'Other journals' }).getByRole('link', { name: MARKUP }).click();
+    await link('bill').waitFor();
+    await node.call('journal/write', { journal: MARKUP, stream: 'bill', purge: true });
+  });
+
   test('the events of an id are listed newest first, from any number, and live', async () => {
     await append('account-1', 1, 2500);
     await append(MARKUP, 1, 2);

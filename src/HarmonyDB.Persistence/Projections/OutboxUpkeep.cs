@@ -30,6 +30,11 @@ internal sealed class OutboxUpkeep(Projection projection, ProjectionTerm term)
                 term.Log.FillsQueue(queue);
             }
 
+            if (isNew)
+            {
+                _ = term.WarnOfQueueElsewhereAsync(queue);
+            }
+
             if (term.Checkpoint.Position >= _nextTrim.GetValueOrDefault(queue))
             {
                 _due.Enqueue(queue);

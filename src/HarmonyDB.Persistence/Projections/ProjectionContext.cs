@@ -14,6 +14,8 @@ internal sealed class ProjectionContext
     private static readonly TimeSpan FailureMemory = TimeSpan.FromMinutes(10);
 
     private readonly Lazy<HarmonyReadJournal> _readJournal;
+    private readonly ExtendedActorSystem _system;
+    private readonly string? _databaseName;
     private long _failedAt;
 
     /// <param name="system">The node.</param>
@@ -23,6 +25,7 @@ internal sealed class ProjectionContext
     public ProjectionContext(
         ExtendedActorSystem system, ProjectionInstances instances, PluginSettings journal, IHarmonyDb database)
     {
+        (_system, _databaseName) = (system, journal.Database);
         _readJournal = new(() => new HarmonyReadJournal(system, journal.PluginId));
         Projection projection = instances.First;
         Instances = instances;
@@ -92,6 +95,26 @@ internal sealed class ProjectionContext
         Projection.IncludesInternalEvents || !InternalStreams.Contains(stored.Stream)
             ? _readJournal.Value.Envelopes(stored)
             : [];
+
+    /// <summary>Warns if another database of this node has a queue of that name, as after a split.</summary>
+    public async Task WarnOfQueueElsewhereAsync(string queue)
+    {
+        byte[] definition = new CollectionKeys(CollectionKeys.Root, queue).Definition;
+        foreach (string? other in HostedDatabases.Of(_system)?.Names.Except([_databaseName]) ?? [])
+        {
+            try
+            {
+                if (await HarmonyDb.Connect(_system, other).GetAsync(definition).ConfigureAwait(false) is not null)
+                {
+                    Log.QueueElsewhere(queue, HostedDatabases.Describe(_databaseName), HostedDatabases.Describe(other));
+                }
+            }
+            catch (HarmonyException)
+            {
+                // The projection does not depend on that database.
+            }
+        }
+    }
 
     /// <summary>Keeps a program from continuing a checkpoint that means something else.</summary>
     /// <exception cref="InvalidDataException">The version was created with another definition.</exception>

@@ -40,6 +40,14 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
         projection,
         queue);
 
+    public void QueueElsewhere(string queue, string own, string other) => log.Warning(
+        "The projection {0} begins to fill the queue \"{1}\" in {2}. A worker of that queue in {3} does not get these "
+        + "items. Make sure that one has the projection's database as its HarmonyWorkerOptions.Database.",
+        projection,
+        queue,
+        own,
+        other);
+
     public void UsedLate(long? position) => log.Error(
         "The projection {0} has used its model after the handler returned{1}. That write or item is lost, or counts "
         + "for another event. The handler must await all work that uses the model.",

@@ -96,6 +96,9 @@ internal sealed class ProjectionTerm
             : throw new TermEndedException();
     }
 
+    /// <inheritdoc cref="ProjectionContext.WarnOfQueueElsewhereAsync"/>
+    public Task WarnOfQueueElsewhereAsync(string queue) => _context.WarnOfQueueElsewhereAsync(queue);
+
     /// <inheritdoc cref="ProjectionContext.Decode"/>
     public List<EventEnvelope> Decode(StoredEvent stored) => _context.Decode(stored);
 

@@ -13,7 +13,7 @@ internal sealed class MeterSeries
     {
         (Instrument, Labels) = (instrument, labels);
         _tags = [.. instrument.Meter.Tags ?? [], .. tags];
-        _histogram = instrument is Histogram<double> ? new DurationHistogram() : null;
+        _histogram = instrument is Histogram<double> times ? new(times.Advice?.HistogramBucketBoundaries) : null;
         Type = _histogram is not null ? PrometheusText.Histogram
             : instrument is Counter<long> or ObservableCounter<long> or ObservableCounter<double>
                 ? PrometheusText.Counter
@@ -54,7 +54,7 @@ internal sealed class MeterSeries
     {
         if (_histogram is not null)
         {
-            _histogram.Write(text, name, labels);
+            _histogram.Write(text, name, labels, isEtcdName: name != Name);
             return;
         }
 

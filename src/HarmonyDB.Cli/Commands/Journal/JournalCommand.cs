@@ -30,6 +30,9 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
 
     protected CommandHost Host => host;
 
+    /// <summary>Whether an empty journal may be the wrong one.</summary>
+    protected virtual bool ReadsJournal => true;
+
     /// <summary>Whether the journal need not exist yet.</summary>
     protected virtual bool AcceptsNewJournal(ParseResult arguments) => false;
 
@@ -52,6 +55,12 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
             await ThrowIfUnknownAsync(streams, name, cancellationToken);
         }
 
+        if (ReadsJournal && await EmptyJournal.WarningAsync(
+            streams, name, await streams.StatisticsAsync(cancellationToken), cancellationToken) is { } warning)
+        {
+            host.Terminal.WriteRemark($"warning: {warning}");
+        }
+
         return await RunAsync(streams, arguments, cancellationToken);
     }
 
@@ -65,7 +74,8 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
             throw new CommandException(
                 ExitCode.NotFound,
                 $"nothing was ever written to a journal named {ByteText.Excerpt(name)}",
-                "the journal-name of the plugin, or no --journal for the default journal");
+                await EmptyJournal.OthersAsync(streams, name, cancellationToken)
+                    ?? "the journal-name of the plugin, or no --journal for the default journal");
         }
     }
 

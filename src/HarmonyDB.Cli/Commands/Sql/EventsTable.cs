@@ -46,7 +46,7 @@ internal sealed record EventsTable(SqlSource Source, Task<JournalStatistics> End
             }
         }
 
-        return null;
+        return await EmptyJournal.WarningAsync(Source.Journal, Source.JournalName, await End, cancellationToken);
 
         bool IsWanted(StoredEvent e) => e.Position > wanted.After && e.Position <= wanted.Through
             && (wanted.Tag is null || e.Tags.Contains(wanted.Tag));

@@ -102,8 +102,8 @@ internal sealed class SqlCommand(CommandHost host, GlobalOptions globals) : ICom
                 Through = arguments.GetResult(_through) is null ? long.MaxValue : arguments.GetValue(_through),
             };
             ICollectionReader keys = backup is null ? new SnapshotReader(client!) : backup;
-            var source =
-                new SqlSource(keys, journal, events, Encoding.UTF8.GetBytes(arguments.GetValue(_prefix) ?? ""));
+            byte[] prefix = Encoding.UTF8.GetBytes(arguments.GetValue(_prefix) ?? "");
+            var source = new SqlSource(keys, journal, events, prefix) { JournalName = name };
             return new SqlDatabase(
                 await SqlCatalog.ReadAsync(source, cancellationToken), host.Terminal, cancellationToken);
         }

@@ -8,4 +8,8 @@ namespace HarmonyDB.Cli.Commands.Sql;
 /// <param name="Journal">The journal of the table <c>events</c>.</param>
 /// <param name="Events">Selects its events. The bounds are positions, and a stream and a tag may both be set.</param>
 /// <param name="Prefix">Selects the rows of the table <c>keys</c>.</param>
-internal sealed record SqlSource(ICollectionReader Keys, IEventStreams Journal, EventQuery Events, byte[] Prefix);
+internal sealed record SqlSource(ICollectionReader Keys, IEventStreams Journal, EventQuery Events, byte[] Prefix)
+{
+    /// <summary>The journal's name; empty for the default one.</summary>
+    public string JournalName { get; init; } = "";
+}

@@ -31,6 +31,8 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
         + "If an import is interrupted, run it again: it continues.\n"
         + "A file is checked before anything is written; a pipe is checked as it is read.";
 
+    protected override bool ReadsJournal => false;
+
     protected override bool AcceptsNewJournal(ParseResult arguments) => true;
 
     protected override Command DescribeOwn() => new("import", "Restore the export of a journal.") { _file };

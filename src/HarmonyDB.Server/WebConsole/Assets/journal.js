@@ -6,6 +6,10 @@ import { eventList } from './journal-events.js';
 import { snapshotList } from './journal-snapshots.js';
 
 const PAGE_IDS = 20;
+const MAX_JOURNALS = 10;
+
+const journalLink = name => el('div', {},
+  el('a', { href: address('journal', { journal: name || undefined }) }, name ? visible(name) : 'The default one'));
 
 export default async function journalPage(signal, query) {
   const journal = query.get('journal') || undefined;
@@ -14,11 +18,14 @@ export default async function journalPage(signal, query) {
   let selectedId;
 
   const showTotals = async () => {
-    const totals = await call('journal/stats', { journal }, signal);
+    const totals = await call('journal/stats', { journal, with_journals: true }, signal);
+    const others = (totals.journals ?? []).filter(name => name !== (journal ?? ''));
     fill(tiles,
       tile('Persistence ids', count(totals.streams), journal ? `Journal ${visible(journal)}` : 'Default journal'),
       tile('Events', count(totals.events), size(totals.event_bytes)),
-      tile('Snapshots', count(totals.snapshots), size(totals.snapshot_bytes)));
+      tile('Snapshots', count(totals.snapshots), size(totals.snapshot_bytes)),
+      others.length > 0
+        && tile('Other journals', count(others.length), others.slice(0, MAX_JOURNALS).map(journalLink)));
   };
   const show = async ({ id, tag, at }) => {
     selection.abort();

@@ -4,7 +4,7 @@ import { applicationCard } from './application.js';
 import { chart } from './chart.js';
 import { cluster, memberName, onUpdate } from './cluster.js';
 import { databaseLinks } from './databases.js';
-import { badge, button, card, delay, dialog, el, fill, notice, table, tile, toast } from './dom.js';
+import { address, badge, button, card, delay, dialog, el, fill, notice, table, tile, toast } from './dom.js';
 import { count, duration, rate, size, visible } from './format.js';
 import { countKeys } from './key-folders.js';
 import { readableRanges } from './key-ranges.js';
@@ -72,7 +72,7 @@ async function countContents(contents, signal) {
     const started = performance.now();
     contents.keys = await readableRanges(signal).then(ranges => countKeys(ranges, signal)).catch(() => undefined);
     pause = Math.min(60000, Math.max(2000, Math.round(20 * (performance.now() - started))));
-    contents.journal = await call('journal/stats', {}, signal).catch(() => undefined);
+    contents.journal = await call('journal/stats', { with_journals: true }, signal).catch(() => undefined);
   }
 }
 
@@ -94,7 +94,10 @@ function health(status) {
 
 const amounts = (status, { keys, journal }) => [
   tile('Keys', keys === undefined ? '–' : count(keys), `Revision ${count(status.header.revision)}`),
-  tile('Events', journal ? count(journal.events) : '–', journal && `${count(journal.streams)} persistence ids`),
+  tile('Events', journal ? count(journal.events) : '–', journal && [
+    `${count(journal.streams)} persistence ids`,
+    journal.journals?.some(Boolean) && el('div', {}, el('a', { href: address('journal') }, 'More in other journals')),
+  ]),
   tile('Store', size(status.dbSize), `${size(status.dbSizeInUse)} in use`),
 ];
 
