@@ -14,9 +14,11 @@ public static class Backoff
     /// The pause after so many failures in a row, counted from 1. It doubles from 10 ms up to 500 ms. Up to half of it
     /// is left out at random, so that callers that failed together do not return together.
     /// </summary>
-    public static TimeSpan After(int failures)
+    public static TimeSpan After(int failures) => Draw(failures, Random.Shared);
+
+    internal static TimeSpan Draw(int failures, Random random)
     {
         int longest = Math.Min(MaxMilliseconds, FirstMilliseconds << (Math.Clamp(failures, 1, MaxDoublings + 1) - 1));
-        return TimeSpan.FromMilliseconds(Random.Shared.Next(longest / 2, longest + 1));
+        return TimeSpan.FromMilliseconds(random.Next(longest / 2, longest + 1));
     }
 }

@@ -21,6 +21,9 @@ internal sealed class RetryLoop
     /// <summary>Waits between two attempts.</summary>
     public Func<TimeSpan, CancellationToken, Task> Pause { get; init; } = Task.Delay;
 
+    /// <summary>Varies the pauses.</summary>
+    public Random Random { get; init; } = Random.Shared;
+
     /// <summary>
     /// Whether an idempotent request is worth repeating: the cause can pass, or only another attempt settles the
     /// outcome.
@@ -57,7 +60,7 @@ internal sealed class RetryLoop
                 when (MayRepeat(e) && attempt < MaxAttempts && limit is not { HasTime: false } && While(e))
             {
                 limit ??= new WaitLimit(MaxTime);
-                await Pause(limit.NextPause(), token).ConfigureAwait(false);
+                await Pause(limit.NextPause(Random), token).ConfigureAwait(false);
             }
         }
     }

@@ -14,10 +14,10 @@ internal sealed class WaitLimit(TimeSpan? limit)
     public bool HasTime => limit is null || _failures == 0 || Stopwatch.GetElapsedTime(_firstFailure) < limit;
 
     /// <summary>Counts a failure, and returns the pause before the next attempt.</summary>
-    public TimeSpan NextPause()
+    public TimeSpan NextPause(Random? random = null)
     {
         _firstFailure = _failures == 0 ? Stopwatch.GetTimestamp() : _firstFailure;
-        return Backoff.After(++_failures);
+        return Backoff.Draw(++_failures, random ?? Random.Shared);
     }
 
     /// <summary>Notes that the request has made progress.</summary>

@@ -1,3 +1,5 @@
+using HarmonyDB.Client;
+
 namespace HarmonyDB.AspNetCore;
 
 /// <summary>Waits for a request in a synchronous method, such as the one behind <c>ISession.GetString</c>.</summary>
@@ -7,11 +9,6 @@ namespace HarmonyDB.AspNetCore;
 /// </remarks>
 internal static class Blocking
 {
-    private const int MaxAddedThreads = 1024;
-
-    private static readonly Lock Gate = new();
-    private static int _addedThreads;
-
     public static T Wait<T>(Task<T> task)
     {
         Wait((Task)task);
@@ -20,26 +17,14 @@ internal static class Blocking
 
     public static void Wait(Task task)
     {
-        bool isReplaced = !task.IsCompleted && Thread.CurrentThread.IsThreadPoolThread && TryAddThreads(1);
+        bool isReplaced = !task.IsCompleted && Thread.CurrentThread.IsThreadPoolThread && ThreadPoolMinimum.Add(1) > 0;
         try
         {
             task.GetAwaiter().GetResult();
         }
         finally
         {
-            _ = isReplaced && TryAddThreads(-1);
-        }
-    }
-
-    // It fails if the runtime's configuration fixes the minimum.
-    private static bool TryAddThreads(int count)
-    {
-        lock (Gate)
-        {
-            ThreadPool.GetMinThreads(out int workers, out int ports);
-            bool isSet = _addedThreads + count <= MaxAddedThreads && ThreadPool.SetMinThreads(workers + count, ports);
-            _addedThreads += isSet ? count : 0;
-            return isSet;
+            _ = isReplaced ? ThreadPoolMinimum.Add(-1) : 0;
         }
     }
 }

@@ -297,6 +297,9 @@ public sealed class WorkerTests(SharedCluster shared)
             Assert.Equal((3, 2), (last.Delivery.Item, await Jobs.CountAsync()));
             Assert.Empty(await ClaimAsync(Jobs));
             await Jobs.EnqueueAsync(4);
+
+            // The suspect has the worker to itself for this long.
+            _time.Advance(TimeSpan.FromSeconds(30));
             Handler fresh = await NextAsync();
             Assert.Equal(4, fresh.Delivery.Item);
             fresh.Done.SetResult();

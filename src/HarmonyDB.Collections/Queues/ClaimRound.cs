@@ -11,9 +11,12 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
     private const int MaxHeadItems = 256;
     private const int MaxHeadBytes = 2 << 20;
     private const int MaxRequestBytes = 512 * 1024;
+    private const int TrickleReadItems = 32;
 
-    // A lost claim is replicated like any other. So a loser reads more items for a while, and chooses at random.
+    // A lost claim is replicated like any other. So a loser reads more items for a while. If those are a backlog,
+    // it chooses among the first at random. Fewer items keep their order.
     private const int Spread = 8;
+    private const int MinBacklog = 32;
     private const int ContendedRounds = 32;
 
     private KeyValue? _descriptor;
@@ -37,8 +40,13 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
     /// <returns>UTC ticks before which no item that was read or claimed can be claimed.</returns>
     public async Task<long> RunAsync(IReadOnlyList<Demand> demands, CancellationToken token)
     {
+        if (worker is not null && IsPaused(worker, out long pausedUntil))
+        {
+            return pausedUntil;
+        }
+
         int wanted = Math.Min(_maxItems, demands.Sum(demand => demand.MaxItems));
-        int choices = (wanted * (_contendedRounds > 0 ? Spread : 1)) + (2 * _leftItems);
+        int choices = (_contendedRounds > 0 ? Math.Max(MinBacklog, wanted * Spread) : wanted) + (2 * _leftItems);
         RangeResult head = await ReadHeadAsync(Math.Min(MaxHeadItems, choices), token).ConfigureAwait(false);
         if (_descriptor is null)
         {
@@ -52,6 +60,9 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         long next = due.Length < head.KeyValues.Count ? DueOf(head.KeyValues[due.Length])
             : head.More ? 0
             : long.MaxValue;
+        bool isSpread = _contendedRounds > 0 && next == 0;
+        bool isTurn = due.Length == 0 && NextTurn(now) <= now;
+        due = isTurn ? await ReadTurnAsync(worker!, now, token).ConfigureAwait(false) : due;
         if (_descriptor is null)
         {
             // The queue does not exist, or was dropped since the read. The watch reports new items.
@@ -60,10 +71,20 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
 
         QueueRecord[] items = await DecodeAsync(due, token).ConfigureAwait(false);
         now = store.Now;
-        _mayHaveLeftItems = true;
         var plan = new ClaimPlan(store.Retries, demands, worker, now);
-        List<ClaimPart> parts = Fill(plan, due, items, now);
-        long wakeAt = Math.Min(plan.WakeAt, Skipped.Until);
+        int[] order = OrderOf(items, isSpread ? (wanted * Spread) + (2 * _leftItems) : 0);
+        (List<ClaimPart> parts, KeyValue? lastLeft) = Fill(plan, due, items, order, now);
+        if (lastLeft is not null && isTurn)
+        {
+            worker!.Trickle.Pass(items[0]);
+            Skipped.EndBy(plan.WakeAt);
+        }
+        else if (lastLeft is not null)
+        {
+            Skipped.Skip(lastLeft.Key, DueOf(lastLeft), plan.WakeAt);
+        }
+
+        long wakeAt = Math.Min(Math.Min(plan.WakeAt, Skipped.Until), NextTurn(now));
         (next, _mayHaveLeftItems) = (Math.Min(next, wakeAt), wakeAt < long.MaxValue);
         if (parts.Count == 0)
         {
@@ -76,11 +97,50 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
             : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
     }
 
-    // Offers the plan as many items as fit into one request.
-    private List<ClaimPart> Fill(ClaimPlan plan, KeyValue[] due, QueueRecord[] items, long now)
+    private bool IsPaused(WorkerRules rules, out long until)
     {
-        int[] order = [.. Enumerable.Range(0, due.Length)];
-        Random.Shared.Shuffle(_contendedRounds > 0 ? order : []);
+        // A change from here on must wake the claimer again.
+        _mayHaveLeftItems = true;
+        long now = store.Now;
+        until = rules.Solo.PausedUntil(now);
+        return until > now;
+    }
+
+    private long NextTurn(long now) => (worker?.Trickle.NextTurn()?.Time + worker?.TrickleLag(now)) ?? long.MaxValue;
+
+    // Returns the skipped retry whose turn it is, if one read finds it.
+    private async Task<KeyValue[]> ReadTurnAsync(WorkerRules rules, long now, CancellationToken token)
+    {
+        if (rules.Trickle.NextTurn() is not { From: var from })
+        {
+            return [];
+        }
+
+        var request = new RangeRequest(from.Key(store.Keys), QueueRecord.DueKey(store.Keys, now + 1))
+        {
+            Limit = TrickleReadItems,
+            WithoutCount = true,
+            Consistency = store.Runner.Optimistic,
+        };
+        RangeResult read = await store.Runner.Database.RangeAsync(request, token).ConfigureAwait(false);
+        return rules.Trickle.Choose(Parse(read.KeyValues), read.More, now - rules.TrickleLag(now)) is { } index
+            ? [read.KeyValues[index]]
+            : [];
+    }
+
+    // An item that has lost a claim keeps its place, since the worker may have emptied its slots for it.
+    private int[] OrderOf(QueueRecord[] items, int shuffled)
+    {
+        int[] order = [.. Enumerable.Range(0, items.Length)];
+        bool hasSuspect = Array.Exists(items, item => item.Notes.LostClaims > 0);
+        store.Scheduler.Random.Shuffle(order.AsSpan(0, hasSuspect ? 0 : Math.Min(shuffled, order.Length)));
+        return order;
+    }
+
+    // Offers the plan as many items as fit into one request. Also returns the last of the leading items that it left.
+    private (List<ClaimPart> Parts, KeyValue? LastLeft) Fill(
+        ClaimPlan plan, KeyValue[] due, QueueRecord[] items, int[] order, long now)
+    {
         List<ClaimPart> parts = [];
         HashSet<int> left = [];
         long bytes = 0;
@@ -99,12 +159,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         }
 
         _leftItems = left.Count;
-        if (due.TakeWhile((_, i) => left.Contains(i)).LastOrDefault() is { } last)
-        {
-            Skipped.Skip(last.Key, DueOf(last), plan.WakeAt);
-        }
-
-        return parts;
+        return (parts, due.TakeWhile((_, i) => left.Contains(i)).LastOrDefault());
     }
 
     // Returns the parts that have succeeded.
@@ -154,6 +209,9 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         }
     }
 
+    private QueueRecord[] Parse(IEnumerable<KeyValue> items) =>
+        [.. items.Select(item => QueueRecord.ParseItem(store.Stored.Name, store.Keys, item))];
+
     private long DueOf(KeyValue item) => QueueRecord.DueOf(store.Keys, item.Key.Span);
 
     // At the newest revision and without a count, so that the cost does not depend on the queue's depth or history.
@@ -183,7 +241,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
     // A receipt changes only with its item, so a claim that succeeds has read the right notes.
     private async Task<QueueRecord[]> DecodeAsync(KeyValue[] due, CancellationToken token)
     {
-        QueueRecord[] records = [.. due.Select(item => QueueRecord.ParseItem(store.Stored.Name, store.Keys, item))];
+        QueueRecord[] records = Parse(due);
         var reader = new SnapshotReader(store.Runner.Database, store.Runner.Optimistic);
         IEnumerable<int> noted = Enumerable.Range(0, worker is null ? 0 : due.Length)
             .Where(i => records[i].Attempts > 0 || QueueSpans.HasListeners);

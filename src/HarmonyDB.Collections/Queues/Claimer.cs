@@ -22,16 +22,18 @@ internal sealed class Claimer : IDisposable
     public Claimer(QueueStore store, WorkerRules? worker = null)
     {
         (_store, _worker, _round) = (store, worker, new ClaimRound(store, worker));
-        (_itemIsDue, _consumerWaits) = (new Wakeup(store.Runner.Time), new Wakeup(store.Runner.Time));
+        Scheduler scheduler = store.Scheduler;
+        (_itemIsDue, _consumerWaits) = (new(store.Runner.Time, scheduler), new(store.Runner.Time, scheduler));
         if (worker is not null)
         {
             worker.Isolation.Freed += Reconsider;
+            worker.Relaxed += Reconsider;
             _roster = new StoredRoster(store, worker.Roster);
-            _rosterUpdates = Background.RunAsync(() => RepeatAsync(_ => _roster.UpdateAsync(Reconsider, _stop.Token)));
+            _rosterUpdates = scheduler.RunAsync(() => RepeatAsync(_ => _roster.UpdateAsync(Reconsider, _stop.Token)));
         }
 
-        _ = Background.RunAsync(() => RepeatAsync(WatchAsync));
-        store.Held.AddClaimer(Background.RunAsync(() => RepeatAsync(_ => ClaimAsync())));
+        _ = scheduler.RunAsync(() => RepeatAsync(WatchAsync));
+        store.Held.AddClaimer(scheduler.RunAsync(() => RepeatAsync(_ => ClaimAsync())));
     }
 
     /// <summary>The number of consumers. Guarded by the lock of the queue that owns this.</summary>
@@ -56,6 +58,7 @@ internal sealed class Claimer : IDisposable
 
         _consumerWaits.Set(0);
         using CancellationTokenRegistration registration = token.Register(() => demand.Done.TrySetCanceled(token));
+        await _store.Scheduler.AfterAsync(demand.Done.Task).ConfigureAwait(false);
         return await demand.Done.Task.ConfigureAwait(false);
     }
 
@@ -92,7 +95,7 @@ internal sealed class Claimer : IDisposable
             catch (HarmonyException e) when (IsOutlasted(e))
             {
                 CollectionMetrics.Item(_store.Stored.Name, "claim_failed");
-                await Task.Delay(Backoff.After(++failures), _stop.Token)
+                await _store.Scheduler.DelayAsync(Backoff.Draw(++failures, _store.Scheduler.Random), _stop.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e)

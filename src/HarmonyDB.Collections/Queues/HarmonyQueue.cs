@@ -24,7 +24,9 @@ public sealed class HarmonyQueue<T>
         _scope = scope;
         _store = store;
         _codec = codec;
-        _acknowledgements = scope.Standalone is null ? null : new(QueueLimits.MaxBatchItems, store.AcknowledgeAsync);
+        _acknowledgements = scope.Standalone is null
+            ? null
+            : new(store.Scheduler, QueueLimits.MaxBatchItems, store.AcknowledgeAsync);
     }
 
     internal QueueStore Store => _store;
@@ -184,7 +186,7 @@ public sealed class HarmonyQueue<T>
         Delivery<T> delivery, string? error, FailedAttempt? attempt, CancellationToken cancellationToken)
     {
         string text = error?[..Math.Min(error.Length, QueueLimits.MaxErrorChars)] ?? "";
-        QueueRecord record = ClaimOf(delivery).Record.Reported(_store.Now) with { Error = text };
+        QueueRecord record = ClaimOf(delivery).Failed(_store.Now, text);
         await _scope.RunAsync(RescheduleAsync, cancellationToken).ConfigureAwait(false);
 
         async ValueTask<bool> RescheduleAsync(Transaction tx)

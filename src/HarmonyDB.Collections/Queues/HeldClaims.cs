@@ -67,16 +67,18 @@ internal sealed class HeldClaims
     }
 
     /// <summary>Ends all consumers, lets them finish their current items, and releases what is still claimed.</summary>
-    public async Task StopAsync()
+    public Task StopAsync() => StopAsync(Scheduler.Default);
+
+    public async Task StopAsync(Scheduler scheduler)
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
+        await scheduler.CancelAsync(_stopping).ConfigureAwait(false);
         Task step;
         lock (_claims)
         {
             step = Task.WhenAll(_claimers);
         }
 
-        await step.WaitAsync(DrainTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await step.WaitAsync(DrainTimeout, scheduler.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         ILookup<QueueStore, Claim> left;
         lock (_claims)
         {
@@ -85,6 +87,6 @@ internal sealed class HeldClaims
         }
 
         step = Task.WhenAll(left.Select(claims => claims.Key.ReleaseAsync([.. claims])));
-        await step.WaitAsync(ReleaseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await step.WaitAsync(ReleaseTimeout, scheduler.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -18,12 +18,16 @@ internal sealed record ItemNotes(
 
     private const int EndBytes = QueueRecord.DueKeyBytes;
     private const string Delayed = "delayed";
+    private const string Elsewhere = "elsewhere";
 
     /// <summary>The process of the latest attempt, by its id in a <see cref="Roster"/>; empty if unknown.</summary>
     public string Worker { get; init; } = "";
 
     /// <summary>Whether it was enqueued for later, so that its attempts only link to their sender's span.</summary>
     public bool IsDelayed { get; init; }
+
+    /// <summary>Whether its handler has failed on two nodes.</summary>
+    public bool HasFailedElsewhere { get; init; }
 
     public static ItemNotes Parse(ReadOnlySpan<byte> receipt) => receipt.Length > 2 * EndBytes
         && Encoding.UTF8.GetString(receipt[EndBytes..^EndBytes]).Split('\n')
@@ -33,6 +37,7 @@ internal sealed record ItemNotes(
             {
                 Worker = more.FirstOrDefault(""),
                 IsDelayed = more is [_, Delayed, ..],
+                HasFailedElsewhere = more is [_, _, Elsewhere, ..],
             }
             : None;
 
@@ -40,5 +45,6 @@ internal sealed record ItemNotes(
         ? []
         : Encoding.UTF8.GetBytes(string.Create(
             CultureInfo.InvariantCulture,
-            $"{Holder}\n{LostClaims}\n{TraceParent}\n{TraceState}\n{Worker}\n{(IsDelayed ? Delayed : "")}"));
+            $"{Holder}\n{LostClaims}\n{TraceParent}\n{TraceState}\n{Worker}\n{(IsDelayed ? Delayed : "")}"
+            + $"{(HasFailedElsewhere ? "\n" + Elsewhere : "")}"));
 }

@@ -163,5 +163,14 @@ internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, lo
     /// <summary>For a <see cref="Suspect"/>, its permit from the <see cref="Isolation"/>.</summary>
     public IDisposable? Permit { get; init; }
 
+    /// <summary>The item after this attempt has failed.</summary>
+    public QueueRecord Failed(long now, string error)
+    {
+        QueueRecord item = Record.Reported(now) with { Error = error };
+        bool hasMoved = Record.Notes.LostClaims == 0 && WorkerBefore.Length > 0
+            && Roster.NodeOf(WorkerBefore) != Roster.NodeOf(Record.Notes.Worker);
+        return hasMoved ? item with { Notes = item.Notes with { HasFailedElsewhere = true } } : item;
+    }
+
     public bool Matches(ReadOnlySpan<byte> receipt) => receipt.EndsWith(Receipt.AsSpan(^QueueRecord.DueKeyBytes));
 }

@@ -19,6 +19,8 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
 
     public TransactionRunner Runner => runner;
 
+    public Scheduler Scheduler => runner.Scheduler;
+
     public RetryPolicy Retries => retries;
 
     /// <summary>This process in a <see cref="Roster"/>.</summary>
@@ -28,8 +30,12 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
     public long Now => runner.Time.GetUtcNow().UtcTicks;
 
     /// <summary>The rules for a new worker of this queue.</summary>
-    public WorkerRules NewWorker(int maxAttempts, TimeSpan claimFor) =>
-        new(maxAttempts, new Roster(WorkerId, claimFor), Held.Isolation);
+    public WorkerRules NewWorker(int maxAttempts, TimeSpan claimFor, bool tricklesRetries = false) =>
+        new(stored.Name, maxAttempts, new Roster(WorkerId, claimFor), Held.Isolation)
+        {
+            // Without a limit there are no attempts to save.
+            TricklesRetries = tricklesRetries && maxAttempts < int.MaxValue,
+        };
 
     /// <summary>Stores an item, and returns its receipt.</summary>
     public byte[] Put(Transaction tx, QueueRecord record, Claim? renewed = null)

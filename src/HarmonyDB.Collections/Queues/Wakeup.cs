@@ -1,7 +1,7 @@
 namespace HarmonyDB.Collections;
 
 /// <summary>The earliest time at which a loop has work, in UTC ticks. Thread-safe, with one waiter.</summary>
-internal sealed class Wakeup(TimeProvider time)
+internal sealed class Wakeup(TimeProvider time, Scheduler scheduler)
 {
     // A timer does not notice a step of the wall clock. Looking at the clock sends nothing.
     private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(10);
@@ -51,7 +51,7 @@ internal sealed class Wakeup(TimeProvider time)
                 : time.CreateTimer(_ => wake.TrySetResult(), null, sleep, Timeout.InfiniteTimeSpan);
             if (due > Now)
             {
-                await wake.Task.WaitAsync(token).ConfigureAwait(false);
+                await scheduler.AfterAsync(wake.Task).WaitAsync(token).ConfigureAwait(false);
             }
         }
     }

@@ -21,10 +21,18 @@ internal sealed class CallerContext
         }
     }
 
+    /// <summary>Runs the retries of a caller without a context.</summary>
+    public Scheduler Pool { get; init; } = Scheduler.Default;
+
     /// <summary>Starts a retry in the caller's context, or on the pool if that is a blocked UI thread.</summary>
     /// <exception cref="TransactionConflictException">A task scheduler did not start it within the timeout.</exception>
     public async Task<T> RunAsync<T>(Func<Task<T>> body, TimeSpan timeout, CancellationToken token)
     {
+        if (_scheduler == TaskScheduler.Default)
+        {
+            await Pool.Yield();
+            return await body().ConfigureAwait(false);
+        }
         bool isClaimed = false;
         Task<Task<T>?> posted =
             Task.Factory.StartNew(() => Claim() ? body() : null, default, TaskCreationOptions.None, _scheduler);

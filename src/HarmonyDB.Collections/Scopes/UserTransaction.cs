@@ -8,7 +8,7 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
 {
     private static readonly AsyncLocal<Attempt?> Current = new();
 
-    private readonly CallerContext _caller = new();
+    private readonly CallerContext _caller = new() { Pool = runner.Scheduler };
     private Attempt? _wroteOutside;
 
     /// <summary>Whether the caller runs in a body, with any runner.</summary>

@@ -1,9 +1,10 @@
 namespace HarmonyDB.Collections;
 
 /// <summary>Combines the calls that arrive while a request is in flight into the next request.</summary>
+/// <param name="scheduler">Runs the sender and the callers.</param>
 /// <param name="maxBatch">The most calls in one request.</param>
 /// <param name="send">Sends a batch, and returns whether each call succeeded.</param>
-internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<int, bool>>> send)
+internal sealed class Batcher<T>(Scheduler scheduler, int maxBatch, Func<IReadOnlyList<T>, Task<Func<int, bool>>> send)
 {
     private readonly Queue<(T Item, Caller Caller, CancellationToken Token)> _waiting = new();
     private bool _isSending;
@@ -17,7 +18,7 @@ internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<
             if (!_isSending)
             {
                 _isSending = true;
-                _ = Background.RunAsync(SendAllAsync);
+                _ = scheduler.RunAsync(SendAllAsync);
             }
         }
 
@@ -45,8 +46,8 @@ internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<
 
             // Yield queues this loop behind the callers in the pool's global queue, so they can join the next batch.
             // Asynchronous continuations would go to a local queue, be overtaken, and split the batch in two.
-            callers.ForEach(caller => ThreadPool.UnsafeQueueUserWorkItem(caller, preferLocal: false));
-            await Task.Yield();
+            callers.ForEach(scheduler.Queue);
+            await scheduler.Yield();
         }
     }
 

@@ -48,6 +48,8 @@ public sealed record CollectionOptions
     /// <summary>The name of this node in claims, records of attempts and owners of projections.</summary>
     internal string NodeName { get; init; } = Environment.MachineName;
 
+    internal Scheduler Scheduler { get; init; } = Scheduler.Default;
+
     internal Strictness Strictness => new(Strict, OnWarning);
 
     internal static ReadConsistency Valid(ReadConsistency consistency) =>

@@ -54,6 +54,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TimeProvider Time => options.TimeProvider;
 
+    public Scheduler Scheduler => options.Scheduler;
+
     public string NodeName => options.NodeName;
 
     public TimeSpan TurnPatience => options.TurnPatience;
@@ -218,7 +220,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         IReadOnlyList<KeyRange> lines = lost.Lines;
         return TakesTurns && lost.Turn is null && attempt >= plan.LossesBeforeTurn && lines.Count > 0
             ? _entrances.EnterAsync(lines, rest => turns.TakeAsync(lines, rest, token), left, token)
-            : Task.Delay(Random.Shared.Next(ceiling), token);
+            : Scheduler.DelayAsync(TimeSpan.FromMilliseconds(Scheduler.Random.Next(ceiling)), token);
     }
 
     // A gRPC server rejects a much larger message before it parses it, and with another status.

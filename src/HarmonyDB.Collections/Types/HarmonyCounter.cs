@@ -27,7 +27,7 @@ public sealed class HarmonyCounter
     {
         _scope = scope;
         _stored = stored;
-        _batcher = scope.Standalone is null ? null : new Batcher<long>(MaxBatchAdds, SendAsync);
+        _batcher = scope.Standalone is null ? null : new Batcher<long>(Scheduler.Default, MaxBatchAdds, SendAsync);
     }
 
     /// <summary>Adds an amount, which may be negative. Concurrent adds outside transactions share a commit.</summary>

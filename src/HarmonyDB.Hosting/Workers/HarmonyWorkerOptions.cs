@@ -47,6 +47,12 @@ public sealed class HarmonyWorkerOptions
         set => field = value is { } limit ? Valid(limit, TimeSpan.FromMilliseconds(1), nameof(Timeout)) : null;
     }
 
+    /// <summary>
+    /// Whether a worker whose handler has thrown for eight items in a row takes only one retry a second, until an item
+    /// succeeds. That keeps an outage from using up the attempts of a backlog. Default: true.
+    /// </summary>
+    public bool TrickleRetries { get; set; } = true;
+
     private static TimeSpan Valid(TimeSpan value, TimeSpan least, string name)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(value, least, name);

@@ -10,10 +10,11 @@ namespace HarmonyDB.Hosting;
 /// </summary>
 internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFor)
 {
-    private static readonly RetryLoop RecordRetry = new() { MaxAttempts = 3 };
+    private const int RecordAttempts = 3;
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SpacePause = TimeSpan.FromSeconds(1);
 
+    private readonly RetryLoop _recordRetry = NewRetryLoop(queue.Store.Scheduler, RecordAttempts);
     private readonly Lock _counting = new();
     private TaskCompletionSource? _finished;
     private int _running;
@@ -25,6 +26,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     protected TimeProvider Time => queue.Store.Runner.Time;
 
+    protected Scheduler Scheduler => queue.Store.Scheduler;
+
     protected int Running => Volatile.Read(ref _running);
 
     /// <summary>How many items may run now; at least 1.</summary>
@@ -32,6 +35,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     /// <summary>The number of an item's last attempt.</summary>
     protected virtual int MaxAttempts => queue.Store.Retries.MaxAttempts;
+
+    /// <summary>Whether failures in a row slow down its retries.</summary>
+    protected abstract bool TricklesRetries { get; }
 
     /// <summary>How many handled items may await their acknowledgement beyond <see cref="Limit"/>.</summary>
     protected virtual int MaxUnacknowledged => 0;
@@ -57,7 +63,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         queue.Store.Buried += OnBuried;
         while (!stopping.IsCancellationRequested)
         {
-            WorkerRules rules = queue.Store.NewWorker(MaxAttempts, claimFor);
+            WorkerRules rules = queue.Store.NewWorker(MaxAttempts, claimFor, TricklesRetries);
             using var claimer = new Claimer(queue.Store, rules);
             try
             {
@@ -70,7 +76,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                     LogError(e, $"Cannot receive from {Name}. Trying again in {RestartDelay}.");
                 }
 
-                await Task.Delay(RestartDelay, stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await PauseAsync(RestartDelay, stopping.Token).ConfigureAwait(false);
             }
 
             await WaitUntilAsync(() => Running == 0, CancellationToken.None).ConfigureAwait(false);
@@ -97,7 +103,13 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     /// <summary>Repeats a write through an outage, until the database stops. It must be safe to repeat.</summary>
     protected Task<TResult> PersistAsync<TResult>(Func<Task<TResult>> write) =>
-        RetryLoop.Unlimited.IdempotentAsync(write, queue.Store.Held.Stopping);
+        NewRetryLoop(Scheduler, int.MaxValue).IdempotentAsync(write, queue.Store.Held.Stopping);
+
+    private static RetryLoop NewRetryLoop(Scheduler scheduler, int maxAttempts) =>
+        new() { MaxAttempts = maxAttempts, Pause = scheduler.DelayAsync, Random = scheduler.Random };
+
+    private async Task PauseAsync(TimeSpan pause, CancellationToken end) =>
+        await Scheduler.DelayAsync(pause, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private void OnBuried(QueueRecord item) => LogError(
         null,
@@ -142,16 +154,18 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 }
 
                 _finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                finished = _finished.Task;
+                finished = Scheduler.AfterAsync(_finished.Task);
             }
 
-            await finished.WaitAsync(LimitInterval, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await finished.WaitAsync(LimitInterval, Scheduler.Clock, token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     private async Task ProcessAsync(Claim claim, WorkerRules rules, CancellationToken stop, CancellationToken abort)
     {
         Interlocked.Increment(ref _running);
+        rules.AddRunning(1);
         Delivery<T> delivery = queue.DeliveryOf(claim);
         long started = Time.GetTimestamp();
         bool isHandled = false;
@@ -166,6 +180,10 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             {
                 await TraceAsync(delivery, abort).ConfigureAwait(false);
                 End(delivery.ReportedError is null ? "succeeded" : "failed");
+                if (delivery.ReportedError is null)
+                {
+                    rules.NoteSuccess();
+                }
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {
@@ -180,11 +198,12 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
                 LogWarning(e, $"\"{delivery.Id}\" of {Name} waits for space, and keeps its attempt: {e.Message}");
                 Claim later = delivery.Claim with { WasDue = queue.Store.Now + SpacePause.Ticks };
                 await RecordAsync(() => queue.Store.ReleaseOrThrowAsync([later])).ConfigureAwait(false);
-                await Task.Delay(SpacePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await PauseAsync(SpacePause, stop).ConfigureAwait(false);
                 return;
             }
             catch (Exception e)
             {
+                rules.Trickle.NoteFailure(claim.Record, queue.Store.Now);
                 var attempt = new FailedAttempt(queue.Store.Runner.NodeName, End("failed"), e);
                 string error = FailedAttempt.ErrorOf(e);
                 LogWarning(e, $"Attempt {delivery.Attempts} of \"{delivery.Id}\" of {Name} failed: {error}");
@@ -213,6 +232,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         finally
         {
             claim.Permit?.Dispose();
+            rules.AddRunning(-1);
             lock (_counting)
             {
                 Interlocked.Decrement(ref _running);
@@ -226,7 +246,6 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         TimeSpan End(string outcome)
         {
             TimeSpan duration = Time.GetElapsedTime(started);
-            rules.NoteOutcome(hasFailed: outcome == "failed");
             Measure(outcome, duration);
             return duration;
         }
@@ -252,7 +271,9 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     private async Task HandleAndRenewAsync(Delivery<T> delivery, CancellationToken abort)
     {
-        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort);
+        using var cancel = new CancellationTokenSource(Timeout.InfiniteTimeSpan, Scheduler.Clock);
+        using CancellationTokenRegistration link =
+            abort.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), cancel);
         Claim claim = delivery.Claim with { IsReleasedAtStop = !IsExclusive };
         CancellationToken endRenewal = IsExclusive ? CancellationToken.None : abort;
         if (IsExclusive)
@@ -294,7 +315,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
             if (!holds && !delivery.IsSettling)
             {
-                await cancel.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Scheduler.CancelAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -303,20 +324,20 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
 
     // It is safe to repeat after an unknown outcome: if the write has committed, the claim is lost.
     // It waits for space until the stop, since a claim that runs out costs an attempt.
-    private static async Task PersistOutcomeAsync(Delivery<T> delivery, Func<Task> write, CancellationToken stop)
+    private async Task PersistOutcomeAsync(Delivery<T> delivery, Func<Task> write, CancellationToken stop)
     {
         while (true)
         {
             try
             {
-                await RecordRetry
+                await _recordRetry
                     .IdempotentAsync(() => delivery.IsSettled ? Task.CompletedTask : write(), CancellationToken.None)
                     .ConfigureAwait(false);
                 return;
             }
             catch (DiskSpaceException) when (!stop.IsCancellationRequested)
             {
-                await Task.Delay(SpacePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await PauseAsync(SpacePause, stop).ConfigureAwait(false);
             }
         }
     }

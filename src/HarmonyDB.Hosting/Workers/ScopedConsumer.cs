@@ -13,11 +13,14 @@ internal abstract partial class ScopedConsumer<TItem, THandler>(
 {
     protected ILogger Logger { get; } = services.GetRequiredService<ILogger<THandler>>();
 
+    protected override bool TricklesRetries => options.TrickleRetries;
+
     /// <summary>Calls the handler. After its timeout it still waits, so that no retry overlaps the call.</summary>
     protected async Task InScopeAsync(string id, Func<THandler, CancellationToken, Task> call, CancellationToken token)
     {
         // A handler that blocks must hold up neither the claiming nor its own renewal.
-        await Task.Yield();
+        using IDisposable? guard = Scheduler.GuardThreadPool();
+        await Scheduler.Yield();
         BackgroundWork.End();
         if (options.Timeout is not { } timeout)
         {

@@ -1,17 +1,12 @@
-using static HarmonyDB.Collections.Tests.SimulatedQueue;
-using static HarmonyDB.Collections.Tests.SimulatedWorker;
-
 namespace HarmonyDB.Collections.Tests;
 
-/// <summary>The workers' rules on several nodes, under seeded faults and clocks that differ.</summary>
+/// <summary>The product's workers on several nodes, under seeded faults and clocks that differ.</summary>
 public sealed class WorkerSimulationTests
 {
     private const int Seeds = 200;
-    private const int StepsPerSecond = 4;
 
     private static readonly Lazy<ILookup<int, string>> Breaches = new(() => Enumerable.Range(0, Seeds)
-        .SelectMany(seed => new World(seed).Run().Select(breach => (breach.Rule, Text: $"seed {seed}: {breach.Text}")))
-        .Distinct()
+        .SelectMany(seed => new Seed(seed).Run().Breaches.Select(each => (each.Rule, Text: $"{seed}: {each.Text}")))
         .ToLookup(breach => breach.Rule, breach => breach.Text));
 
     private enum Fault
@@ -39,112 +34,111 @@ public sealed class WorkerSimulationTests
     [Fact]
     public void Rule5_IdleWorker_SendsNothing() => Assert.Empty(Breaches.Value[5]);
 
-    [Theory]
-    [InlineData(true, 1)]
-    [InlineData(false, 8)]
-    public void Worker_BesideBusyOnes_TakesBackOneRetryWhileItFails(bool hasFailed, int taken)
+    [Fact]
+    public void Seed_RepeatsExactly() => Assert.All(Enumerable.Range(1, 8), seed =>
     {
-        var rules = new WorkerRules(5, new Roster("a#1", TimeSpan.FromSeconds(30)), new Isolation());
-        rules.Roster.Update(["a#1", "b#1"], 0);
-        rules.NoteOutcome(hasFailed);
-        var retry = new QueueRecord([1], 0, 1, "", default) { Notes = new() { Worker = "a#1" } };
+        (WorkerWorld first, WorkerWorld second) = (new Seed(seed).Run(), new Seed(seed).Run());
+        Assert.NotEmpty(first.Begun);
+        Assert.Equal(first.Begun, second.Begun);
+        Assert.Equal((first.Now, first.Loop.Events), (second.Now, second.Loop.Events));
+    });
 
-        Assert.All([Second, 2 * Second], now =>
-            Assert.Equal(taken, Enumerable.Range(0, 8).Count(_ => rules.Admit(retry, now).WaitsUntil == now)));
-    }
-
-    private sealed class World
+    private sealed class Seed
     {
+        private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
         private readonly Random _random;
         private readonly Fault _fault;
-        private readonly SimulatedQueue _queue;
-        private readonly SimulatedWorker?[] _nodes;
-        private readonly long[] _skews;
-        private readonly long[] _downUntil;
+        private readonly WorkerWorld _world;
         private readonly int _restarted;
-        private long _now = TimeSpan.TicksPerDay;
-        private long _outageUntil;
 
-        public World(int seed)
+        public Seed(int seed)
         {
-            (_random, _fault) = (new Random(seed), (Fault)(seed % 4));
-            _queue = new(new(_random.Next(2, 6), TimeSpan.FromSeconds(_random.Next(3)), TimeSpan.FromMinutes(1)));
-            _nodes = new SimulatedWorker[seed % 25 == 0 ? 10 : _random.Next(_fault == Fault.BrokenNode ? 2 : 1, 5)];
-            _skews = Array.ConvertAll(_nodes, _ => _random.Next(-3, 4) * Second * (_fault == Fault.All ? 20 : 1));
-            _downUntil = new long[_nodes.Length];
-            _restarted = seed / 4 % 2;
-        }
-
-        public List<(int Rule, string Text)> Run()
-        {
-            Advance(10, () => { });
-            _queue.Enqueue(byte.MaxValue, _fault >= Fault.FatalItem ? Kind.Fatal : Kind.Sound, _now + (5 * Second));
-            Advance(50, Disturb);
-            for (int minute = 0; minute < 120 && _queue.Items.Count > 0; minute++)
+            (_random, _fault, _restarted) = (new Random(seed), (Fault)(seed % 4), seed / 4 % 2);
+            _world = new WorkerWorld(seed, new("work")
             {
-                Advance(60, () => { });
+                MaxAttempts = _random.Next(2, 6),
+                RetryDelay = _random.Next(3) * Second,
+                MaxRetryDelay = 60 * Second,
+            });
+            int nodes = seed % 25 == 0 ? 10 : _random.Next(_fault == Fault.BrokenNode ? 2 : 1, 5);
+            for (int i = 0; i < nodes; i++)
+            {
+                WorkerNode node = _world.AddNode(new() { MaxConcurrency = _random.Next(1, 5), DrainTimeout = Second });
+                node.Skew = _random.Next(-3, 4) * (_fault == Fault.All ? 20 : 1) * Second;
+                node.RestartsAfter = 3 * _restarted;
+
+                // The first node wins every race.
+                node.Link = new(i == 0 ? 1 : 5, Loss: _fault == Fault.All ? 0.01 : 0);
             }
 
-            _queue.Check(4, _queue.Items.Count == 0, "an item waits forever");
-            _queue.Check(1, _queue.Open.Count == _queue.Items.Count, "an item is lost");
-            bool areAllBad = _queue.Dead.TrueForAll(item => KindOf(item) >= Kind.Failing);
-            _queue.Check(3, _fault == Fault.All || areAllBad, $"a sound item is a dead letter ({_fault})");
-
-            Advance(240, () => { });
-            int requests = _queue.Requests;
-            Advance(120, () => { });
-            _queue.Check(5, _queue.Requests == requests, "an idle worker sent a request");
-            return _queue.Breaches;
-        }
-
-        private void Advance(int seconds, Action each)
-        {
-            for (int step = 0; step < seconds * StepsPerSecond; step++)
+            if (_fault is Fault.BrokenNode or Fault.All)
             {
-                _now += Second / StepsPerSecond;
-                each();
-                for (int node = 0; node < _nodes.Length && _now >= _outageUntil; node++)
-                {
-                    // The first node is the broken one, and wins every race.
-                    if (_now >= _downUntil[node] && (node == 0 || _random.Next(4) > 0))
-                    {
-                        Running(node).Step(_now + _skews[node]);
-                    }
-                }
+                _world.Nodes[0].Break();
             }
         }
 
-        private SimulatedWorker Running(int node) => _nodes[node] is { HasEnded: false } running
-            ? running
-            : _nodes[node] = new SimulatedWorker(_queue, $"n{node}#{_now}", _random.Next(1, 5))
+        public WorkerWorld Run()
+        {
+            _world.Enqueue(1, _fault >= Fault.FatalItem ? Does.EndProcess : Does.Succeed, seconds: 1, delay: 15);
+            _world.Run(10);
+            for (int step = 0; step < 200; step++)
             {
-                IsBroken = node == 0 && _fault is Fault.BrokenNode or Fault.All,
-                IsAlone = _nodes.Length == 1,
-            };
+                Disturb();
+                _world.Run(0.25);
+                CheckFreeSlots();
+            }
+
+            bool isEmpty = _world.Drains(7200);
+            List<Work> dead = _world.DeadLetters();
+            bool hasLost = _world.Items.Except(dead).Any(item => item is { Succeeded: null, Cancelled: null });
+            _world.Check(4, isEmpty, "an item waits forever");
+            _world.Check(1, !isEmpty || !hasLost, "an item is lost");
+            bool areAllBad = dead.TrueForAll(item => item.Does >= Does.Fail);
+            _world.Check(3, _fault == Fault.All || areAllBad, $"a sound item is dead ({_fault})");
+            _world.Run(300);
+            int requests = _world.Database.Requests;
+            _world.Run(120);
+            _world.Check(5, _world.Database.Requests == requests, "an idle worker sent a request");
+            return _world;
+        }
+
+        // After a crash, a worker may keep its slots free for an item that is to run alone.
+        private void CheckFreeSlots()
+        {
+            TimeSpan before = _world.Now - Second;
+            if (_fault < Fault.FatalItem && _world.Database.OutageUntil < before)
+            {
+                bool isLeft = _world.Nodes.Exists(node => node.IdleSince < before && _world.Items.Exists(item =>
+                    item is { Attempts: [], Cancelled: null } && item.Due + node.Skew.Duration() < before));
+                _world.Check(4, !isLeft, "a free slot left a first attempt");
+            }
+        }
 
         private void Disturb()
         {
-            byte id = (byte)_random.Next(30);
-            int node = _fault == Fault.BrokenNode ? _restarted : _random.Next(_nodes.Length);
+            string id = $"{_random.Next(30)}";
+            int number = _fault == Fault.BrokenNode ? _restarted : _random.Next(_world.Nodes.Count);
+            WorkerNode node = _world.Nodes[number];
             switch (_random.Next(100))
             {
                 case < 40:
-                    Kind kind = _random.Next(10) switch { 0 => Kind.Slow, 1 => Kind.Failing, _ => Kind.Sound };
-                    _queue.Enqueue(id, kind, _now + (_random.Next(2) * _random.Next(20) * Second));
+                    Does does = _random.Next(10) == 0 ? Does.Fail : (Does)_random.Next(2);
+                    TimeSpan due = _world.Now + (_random.Next(2) * _random.Next(20) * Second);
+                    _world.Enqueue(new Work(id, does, _random.Next(10) == 0 ? 70 : 1) { Due = due });
                     break;
                 case < 50:
-                    _queue.Cancel(id);
+                    _world.Cancel(id);
                     break;
-                case < 54 when _nodes[node] is { HasEnded: false } stopped:
-                    stopped.Stop();
-                    _downUntil[node] = _now + (_restarted * 3 * Second);
+                case < 54 when _fault == Fault.All || _world.Now > _world.Database.OutageUntil:
+                    node.Stop();
                     break;
-                case 54 when _now > _outageUntil + (10 * Second):
-                    _outageUntil = _now + (_random.Next(_fault == Fault.All ? 90 : 8) * Second);
+                case 54 when _world.Now > _world.Database.OutageUntil + (10 * Second):
+                    _world.Database.OutageUntil = _world.Now + (_random.Next(_fault == Fault.All ? 90 : 6) * Second);
                     break;
                 case 55 when _fault == Fault.All:
-                    _nodes[node]!.HasEnded = true;
-                    _downUntil[node] = node > 0 && _random.Next(2) == 0 ? long.MaxValue : _now + (20 * Second);
+                    node.RestartsAfter = number > 0 && _random.Next(2) == 0 ? null : 20;
+                    node.Kill();
                     break;
             }
         }

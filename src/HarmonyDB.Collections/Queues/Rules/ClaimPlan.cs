@@ -33,7 +33,7 @@ internal sealed class ClaimPlan(RetryPolicy retries, IEnumerable<Demand> demands
             return null;
         }
 
-        (IDisposable? permit, long waitsUntil) = worker?.Admit(item, now) ?? (null, now);
+        (IDisposable? permit, long waitsUntil) = worker?.Admit(item, now, taken) ?? (null, now);
         if (waitsUntil > now)
         {
             WakeAt = Math.Min(WakeAt, waitsUntil);

@@ -40,6 +40,9 @@ internal sealed class Roster(string self, TimeSpan patience)
     /// <summary>Until when a worker that has left the list may only be restarting.</summary>
     public long ReturnDeadline => Volatile.Read(ref _returnDeadline);
 
+    /// <summary>The node's name in a worker's id.</summary>
+    public static string NodeOf(string worker) => worker.Split('#')[0];
+
     /// <summary>Whether another worker may be running. That is so until the list has been read.</summary>
     public bool HasOthers(long now)
     {
@@ -130,5 +133,5 @@ internal sealed class Roster(string self, TimeSpan patience)
 
     private bool IsAwaited(string line, long now) => !IsMarked(line) || now < _deadlines[line];
 
-    private bool IsOfThisNode(string line) => line.Split('#')[0] == self.Split('#')[0];
+    private bool IsOfThisNode(string line) => NodeOf(line) == NodeOf(self);
 }

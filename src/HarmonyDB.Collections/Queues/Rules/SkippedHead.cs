@@ -37,6 +37,15 @@ internal sealed class SkippedHead
         }
     }
 
+    /// <summary>Offers the skipped items again no later than at a time.</summary>
+    public void EndBy(long until)
+    {
+        lock (_changing)
+        {
+            Until = Math.Min(Until, until);
+        }
+    }
+
     /// <summary>Skips that read's items through one of them, until a time.</summary>
     public void Skip(ReadOnlyMemory<byte> key, long due, long until)
     {

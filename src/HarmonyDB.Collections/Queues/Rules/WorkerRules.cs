@@ -1,57 +1,112 @@
 namespace HarmonyDB.Collections;
 
 /// <summary>Decides whether a worker takes a due item now. Pure; times are UTC ticks.</summary>
+/// <param name="queue">The queue's name.</param>
 /// <param name="maxAttempts">The number of an item's last attempt.</param>
 /// <param name="roster">The queue's other workers.</param>
 /// <param name="isolation">The suspects that run in this process.</param>
-internal sealed class WorkerRules(int maxAttempts, Roster roster, Isolation isolation)
+internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, Isolation isolation)
 {
     /// <summary>How long other nodes have to take a retry. A broken node could otherwise win every race.</summary>
     public static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
 
-    private volatile bool _isFailing;
-    private long _nextTrial;
+    private volatile bool _hasSucceeded;
+
+    /// <summary>Raised when the reason for which an item waits may have ended.</summary>
+    public event Action? Relaxed;
 
     public Roster Roster => roster;
 
     public Isolation Isolation => isolation;
 
-    /// <summary>Notes how this worker's latest attempt has ended. Thread-safe.</summary>
-    public void NoteOutcome(bool hasFailed) => _isFailing = hasFailed;
+    public Trickle Trickle { get; } = new();
+
+    public SoloTurn Solo { get; } = new();
+
+    /// <summary>Whether failures slow down its retries.</summary>
+    public bool TricklesRetries { get; init; }
+
+    /// <summary>Counts items that begin or end. Thread-safe.</summary>
+    public void AddRunning(int count)
+    {
+        if (Solo.AddRunning(count))
+        {
+            Relaxed?.Invoke();
+        }
+    }
+
+    /// <summary>Notes that a handler has completed its item. Thread-safe.</summary>
+    public void NoteSuccess()
+    {
+        bool isFirst = !Interlocked.Exchange(ref _hasSucceeded, true);
+        if (Trickle.NoteSuccess() || isFirst)
+        {
+            Relaxed?.Invoke();
+        }
+    }
+
+    /// <summary>How long the trickle's turns lag, so that a sound worker comes first even after a head start.</summary>
+    public long TrickleLag(long now) => roster.HasOthers(now) ? 2 * HeadStart.Ticks : 0;
 
     /// <summary>Takes an item, or makes it wait. A change of the roster or the isolation ends a wait early.</summary>
+    /// <param name="item">A due item.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="taken">How many items this round has taken before it.</param>
     /// <returns>A suspect's permit, which the caller owns; and the end of the wait, or the given time.</returns>
-    public (IDisposable? Permit, long WaitsUntil) Admit(QueueRecord item, long now)
+    public (IDisposable? Permit, long WaitsUntil) Admit(QueueRecord item, long now, int taken)
     {
         bool isLast = item.Attempts + 1 == maxAttempts;
         bool isOwnRetry = item.Attempts > 0 && roster.IsSelf(item.Notes.Worker);
-        if (isOwnRetry && roster.HasOthers(now))
+
+        // An item that has failed elsewhere too gains nothing by leaving a worker on which others succeed.
+        bool prefersOthers = isOwnRetry && !(isLast && item.Notes.HasFailedElsewhere && _hasSucceeded && !Trickle.IsOn);
+        long until = Math.Max(Solo.PausedUntil(now, taken), prefersOthers && isLast ? ReservedUntil(item, now) : now);
+        if (until > now)
+        {
+            return (null, until);
+        }
+
+        if (item.Attempts > 0 && TricklesRetries && Trickle.Holds(item))
+        {
+            return (null, long.MaxValue);
+        }
+
+        if (prefersOthers && roster.HasOthers(now))
         {
             if (now < item.Due + HeadStart.Ticks)
             {
                 return (null, item.Due + HeadStart.Ticks);
             }
 
-            // The others are busy or gone. This node may be broken, so the last attempt is theirs while they answer.
-            long askAgainAt = roster.Ask(now);
-            if (isLast)
-            {
-                return (null, askAgainAt);
-            }
-
-            // Until it succeeds again, it risks one retry per head start instead of the backlog's spare attempts.
-            if (_isFailing && now < _nextTrial)
-            {
-                return (null, _nextTrial);
-            }
-
-            _nextTrial = now + HeadStart.Ticks;
+            // The others are busy or gone.
+            roster.Ask(now);
         }
-        else if (isOwnRetry && isLast && now < roster.ReturnDeadline)
+
+        if (item.Notes.LostClaims > 0)
         {
-            return (null, roster.ReturnDeadline);
+            return Admit(new Suspect(queue, item.Notes.LostClaims, isLast), now, taken);
         }
 
-        return item.Notes.LostClaims > 0 ? isolation.TryEnter(new(item.Notes.LostClaims, isLast), now) : (null, now);
+        Solo.NoteTaken(null, now);
+        return (null, now);
+    }
+
+    // This node may be broken, so the last attempt belongs to the others while they answer.
+    private long ReservedUntil(QueueRecord item, long now) => !roster.HasOthers(now) ? roster.ReturnDeadline
+        : now < item.Due + HeadStart.Ticks ? item.Due + HeadStart.Ticks
+        : roster.Ask(now);
+
+    private (IDisposable? Permit, long WaitsUntil) Admit(Suspect suspect, long now, int taken)
+    {
+        long until = isolation.ExcludedUntil(suspect, now);
+        until = until == now && suspect.RunsAlone ? Solo.Ask(now, taken) : until;
+        if (until > now)
+        {
+            return (null, until);
+        }
+
+        (Isolation.Permit? permit, until) = isolation.TryEnter(suspect, now);
+        Solo.NoteTaken(suspect.RunsAlone ? permit : null, now);
+        return (permit, until);
     }
 }

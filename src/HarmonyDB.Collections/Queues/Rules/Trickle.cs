@@ -1,0 +1,136 @@
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// Limits a worker whose attempts keep failing to one retry a second, so that an outage cannot use up the attempts of a
+/// backlog. Pure and thread-safe; times are UTC ticks.
+/// </summary>
+/// <remarks>
+/// The worker's reads of the head skip the retries. For each number of attempts, a cursor marks the first of them, and
+/// each turn continues at the cursor of the lowest number. So a turn costs the same with any backlog.
+/// </remarks>
+internal sealed class Trickle
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private const int FailuresToBegin = 8;
+
+    // Items with more attempts share the last cursor.
+    private const int MaxCursors = 64;
+
+    private readonly Lock _changing = new();
+    private readonly SortedList<int, QueueRecord> _cursors = [];
+    private QueueRecord? _chosen;
+    private byte[] _lastFailed = [];
+    private volatile int _failures;
+    private long _nextTurn;
+
+    public bool IsOn => _failures >= FailuresToBegin;
+
+    /// <summary>Counts a failure. One item that fails again and again says nothing about the worker.</summary>
+    public void NoteFailure(QueueRecord item, long now)
+    {
+        lock (_changing)
+        {
+            if (!IsOn && !item.Id.AsSpan().SequenceEqual(_lastFailed))
+            {
+                (_failures, _lastFailed, _nextTurn) = (_failures + 1, item.Id, now);
+            }
+        }
+    }
+
+    /// <summary>Ends the trickle, and returns whether it was on.</summary>
+    public bool NoteSuccess()
+    {
+        lock (_changing)
+        {
+            bool wasOn = IsOn;
+            (_failures, _chosen) = (0, null);
+            _cursors.Clear();
+            return wasOn;
+        }
+    }
+
+    /// <summary>Whether a retry must wait to be chosen. The chosen one passes, and uses up its turn.</summary>
+    public bool Holds(QueueRecord item)
+    {
+        lock (_changing)
+        {
+            if (!IsOn)
+            {
+                return false;
+            }
+
+            if (_chosen is not null && Compare(item, _chosen) == 0)
+            {
+                // Turns do not count from the present, so a fake clock that jumps grants all those that it passes.
+                (_nextTurn, _chosen) = (TurnOf(item) + Interval.Ticks, null);
+                return false;
+            }
+
+            if (!_cursors.TryGetValue(RankOf(item), out QueueRecord? first) || Compare(item, first) < 0)
+            {
+                _cursors[RankOf(item)] = At(item);
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>When the next turn is, and from which item to read for it; null if no retry waits.</summary>
+    public (long Time, QueueRecord From)? NextTurn()
+    {
+        lock (_changing)
+        {
+            return _cursors.Count > 0 && _cursors.GetValueAtIndex(0) is var first ? (TurnOf(first), first) : null;
+        }
+    }
+
+    /// <summary>Takes the due items that were read for a turn, and returns the index of its item, if any.</summary>
+    public int? Choose(QueueRecord[] items, bool hasMore, long now)
+    {
+        lock (_changing)
+        {
+            if (_cursors.Count == 0)
+            {
+                return null;
+            }
+
+            int rank = _cursors.GetKeyAtIndex(0);
+            int index = Array.FindIndex(items, item => RankOf(item) == rank);
+            if (index < 0 && !hasMore)
+            {
+                _cursors.RemoveAt(0);
+                return null;
+            }
+
+            // The cursor stays on the item, since its claim may fail.
+            _cursors[rank] = index < 0 ? After(items[^1]) : At(items[index]);
+            _chosen = index >= 0 && TurnOf(items[index]) <= now ? _cursors[rank] : null;
+            return _chosen is null ? null : index;
+        }
+    }
+
+    /// <summary>Passes over a chosen item for which another rule has set a time.</summary>
+    public void Pass(QueueRecord item)
+    {
+        lock (_changing)
+        {
+            _chosen = null;
+            if (_cursors.ContainsKey(RankOf(item)))
+            {
+                _cursors[RankOf(item)] = After(item);
+            }
+        }
+    }
+
+    private static int RankOf(QueueRecord item) => Math.Min(item.Attempts, MaxCursors);
+
+    private static QueueRecord At(QueueRecord item) => new(item.Id, item.Due, item.Attempts, "", default);
+
+    private static QueueRecord After(QueueRecord item) => At(item) with { Id = [.. item.Id, 0] };
+
+    private static int Compare(QueueRecord left, QueueRecord right) =>
+        left.Due == right.Due ? left.Id.AsSpan().SequenceCompareTo(right.Id) : left.Due.CompareTo(right.Due);
+
+    private long TurnOf(QueueRecord item) => Math.Max(_nextTurn, item.Due);
+}
