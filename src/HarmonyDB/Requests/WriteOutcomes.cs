@@ -50,8 +50,7 @@ internal static class WriteOutcomes
         result.PreviousLeftOut ? new CommandResponse(null, LeftOut(result)) : new CommandResponse(result, null);
 
     /// <summary>A batch was not applied.</summary>
-    public static HarmonyException Failure(
-        BatchOutcome outcome, Command command, string? damage = null) => outcome switch
+    public static HarmonyException Failure(BatchOutcome batch, Command command, string? damage = null) => batch switch
     {
         BatchOutcome.DiskFull when !CommandSpace.AddsData(command) => new DiskSpaceException(
             "The leader or its majority has a full disk, without space for the history of this delete. Nothing was "
