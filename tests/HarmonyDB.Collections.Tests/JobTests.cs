@@ -306,6 +306,26 @@ public sealed class JobTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Wait_WithAClockBehindTheNodeThatTookTheRequest_WaitsForTheRun()
+    {
+        var declarer = new JobDeclarer(JobSchedule.None, _time.GetUtcNow());
+        await Store.DeclareAsync(declarer, default);
+        await Jobs.RunNowAsync(_name);
+        await Store.DeclareAsync(declarer, default);
+        int reads = 0;
+        var behind = new HarmonyCollections(
+            ObservedDatabase.Of(_database, _ => Interlocked.Increment(ref reads)),
+            new CollectionOptions { TimeProvider = new FakeTimeProvider(_time.GetUtcNow().AddSeconds(-1)) });
+
+        Task<HarmonyJobStatus> wait = new HarmonyJobs(behind).WaitAsync(_name);
+        await Poll.UntilAsync("it has looked at the job", () => wait.IsCompleted || Volatile.Read(ref reads) > 20);
+        using IHost host = await StartAsync(cron: null);
+        (await NextAsync()).Done.SetResult();
+
+        Assert.Equal(JobOutcome.Succeeded, (await wait.WaitAsync(Limit)).LastRun?.Outcome);
+    }
+
+    [Fact]
     public async Task Pause_SurvivesADeployment_AllowsRunNow_AndResumeMakesUpOneRun()
     {
         using IHost old = await StartAsync();
