@@ -109,6 +109,31 @@ public sealed class BurstTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Updates_ThatWaitForRoom_KeepTheirOrder_AndSmallerOnesPass()
+    {
+        CollectionOptions options = Tight with { TurnPatience = TimeSpan.FromSeconds(1) };
+        HarmonyDictionary<int, string> pages = await FillAsync(new(_link.Database, options), 1);
+        await pages.LoadAsync(Enumerable.Range(1, 6).Select(i => KeyValuePair.Create(i, Page + Page)));
+        var commits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _link.BeforeWrite = _ => commits.Task;
+        int edits = 0;
+        Task[] holders = [.. Enumerable.Range(1, 5).Select(EditAsync)];
+        await Poll.UntilAsync("the room is full", () => edits == 5);
+
+        Task[] appends = [.. Enumerable.Range(0, 10).Select(i => pages.TryUpdateAsync(6, page => page + i).AsTask())];
+        Task smaller = EditAsync(0);
+        await Poll.UntilAsync("the smaller entry was read", () => edits == 6);
+
+        // A call leaves a stalled lane after three times that patience, on the real clock.
+        await Task.Delay(4 * options.TurnPatience);
+        commits.SetResult();
+        await Task.WhenAll([smaller, .. holders, .. appends]);
+        Assert.Equal("0123456789", (await pages.TryGetAsync(6)).Value![^10..]);
+
+        Task EditAsync(int key) => pages.TryUpdateAsync(key, _ => $"{Interlocked.Increment(ref edits)}").AsTask();
+    }
+
+    [Fact]
     public async Task Bodies_WithLargeReads_ThatWaitForEachOther_MakeWay()
     {
         var collections = new HarmonyCollections(_link.Database, Tight);

@@ -21,6 +21,9 @@ internal sealed class ReadMemory : IDisposable
         _slow.Change(SlowBody, SlowBody);
     }
 
+    /// <summary>Attempts that have read little pass those that have read much.</summary>
+    public static Lane LaneOf(long bytes) => bytes < Budgets.LargeBytes ? Lane.Transactions : Lane.Bulk;
+
     /// <summary>Counts further reads. They never wait, or attempts that hold room could wait for each other.</summary>
     public void GrowTo(long bytes)
     {
@@ -28,7 +31,7 @@ internal sealed class ReadMemory : IDisposable
         {
             long more = Math.Max(0, bytes - _bytes);
             _bytes += more;
-            _room?.Grow(Lane.Transactions, more);
+            _room?.Grow(LaneOf(bytes), more);
             Budgets.ReadSets.Add(more);
         }
     }

@@ -18,6 +18,9 @@ internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, lo
     // A value is in memory as it is stored, and decoded, where text takes twice as much.
     private const int MemoryPerByteRead = 3;
 
+    // Room is held for as long as bodies run, which may be far longer than any request.
+    private static readonly TimeSpan MinRoomPatience = TimeSpan.FromMinutes(5);
+
     private readonly Ticket _commits = new(Lane.Transactions, patience);
     private Ticket? _reads;
     private Ticket? _room;
@@ -92,8 +95,9 @@ internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, lo
         using MemoryBudget.Share memory = budget.Enter(waiting);
         _room ??= new Ticket(Lane.Transactions, default);
         WaitsForRoom = true;
+        TimeSpan limit = patience > MinRoomPatience ? patience : MinRoomPatience;
         PermitGate.Pass? pass =
-            await room.EnterAsync(Lane.Transactions, weight, patience, _room, token).ConfigureAwait(false);
+            await room.EnterAsync(ReadMemory.LaneOf(weight), weight, limit, _room, token).ConfigureAwait(false);
         WaitsForRoom = false;
         _memory = new ReadMemory(pass ?? throw NotStarted(token), weight);
     }

@@ -59,16 +59,24 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
     private async Task WaitInLaneAsync(Lane lane, Call call)
     {
         Task served = call.IsServed.Task;
+        bool hasWaitedForRoom = false;
         while (!served.IsCompleted)
         {
             (long attempts, int progress) = (lane.Attempts, runner.Progress);
-            TimeSpan left = runner.TimeLeft(call.Started);
+            TimeSpan left = hasWaitedForRoom ? Patience : runner.TimeLeft(call.Started);
             await served.WaitAsync(left < Patience ? left : Patience, call.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_lanes)
             {
-                // A commit or a read only waits behind a burst for as long as others get through.
-                bool isInDelegate = lane.Running is { Admission: not { WaitsForRoom: true } };
+                // Alone it would wait for the same room, and lose its place in the order.
+                if (lane.Running is { Admission.WaitsForRoom: true } && !call.Token.IsCancellationRequested)
+                {
+                    hasWaitedForRoom = true;
+                    continue;
+                }
+
+                // A commit only waits behind a burst for as long as others get through.
+                bool isInDelegate = lane.Running is not null;
                 bool isStalled = lane.Attempts == attempts && (isInDelegate || runner.Progress == progress);
                 if (isStalled || left < Patience || call.Token.IsCancellationRequested)
                 {

@@ -17,6 +17,7 @@ public sealed class WorkerSituationTests
         ["an outage reads the backlog only a few times"] = new(OutageReadsLittle),
         ["an outage spares the items with few attempts left"] = new(FewestAttemptsFirst, Attempts: 3),
         ["failing items without the trickle"] = new(AllFailAtFullSpeed, Attempts: 3, Trickles: false),
+        ["new items keep failing"] = new(NewItemsKeepFailing, Attempts: 3),
         ["one broken node"] = new(OneBrokenNode, Attempts: 2, Nodes: 3),
         ["flaky items beside a broken node"] = new(FlakyBesideBrokenNode, Attempts: 3, Nodes: 2),
         ["a job on a broken node"] = new(JobBesideBrokenNode, Nodes: 2, JobAttempts: 2),
@@ -37,6 +38,7 @@ public sealed class WorkerSituationTests
         ["items beside a job's last attempt"] = new(ItemsBesideJobAfterKill, JobAttempts: 2),
         ["a backlog after a kill"] = new(BacklogAfterKill),
         ["new items beside long last attempts"] = new(NewItemsBesideLastAttempts, Attempts: 2),
+        ["last attempts beside one long item"] = new(LastAttemptsBesideLongItem, Attempts: 2),
         ["the order on one node"] = new(OrderAndDelay, Slots: 1),
         ["the order on two nodes"] = new(OrderUnderLightLoad, Nodes: 2, Slots: 1),
         ["waiting items are cancelled or postponed"] = new(CancelledAndPostponed, Slots: 1),
@@ -117,6 +119,27 @@ public sealed class WorkerSituationTests
         Work[] bad = world.Enqueue(100, Does.Fail);
         Assert.True(world.Drains(4));
         Assert.Equal(bad, world.DeadLetters());
+    }
+
+    private static void NewItemsKeepFailing(WorkerWorld world)
+    {
+        Work[] first = world.Enqueue(10, Does.Fail);
+        for (int i = 0; i < 200; i++)
+        {
+            world.Enqueue(2, Does.Fail);
+            world.Run(1);
+        }
+
+        Assert.Empty(first.Except(world.DeadLetters()));
+    }
+
+    private static void LastAttemptsBesideLongItem(WorkerWorld world)
+    {
+        Work[] interrupted = world.Enqueue(7, Does.HangOnce);
+        world.Run(1);
+        world.Nodes[0].Kill();
+        world.Enqueue(1, seconds: 600);
+        Succeed(world, interrupted, 70);
     }
 
     private static void OneBrokenNode(WorkerWorld world)

@@ -19,13 +19,17 @@ internal sealed class SoloTurn
     private long _restUntil;
     private int _running;
 
+    // The running items that have outlasted a wait. Turns that follow at once do not wait for them again.
+    private int _outlasting;
+
     /// <summary>Counts items that begin or end, and returns whether the worker's pause is over by that.</summary>
     public bool AddRunning(int count)
     {
         lock (_changing)
         {
             _running += count;
-            return _running == 0 && _pausedSince is not null;
+            _outlasting = Math.Min(_outlasting, _running);
+            return _running == _outlasting && _pausedSince is not null;
         }
     }
 
@@ -42,7 +46,7 @@ internal sealed class SoloTurn
                 (_suspect, _pausedSince) = (null, null);
             }
 
-            return _pausedSince is not null && _running + taken > 0 ? _deadline : now;
+            return _pausedSince is not null && _running + taken > _outlasting ? _deadline : now;
         }
     }
 
@@ -59,6 +63,7 @@ internal sealed class SoloTurn
             if (_pausedSince is null)
             {
                 (_pausedSince, _deadline) = (now, now + MaxWait.Ticks);
+                _outlasting = now < _restUntil + MaxRest.Ticks ? _outlasting : 0;
             }
 
             return PausedUntil(now, taken);
@@ -71,6 +76,7 @@ internal sealed class SoloTurn
         lock (_changing)
         {
             (_suspect, _pausedSince, _deadline) = (suspect, suspect is null ? null : _pausedSince, now + MaxWait.Ticks);
+            _outlasting = suspect is null ? _outlasting : _running;
         }
     }
 }

@@ -17,12 +17,17 @@ internal sealed class Trickle
     // Items with more attempts share the last cursor.
     private const int MaxCursors = 64;
 
+    // New failures could take all turns. So one turn in this many goes to the oldest retry, once that is overdue.
+    private const int TurnsPerOverdue = 4;
+    private static readonly TimeSpan OverdueAfter = TimeSpan.FromMinutes(2);
+
     private readonly Lock _changing = new();
     private readonly SortedList<int, QueueRecord> _cursors = [];
     private QueueRecord? _chosen;
     private byte[] _lastFailed = [];
     private volatile int _failures;
     private long _nextTurn;
+    private long _turns;
 
     public bool IsOn => _failures >= FailuresToBegin;
 
@@ -63,7 +68,7 @@ internal sealed class Trickle
             if (_chosen is not null && Compare(item, _chosen) == 0)
             {
                 // Turns do not count from the present, so a fake clock that jumps grants all those that it passes.
-                (_nextTurn, _chosen) = (TurnOf(item) + Interval.Ticks, null);
+                (_nextTurn, _chosen, _turns) = (TurnOf(item) + Interval.Ticks, null, _turns + 1);
                 return false;
             }
 
@@ -81,7 +86,7 @@ internal sealed class Trickle
     {
         lock (_changing)
         {
-            return _cursors.Count > 0 && _cursors.GetValueAtIndex(0) is var first ? (TurnOf(first), first) : null;
+            return _cursors.Count > 0 && _cursors[NextRank()] is var first ? (TurnOf(first), first) : null;
         }
     }
 
@@ -95,17 +100,17 @@ internal sealed class Trickle
                 return null;
             }
 
-            int rank = _cursors.GetKeyAtIndex(0);
+            int rank = NextRank();
             int index = Array.FindIndex(items, item => RankOf(item) == rank);
             if (index < 0 && !hasMore)
             {
-                _cursors.RemoveAt(0);
+                _cursors.Remove(rank);
                 return null;
             }
 
             // The cursor stays on the item, since its claim may fail.
             _cursors[rank] = index < 0 ? After(items[^1]) : At(items[index]);
-            _chosen = index >= 0 && TurnOf(items[index]) <= now ? _cursors[rank] : null;
+            _chosen = index >= 0 && rank == NextRank() && TurnOf(items[index]) <= now ? _cursors[rank] : null;
             return _chosen is null ? null : index;
         }
     }
@@ -131,6 +136,13 @@ internal sealed class Trickle
 
     private static int Compare(QueueRecord left, QueueRecord right) =>
         left.Due == right.Due ? left.Id.AsSpan().SequenceCompareTo(right.Id) : left.Due.CompareTo(right.Due);
+
+    private int NextRank()
+    {
+        (int rank, QueueRecord oldest) = _cursors.MinBy(cursor => cursor.Value.Due);
+        bool isOverdue = _nextTurn - oldest.Due >= OverdueAfter.Ticks;
+        return isOverdue && _turns % TurnsPerOverdue == 0 ? rank : _cursors.GetKeyAtIndex(0);
+    }
 
     private long TurnOf(QueueRecord item) => Math.Max(_nextTurn, item.Due);
 }
