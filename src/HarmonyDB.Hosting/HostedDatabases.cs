@@ -180,6 +180,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
         Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
         Array.ForEach([.. Plugins.Warnings(system.Settings.Config)], host.Warn);
+        host.WarnOfMissingServices();
         host.WarnOfUnusedKeys(system.Settings.Config, _databases, [.. _sections.Select(read => read.Section)]);
         _sections.ForEach(read => host.WarnOfEmptyMembers(read.Section, read.Options));
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;

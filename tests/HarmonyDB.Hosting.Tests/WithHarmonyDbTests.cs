@@ -341,6 +341,38 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
         Assert.Contains("callback of AddAkka", failure.Message, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = Timeout)]
+    public async Task CallbackWithBraces_WithoutAddHarmonyDb_Serves_AndNamesThatCall()
+    {
+        IHost host = _hosts.BuildWith(services => AddAkkaWithBraces(services));
+
+        await host.StartAsync();
+
+        await HarmonyDb.Get(host.Services.GetRequiredService<ActorSystem>()).PutAsync(Key, Key);
+        Assert.Null(host.Services.GetService<IHarmonyDb>());
+        Assert.True(_hosts.HasWarned("AddHarmonyDb()"));
+    }
+
+    [Theory(Timeout = Timeout)]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    public async Task Services_RegisteredEitherWay_DrawNoWarning(bool usesAddHarmonyDb, bool hasBraces)
+    {
+        IHost host = _hosts.BuildWith(services =>
+        {
+            _ = usesAddHarmonyDb ? services.AddHarmonyDb() : services;
+            _ = hasBraces
+                ? AddAkkaWithBraces(services)
+                : services.AddAkka("shop", akka => akka.WithHarmonyDb(_hosts.In("a")));
+        });
+
+        await host.StartAsync();
+
+        await Database(host).PutAsync(Key, Key);
+        Assert.False(_hosts.HasWarned("AddHarmonyDb()"));
+    }
+
     [Fact]
     public void AddHarmonyDb_Twice_Throws() =>
         Assert.Throws<InvalidOperationException>(() => new ServiceCollection().AddHarmonyDb().AddHarmonyDb());
@@ -356,6 +388,9 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     private static async Task<HealthReportEntry> HealthAsync(IHost host, string name = "akka.harmonydb") =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Name == name))
             .Entries[name];
+
+    private IServiceCollection AddAkkaWithBraces(IServiceCollection services) =>
+        services.AddAkka("shop", akka => { akka.WithHarmonyDb(_hosts.In("a")); });
 
     private sealed class WritingActor(IHarmonyDb database, TaskCompletionSource<long> written) : ReceiveActor
     {

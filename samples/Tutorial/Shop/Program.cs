@@ -17,6 +17,7 @@ if (builder.Configuration["restore"] is { } mark)
     return;
 }
 
+builder.Services.AddHarmonyDb();
 builder.Services.AddOpenTelemetry()
     .WithMetrics(metrics => metrics.AddMeter("HarmonyDB", "System.Runtime").AddPrometheusExporter());
 builder.Services.AddAkka("shop", akka => akka

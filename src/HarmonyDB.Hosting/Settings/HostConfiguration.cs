@@ -1,6 +1,8 @@
 using Akka.Configuration;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -34,6 +36,18 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
         {
             Warn("Harmony:Temporary is set, and the host's environment is Production. The database starts empty, and "
                 + "all its data is deleted when it stops. Remove the setting, or give a test another environment.");
+        }
+    }
+
+    /// <summary>Warns if nothing has registered the services, since the container's error names no remedy.</summary>
+    public void WarnOfMissingServices()
+    {
+        if (serviceOf(typeof(IServiceProviderIsService)) is IServiceProviderIsService services
+            && !services.IsService(typeof(IHarmonyDb)))
+        {
+            Warn("HarmonyDB's services are not registered, so IHarmonyDb, HarmonyCollections, HarmonyProjections and "
+                + "the others cannot be resolved. Call builder.Services.AddHarmonyDb() before AddAkka, which does not "
+                + "register them for a callback that returns nothing, such as akka => { ... }.");
         }
     }
 
