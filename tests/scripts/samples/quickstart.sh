@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks that samples/Quickstart survives the restart of each node: one without its data directory, one gracefully, and
-# the first seed node by a kill. DocsTests checks that it has the README's first snippet.
+# the first seed node by a kill.
 #
 #   dotnet build -c Release && tests/scripts/samples/quickstart.sh
 set -euo pipefail
