@@ -3,7 +3,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests;
 
-/// <summary>The docs' links lead somewhere, and their examples are the code of samples that CI runs.</summary>
+/// <summary>The docs' links lead somewhere, and their examples are code that CI compiles.</summary>
 public sealed partial class DocsTests
 {
     private static readonly string Root = RepositoryTests.Root;
@@ -100,27 +100,55 @@ public sealed partial class DocsTests
         Assert.All(written, file => Assert.Equal(Read($"samples/Tutorial/{file.Key}"), file.Value));
     }
 
-    [Theory]
-    [InlineData("README.md")]
-    [InlineData("docs/guide/api.md")]
-    [InlineData("docs/guide/persistence.md", "tests/HarmonyDB.Persistence.Tests", "## Changing an event's type")]
-    [InlineData("docs/guide/queues.md", "tests/HarmonyDB.Collections.Tests")]
-    public void Examples_OfAPage_AreLinesOfTheSamples(string page, string more = "samples", string start = "")
+    [Fact]
+    public void Program_OfTheReadme_IsAWholeSampleOfAtMost40Lines()
     {
-        string[] samples = [.. Files("samples", "*.cs").Union(Files(more, "*.cs")).Select(f => Unindented(Read(f)))];
-        string[] paragraphs =
-        [
-            .. from block in Blocks(page, start)
-               where block.Language == "csharp"
-               from paragraph in UsingDirective().Replace(block.Code, "").Split("\n\n")
-               where paragraph.Trim() != ""
-               select Unindented(paragraph),
-        ];
+        string program = Assert.Single(Blocks("README.md"), block => block.Language == "csharp").Code;
 
-        Assert.NotEmpty(paragraphs);
-        Assert.All(paragraphs, paragraph => Assert.True(
-            samples.Any(sample => sample.Contains(paragraph, StringComparison.Ordinal)), $"No sample has:{paragraph}"));
+        Assert.Equal(Read("samples/Hello/Program.cs"), program);
+        Assert.InRange(program.Count(character => character == '\n'), 1, 40);
     }
+
+    // The tutorial's files change from step to step, and have their own test.
+    [Fact]
+    public void Examples_OfTheManual_AreLinesOfCompiledFiles()
+    {
+        string[] sources =
+        [
+            .. from project in ProjectWithExamples().Matches(Read("HarmonyDB.sln").Replace('\\', '/'))
+               from file in Files(project.Groups["directory"].Value, "*.cs")
+               select Unindented(Read(file)),
+        ];
+        var examples = (
+            from page in Files("docs", "*.md")
+            where Path.GetFileName(page) != "tutorial.md"
+            from block in Blocks(page)
+            where block.Language.ToLowerInvariant() is "csharp" or "cs" or "c#"
+            select (Page: Path.GetFileName(page), block.Code)).ToList();
+
+        Assert.NotEmpty(examples);
+        Assert.All(examples.Where(example => !NeedsOtherPackages(example.Page, example.Code)), example =>
+        {
+            string[] parts = PartsOf(example.Code);
+            Assert.True(
+                sources.Any(source => parts.All(part => source.Contains(part, StringComparison.Ordinal))),
+                $"No compiled file has this example of {example.Page}. Change its source too, or add it to "
+                + $"samples/ApiByExample/Guides:\n{example.Code}");
+        });
+    }
+
+    /// <summary>Whether an example needs the clouds' SDKs or the OTLP exporter, which no sample references.</summary>
+    private static bool NeedsOtherPackages(string page, string code) =>
+        (page == "backups.md" && code.Contains("new S3ArchiveStore", StringComparison.Ordinal))
+        || (page == "monitoring.md" && code.Contains("AddOtlpExporter", StringComparison.Ordinal));
+
+    /// <summary>An example's using directives and paragraphs. Its source may have other lines between them.</summary>
+    private static string[] PartsOf(string code) =>
+    [
+        .. UsingDirective().Replace(code, "$0\n")
+            .Split("\n\n", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(Unindented),
+    ];
 
     /// <summary>Looks for a page from the file's directory upwards, and then in the manual.</summary>
     private static string? FindPage(string file, string page)
@@ -144,9 +172,8 @@ public sealed partial class DocsTests
         return string.Join(Without('-'), around);
     }
 
-    /// <summary>The page's code blocks, from the text <paramref name="start"/> on.</summary>
-    private static IEnumerable<(string Language, string File, string Code)> Blocks(string page, string start = "") =>
-        from block in CodeBlock().Matches(Read(page), Read(page).IndexOf(start, StringComparison.Ordinal))
+    private static IEnumerable<(string Language, string File, string Code)> Blocks(string page) =>
+        from block in CodeBlock().Matches(Read(page))
         select (block.Groups["language"].Value, block.Groups["file"].Value, block.Groups["code"].Value);
 
     /// <summary>The anchors that GitHub gives a page's headings, and those that are written in HTML.</summary>
@@ -171,8 +198,11 @@ public sealed partial class DocsTests
             .Concat(Directory.EnumerateFiles(path, pattern));
     }
 
-    [GeneratedRegex("""(?ms)^```(?<language>\w*)(?: title="(?<file>[^"]+)")?\n(?<code>.*?)^```""")]
+    [GeneratedRegex("""(?ms)^ *```(?<language>[\w#]*)(?: title="(?<file>[^"]+)")?\n(?<code>.*?)^ *```""")]
     private static partial Regex CodeBlock();
+
+    [GeneratedRegex(@"(?<directory>samples/[\w./]+|tests/[\w.]+\.(?:Tests|Compatibility))/[\w.]+\.csproj")]
+    private static partial Regex ProjectWithExamples();
 
     [GeneratedRegex(@"\]\((?<path>[\w./-]*)(?:#(?<anchor>[^)]+))?\)")]
     private static partial Regex Link();

@@ -1,0 +1,53 @@
+using Akka.Actor;
+using Akka.Hosting;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+using HarmonyDB.Hosting;
+using HarmonyDB.Persistence;
+using static Guides.ProjectionExamples;
+
+namespace Guides;
+
+/// <summary>Examples of docs/guide/collections.md.</summary>
+internal static class CollectionExamples
+{
+    public static void SetUp(AkkaConfigurationBuilder akka)
+    {
+        akka.WithHarmonyDb(db => db.DataDirectory = "data")
+            .WithHarmonyCollections(Shop.ByCustomer)
+            .WithHarmonyReminders(options => options.AddActor<Deadlines>("deadlines"));
+    }
+
+    public static async Task OpenAsync(HarmonyCollections collections, Order order)
+    {
+        var orders = collections.Open(Shop.Orders);
+        await orders.SetAsync(17, order);
+        (bool found, Order stored) = await orders.TryGetAsync(17);
+    }
+
+    public static void LocalReads(AkkaConfigurationBuilder akka, HarmonyCollections collections)
+    {
+        var orders = collections.Open(Shop.Orders, ReadConsistency.Local);
+        akka.WithHarmonyCollections(options => options.ReadConsistency = ReadConsistency.Local);
+    }
+
+    public static void Strict(AkkaConfigurationBuilder akka, IHarmonyDb db)
+    {
+        akka.WithHarmonyCollections(options => options.Strict = true);  // also for reminders and projections
+        var collections = new HarmonyCollections(db, new CollectionOptions { Strict = true });
+        var tester = new ProjectionTester(new Balances()) { Strict = true };
+    }
+
+    public readonly record struct OrderId(Guid Value);
+
+    public static class Shop
+    {
+        public static readonly DictionaryDefinition<long, Order> Orders = new("orders");
+        public static readonly IndexDefinition<Order, string> ByCustomer = new(Orders, "customer", o => o.Customer);
+        public static readonly QueueDefinition<long> Shipping = new("shipping");
+    }
+
+    public sealed record Order(string Customer);
+
+    public sealed class Deadlines : ReceiveActor;
+}
