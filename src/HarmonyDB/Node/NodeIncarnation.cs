@@ -111,7 +111,7 @@ internal sealed class NodeIncarnation
         lock (_servingGate)
         {
             _view = view;
-            PublishServing();
+            PublishServing(_lacksData);
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class NodeIncarnation
         lock (_servingGate)
         {
             _isCorrupt = true;
-            PublishServing();
+            PublishServing(_lacksData);
         }
 
         _foundCorrupt.Cancel();
@@ -320,15 +320,16 @@ internal sealed class NodeIncarnation
     {
         lock (_servingGate)
         {
+            // In this order: a caller of CaughtUp that finds nothing to do reads the store at once.
+            PublishServing(lacksData);
             _lacksData = lacksData;
-            PublishServing();
         }
     }
 
-    private void PublishServing()
+    private void PublishServing(bool lacksData)
     {
         StoreCondition store = _isCorrupt ? StoreCondition.Corrupt
-            : _lacksData || HasCorruptState || Files.Findings.IsLost ? StoreCondition.Incomplete
+            : lacksData || HasCorruptState || Files.Findings.IsLost ? StoreCondition.Incomplete
             : StoreCondition.Complete;
         ServingState before = _serving;
         ServingState next = before.Next(store, _view, _restoresIfEmpty);
