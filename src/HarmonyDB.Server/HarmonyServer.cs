@@ -275,7 +275,10 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         StartupGate? startup = null;
         if (database is HarmonyDb node)
         {
-            startup = new StartupGate(node.Settings.Limits.RequestTimeout, options.MaxPendingRequests);
+            startup = new StartupGate(node.Settings.Limits.RequestTimeout, options.MaxPendingRequests)
+            {
+                IsStalled = () => node.Serving.IsStalled,
+            };
             _ = startup.OpenWhenStartedAsync(node.WithoutSession, stopping);
         }
 

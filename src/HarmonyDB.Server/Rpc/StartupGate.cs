@@ -22,6 +22,9 @@ internal sealed class StartupGate(TimeSpan timeout, int maxWaiting)
     /// <summary>Whether no call has to wait any more.</summary>
     public bool IsOpen => _open.Task.IsCompleted;
 
+    /// <summary>Whether damage has stalled the store. A backup then fails at once, and names it.</summary>
+    public Func<bool> IsStalled { get; init; } = static () => false;
+
     /// <summary>Polls the node until the gate is open. It also opens when the node or the server stops.</summary>
     public async Task OpenWhenStartedAsync(IHarmonyDb database, CancellationToken stopping)
     {
@@ -44,7 +47,8 @@ internal sealed class StartupGate(TimeSpan timeout, int maxWaiting)
     public async Task WaitAsync(RpcCall call, RpcMethod method, bool needsLeader)
     {
         if (method.Path == EtcdMethods.Status || method.Path.StartsWith("/grpc.health.", StringComparison.Ordinal)
-            || call.Header(EtcdMethods.FailFastHeader) is not null)
+            || call.Header(EtcdMethods.FailFastHeader) is not null
+            || (method.Path == EtcdMethods.Snapshot && IsStalled()))
         {
             return;
         }

@@ -145,7 +145,7 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task StalledMember_SendsNetworkClientsAway_WhileItsApplicationReadsOnTheLeader()
     {
-        await FillAsync();
+        await FillAsync(marked: "k500");
         await CompactLogsAsync();
         EmbeddedNode leader = await _cluster.MoveLeaderAsync(2);
         await _cluster.StopAsync("n1");
@@ -173,7 +173,7 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task StalledLoneNode_FailsWritesAtOnce_AndIsUnhealthy()
     {
-        await FillAsync();
+        await FillAsync(marked: "k500");
         EmbeddedNode node = await _cluster.MoveLeaderAsync(3);
         await CompactLogsAsync();
         await node.Database.RemoveMemberAsync(1);
@@ -294,10 +294,11 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
         }
     }
 
-    private async Task<string[]> FillAsync()
+    // A leaf stores keys without their common prefix. A marked key is in its value too, so DamageKey finds its leaf.
+    private async Task<string[]> FillAsync(string? marked = null)
     {
         string[] keys = [.. Enumerable.Range(0, 1000).Select(i => $"k{i}")];
-        await Task.WhenAll(keys.Select(key => _cluster["n1"].PutAsync(key, Value)));
+        await Task.WhenAll(keys.Select(key => _cluster["n1"].PutAsync(key, key == marked ? Value + key : Value)));
         await _cluster.EqualContentAsync();
         return keys;
     }
