@@ -10,11 +10,14 @@ internal sealed class ReleaseComparison(string scratch)
     // Local times must differ from UTC.
     private const string TimeZone = "Asia/Kolkata";
 
+    // The data of 0.1.0 contains its node's port. FreePorts never takes this one.
+    private const string RecordedPort = "10153";
+
     private static readonly string Today = typeof(Row).Assembly.Location;
     private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(4);
 
     /// <param name="list">The file of corrected results.</param>
-    /// <param name="builds">The directories of the compiled tables, each named after its release.</param>
+    /// <param name="builds">Directories of compiled tables or of recordings, named after their releases.</param>
     /// <returns>Whether the differences are exactly those of the list.</returns>
     public static async Task<bool> RunAsync(string list, string[] builds)
     {
@@ -53,6 +56,17 @@ internal sealed class ReleaseComparison(string scratch)
         return true;
     }
 
+    /// <summary>Leaves a compiled table's results and data in this directory, where they stand in for it.</summary>
+    public Task RecordAsync(string build) =>
+        RunTableAsync("results", ProgramIn(build), Path.GetFileName(build), RecordedNode(scratch));
+
+    private static string ProgramIn(string build) => Path.Combine(build, Path.GetFileName(Today));
+
+    private static NodeSettings RecordedNode(string directory) => new(Path.Combine(directory, "data"), RecordedPort);
+
+    private static Dictionary<string, string> ReadResults(string file) =>
+        JsonSerializer.Deserialize<Dictionary<string, string>>(File.ReadAllText(file))!;
+
     private static bool Begins(string result, string prefix) => result.StartsWith(prefix, StringComparison.Ordinal);
 
     private NodeSettings NewNode(string name) => new(Path.Combine(scratch, name), $"{FreePorts.Take(1)[0]}");
@@ -60,8 +74,16 @@ internal sealed class ReleaseComparison(string scratch)
     private async Task<Difference[]> CompareAsync(string build, Dictionary<string, string> today)
     {
         string release = Path.GetFileName(build);
-        NodeSettings node = NewNode(release);
-        var before = await RunTableAsync(release, Path.Combine(build, Path.GetFileName(Today)), release, node);
+        bool isCompiled = File.Exists(ProgramIn(build));
+        NodeSettings node = isCompiled ? NewNode(release) : RecordedNode(build);
+        var before = isCompiled
+            ? await RunTableAsync(release, ProgramIn(build), release, node)
+            : ReadResults(Path.Combine(build, "results.json"));
+        if (!Directory.Exists(node.Directory))
+        {
+            throw new DirectoryNotFoundException($"Release {release} has left no data in {node.Directory}.");
+        }
+
         var upgraded = await RunTableAsync($"{release} data", Today, release, node);
         Difference[] pairs =
         [
@@ -94,7 +116,7 @@ internal sealed class ReleaseComparison(string scratch)
             throw new InvalidOperationException($"The run '{run}' ended with exit code {process.ExitCode}. See {log}.");
         }
 
-        var rows = JsonSerializer.Deserialize<Dictionary<string, string>>(await File.ReadAllTextAsync(results))!;
+        var rows = ReadResults(results);
         Console.WriteLine($"{run}: {rows.Count} rows in {elapsed.Elapsed.TotalSeconds:F0} s");
         return rows;
     }

@@ -4,12 +4,31 @@
 #
 #   dotnet build -c Release && tests/scripts/releases/api-compat.sh
 #
-# CONFIGURATION=Debug checks a Debug build instead, and RELEASES="0.2.0 0.3.0" only those releases.
+# CONFIGURATION=Debug checks a Debug build instead. RELEASES="0.2.0 0.3.0" builds only those releases. The API lists in
+# tests/Fixtures are checked for all.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 
 output=bin/${CONFIGURATION:-Release}/net10.0
 frameworks=$(dotnet --list-runtimes | sed -nE 's/^(Microsoft\.[A-Za-z.]+) (10\.[^ ]+) \[(.*)\]$/\3\/\2/p' | paste -sd,)
+
+current=()
+for list in src/*/PublicAPI.Shipped.txt; do
+  name=$(basename "${list%/*}")
+  current+=("src/$name/$output/$name.dll")
+done
+today=$(dotnet "tests/HarmonyDB.Compatibility/$output/HarmonyDB.Compatibility.dll" api \
+  "${current[@]}" "tests/HarmonyDB.Faults/$output")
+for release in $(bash tests/scripts/releases/build-release.sh --list); do
+  recorded=$(gzip -dc "tests/Fixtures/$release/api.txt.gz")
+  gone=$(LC_ALL=C comm -23 <(echo "$recorded") <(echo "$today"))
+  if [ -n "$gone" ]; then
+    printf 'FAILED: this API of %s is gone or changed. Put it back.\n%s\n' "$release" "$gone"
+    exit 1
+  fi
+  echo "release $release: all $(wc -l <<<"$recorded") entries of its API list are there"
+done
+
 dotnet tool restore >/dev/null
 
 for release in ${RELEASES:-$(bash tests/scripts/releases/build-release.sh --list)}; do

@@ -5,7 +5,8 @@
 #   dotnet build -c Release && tests/scripts/releases/behavior-compat.sh
 #   tests/scripts/releases/behavior-compat.sh compile     only compiles the programs against the releases
 #
-# CONFIGURATION=Debug checks a Debug build instead, and RELEASES="0.2.0 0.3.0" only those releases.
+# CONFIGURATION=Debug checks a Debug build instead. RELEASES="0.2.0 0.3.0" builds only those releases, and takes the
+# results and data of the others from tests/Fixtures.
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/../../.."
@@ -49,7 +50,16 @@ compile() {
 
 if [ "${1:-}" != compile ]; then
   bash tests/scripts/releases/behavior-compat.sh compile
-  exec dotnet "$today/$name.dll" compare "$project/corrections.txt" "${releases[@]/#/$builds/}"
+  recordings=$(mktemp -d)
+  trap 'rm -rf "$recordings"' EXIT
+  for release in $all; do
+    if [[ " ${releases[*]} " != *" $release "* ]]; then
+      mkdir "$recordings/$release"
+      tar -xzf "tests/Fixtures/$release/table.tar.gz" -C "$recordings/$release"
+    fi
+  done
+  dotnet "$today/$name.dll" compare "$project/corrections.txt" "${releases[@]/#/$builds/}" "$recordings"/*
+  exit
 fi
 
 # A second caller waits for the first one. Build servers must not inherit the lock.

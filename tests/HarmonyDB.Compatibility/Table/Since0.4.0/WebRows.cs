@@ -8,6 +8,9 @@ namespace HarmonyDB.Compatibility;
 /// <summary>The distributed cache, and Data Protection.</summary>
 internal sealed class WebRows() : RowSet("0.4.0")
 {
+    // The entries must still be there in recorded data.
+    private static readonly TimeSpan Lifetime = TimeSpan.FromDays(50 * 365);
+
     private IDistributedCache Cache => Services.GetRequiredService<IDistributedCache>();
 
     public override void AddServices(IServiceCollection services, NodeSettings node, RowSet[] sets) =>
@@ -17,8 +20,8 @@ internal sealed class WebRows() : RowSet("0.4.0")
     {
         yield return Entry("lasting", "page", new());
         yield return Entry("empty", "", new());
-        yield return Entry("absolute", "page", new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromDays(1) });
-        yield return Entry("sliding", "page", new() { SlidingExpiration = TimeSpan.FromDays(1) });
+        yield return Entry("absolute", "page", new() { AbsoluteExpirationRelativeToNow = Lifetime });
+        yield return Entry("sliding", "page", new() { SlidingExpiration = Lifetime });
         yield return new("cache/remove", async () =>
         {
             await Cache.SetStringAsync("removed", "page");
