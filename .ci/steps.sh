@@ -145,10 +145,12 @@ run_tests() {
   say "$name"
   local status=0 outcome test_passed test_failed test_skipped unexpected=0
   timeout --kill-after=20 "$(time_left "$limit")" \
-    bash tests/run.sh --no-build --logger "console;verbosity=normal" "$@" </dev/null >"$logs/test" 2>&1 || status=$?
+    bash tests/run.sh --all --no-build --logger "console;verbosity=normal" "$@" </dev/null >"$logs/test" 2>&1 ||
+    status=$?
   outcome=$(outcome_of $status)
   grep -E '^(Test Run|Total tests|[A-Za-z.]+ took |     Passed|     Failed|     Skipped| *Failed )|: error |\[FAIL\]' \
     "$logs/test" | head -n 200
+  grep -A 10 '^The slowest classes' "$logs/test"
   test_passed=$(count Passed) test_failed=$(count Failed)
   mapfile -t -O "${#failures[@]}" failures < <(awk '
     /^ *Failed [^:]/ { name = $2; message = "" }

@@ -39,6 +39,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     [InlineData(null, 250, 100, "set 99 hit 99 hit 51 hit 1 miss")]
     [InlineData(null, 50, 100, "set 49 hit 1 miss")]
     [InlineData(null, int.MaxValue, int.MaxValue, "set 9999999 hit")]
+    [Trait("Speed", "Slow")]
     public void Expiry_IsThatOfMicrosoftsMemoryCache(int? absolute, int? relative, int? sliding, string steps)
     {
         var options = new DistributedCacheEntryOptions
@@ -113,6 +114,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ExpiredEntry_IsDeleted_AndARevokedLeaseIsReplaced()
     {
         IDistributedCache cache = Open(cluster.Member);

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace HarmonyDB.AspNetCore.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class HistoryTests
 {
     [Fact]

@@ -8,6 +8,7 @@ using Xunit;
 
 namespace HarmonyDB.AspNetCore.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class RestoreTests
 {
     [Fact]

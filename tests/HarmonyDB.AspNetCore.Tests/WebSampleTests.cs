@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace HarmonyDB.AspNetCore.Tests;
 
 /// <summary>samples/Web in three processes, each in a directory of its own.</summary>
+[Trait("Speed", "Slow")]
 public sealed class WebSampleTests(ITestOutputHelper output)
 {
     [Fact]

@@ -12,6 +12,7 @@ public sealed class AkkaJsonTests
     private readonly AkkaJson _json = new();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void WhatAkkaWrites_EqualsPlainJson_AndSurvivesCorruption()
     {
         using var system = ActorSystem.Create("json", "akka { loglevel = OFF, stdout-loglevel = OFF }");

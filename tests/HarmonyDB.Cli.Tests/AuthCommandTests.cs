@@ -3,6 +3,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class AuthCommandTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     [Fact]

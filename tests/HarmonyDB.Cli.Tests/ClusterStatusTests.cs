@@ -6,6 +6,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class ClusterStatusTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     [Fact]

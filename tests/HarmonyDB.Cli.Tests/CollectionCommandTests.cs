@@ -9,6 +9,7 @@ using Xunit;
 namespace HarmonyDB.Cli.Tests;
 
 /// <summary>The commands under <c>harmony collections</c> and <c>harmony jobs</c>.</summary>
+[Trait("Speed", "Slow")]
 public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     private const string Escape = "\u001b[2J";

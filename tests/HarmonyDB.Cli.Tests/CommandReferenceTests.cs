@@ -7,6 +7,7 @@ using Xunit;
 namespace HarmonyDB.Cli.Tests;
 
 /// <summary>Generates docs/reference/commands.md from the command tree.</summary>
+[Trait("Speed", "Slow")]
 public sealed partial class CommandReferenceTests
 {
     private const string Rewrite = "HARMONY_REWRITE=1 dotnet test tests/HarmonyDB.Cli.Tests --filter CommandReference";

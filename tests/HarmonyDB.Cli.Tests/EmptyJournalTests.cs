@@ -4,6 +4,7 @@ using Xunit;
 namespace HarmonyDB.Cli.Tests;
 
 /// <summary>The tools on a database whose events are not in the default journal.</summary>
+[Trait("Speed", "Slow")]
 public sealed class EmptyJournalTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     [Fact]

@@ -12,6 +12,7 @@ using Xunit;
 namespace HarmonyDB.Cli.Tests;
 
 /// <summary>Real processes, started as deployments start etcd: by that name, with its flags. All on loopback.</summary>
+[Trait("Speed", "Slow")]
 public sealed class EtcdDeploymentTests : IDisposable
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("key");

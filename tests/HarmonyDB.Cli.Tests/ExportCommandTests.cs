@@ -4,6 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class ExportCommandTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("harmony-export-");

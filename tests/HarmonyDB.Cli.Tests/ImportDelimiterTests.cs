@@ -6,6 +6,7 @@ using Xunit;
 namespace HarmonyDB.Cli.Tests;
 
 /// <summary>Random tables that have the other delimiters inside their cells.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ImportDelimiterTests
 {
     private const int Tables = 1500;

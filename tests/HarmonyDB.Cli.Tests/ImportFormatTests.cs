@@ -138,6 +138,7 @@ public sealed class ImportFormatTests
     [InlineData("utf-16BE", true, true)]
     [InlineData("utf-32", true, false)]
     [InlineData("utf-8", true, true)]
+    [Trait("Speed", "Slow")]
     public async Task EncodedOrCompressedInput_IsConverted(string name, bool hasMark, bool isGzip)
     {
         var encoding = Encoding.GetEncoding(name);
@@ -161,6 +162,7 @@ public sealed class ImportFormatTests
     [Theory]
     [InlineData("\nq;2\n", 2)]
     [InlineData("", 1)]
+    [Trait("Speed", "Slow")]
     public async Task LineOverTheLimit_IsOneBadLine(string rest, int written)
     {
         CommandRun run = await ImportAsync("p;1\n" + new string('x', (3 * RowReader.MaxRowBytes) + 17) + rest, "");
@@ -172,6 +174,7 @@ public sealed class ImportFormatTests
     [InlineData("", "import", "-")]
     [InlineData("{\"kvs\":[{\"key\":\"", "import", "-")]
     [InlineData("\nput k ", "txn")]
+    [Trait("Speed", "Slow")]
     public async Task EndlessLine_IsRejected(string start, params string[] arguments)
     {
         var run = new CommandRun { ByteInput = new EndlessLine(Encoding.UTF8.GetBytes(start)) };
@@ -184,6 +187,7 @@ public sealed class ImportFormatTests
     [InlineData(1, ",", "\n")]
     [InlineData(2, ";", "\r\n")]
     [InlineData(3, "\t", "\r")]
+    [Trait("Speed", "Slow")]
     public void RandomQuotedFields_AreReadBackAcrossReads(int seed, string delimiter, string lineBreak)
     {
         var random = new Random(seed);

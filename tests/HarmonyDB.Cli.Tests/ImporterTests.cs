@@ -20,6 +20,7 @@ public sealed class ImporterTests
     [InlineData(1)]
     [InlineData(8)]
     [InlineData(256)]
+    [Trait("Speed", "Slow")]
     public async Task Run_AllGoesWell_WritesEveryRecord(int concurrency)
     {
         var summary = await RunAsync(string.Concat(Enumerable.Range(0, 1000).Select(i => $"k{i};v{i}\n")), concurrency);
@@ -31,6 +32,7 @@ public sealed class ImporterTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Run_SameKeyTwice_LastLineWins()
     {
         var text = string.Concat(Enumerable.Range(0, 500).Select(i => $"same;{i}\nother{i % 7};{i}\n"));

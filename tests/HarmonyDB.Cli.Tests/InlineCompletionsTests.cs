@@ -3,6 +3,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class InlineCompletionsTests
 {
     // A runtime without the switch would make the server slower, and nothing else would show it.

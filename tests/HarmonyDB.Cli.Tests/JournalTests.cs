@@ -7,6 +7,7 @@ using Xunit;
 namespace HarmonyDB.Cli.Tests;
 
 /// <summary>The journal service, through the network client and JSON.</summary>
+[Trait("Speed", "Slow")]
 public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<RealCluster>, IDisposable
 {
     private readonly HarmonyDbClient _client = new(new EtcdClientOptions

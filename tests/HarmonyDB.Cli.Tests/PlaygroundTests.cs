@@ -123,6 +123,7 @@ public sealed class PlaygroundTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task SampleData_IsNextToTheProgramAndWhole()
     {
         await using var file = File.OpenRead(Demo.SampleFile);

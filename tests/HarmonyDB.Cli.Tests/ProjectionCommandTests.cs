@@ -9,6 +9,7 @@ namespace HarmonyDB.Cli.Tests;
 /// <summary>
 /// The commands under <c>harmony projections</c>, on keys as docs/internals/format.md describes them.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class ProjectionCommandTests(RealCluster cluster) : IClassFixture<RealCluster>
 {
     private const string Checkpoint = """

@@ -52,6 +52,7 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
     }
 
     [SkippableFact]
+    [Trait("Speed", "Slow")]
     public async Task Lock_KeyIsDeleted_KillsTheProgram()
     {
         Skip.If(OperatingSystem.IsWindows(), "Needs sh.");
@@ -96,6 +97,7 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task DefragAndHashKv_WithCluster_VisitEveryMember()
     {
         CommandRun defrag = await cluster.RunAsync("defrag", "--cluster");

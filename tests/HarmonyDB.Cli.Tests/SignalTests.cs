@@ -4,6 +4,7 @@ using Xunit;
 namespace HarmonyDB.Cli.Tests;
 
 /// <summary><c>harmony start</c> as a process of its own, which gets signals.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SignalTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("harmony-signals-");

@@ -76,6 +76,7 @@ public sealed class SnapshotCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Recover_SalvageTo_NamesTheFilesAndTheLosses()
     {
         Testing.ReleasedArchive.Extract("0.7.0", _folder);

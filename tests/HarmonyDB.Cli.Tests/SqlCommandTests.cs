@@ -46,6 +46,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task QueryOfTheManual_PrintsWhatTheManualShows()
     {
         string manual = await File.ReadAllTextAsync(
@@ -70,6 +71,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     [InlineData("3", "SELECT position FROM events", "--stream", "order-1", "--after", "2")]
     [InlineData("2", "SELECT position FROM events", "--after", "1", "--through", "2")]
     [InlineData(",,x'01ff'", "SELECT time, type, value FROM events", "--journal", "raw")]
+    [Trait("Speed", "Slow")]
     public async Task Query_HasTheSameRows_OnTheClusterAndOnItsBackup(string rows, params string[] arguments)
     {
         Assert.Equal(rows, await RowsAsync(arguments));
@@ -92,10 +94,12 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     [InlineData("parameter", "SELECT * FROM orders WHERE key = $id")]
     [InlineData("nor an option", "--snapshto")]
     [InlineData("exclude each other", "--snapshot", "a", "--endpoints", "127.0.0.1:1")]
+    [Trait("Speed", "Slow")]
     public async Task WritesAndSlips_AreRefused(string error, params string[] arguments) =>
         Assert.Matches(error, (await RunAsync(ExitCode.Usage, arguments)).Error);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task NamesAndValues_StayText()
     {
         const string Sql = "SELECT '=1+1' AS \"=a\", char(27) || '[2J' AS \">b?\", -1 AS c, 1 << 60 AS c, x'00' AS d";
@@ -111,6 +115,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Script_ReadsOneRevision_UntilItRefreshes()
     {
         const string Count = "SELECT (SELECT count(*) FROM keys)\r\n + (SELECT count(*) FROM events) AS n;\r\n";
@@ -126,6 +131,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Save_KeepsOnlyTheUsedTables_AndNeverReplacesAFile()
     {
         string file = Path.Combine(cluster.Root.FullName, "saved.db");
@@ -140,6 +146,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     }
 
     [SkippableFact]
+    [Trait("Speed", "Slow")]
     public async Task Prompt_InATerminal_RunsOnEnter_AndOutlivesAnError()
     {
         Skip.IfNot(OperatingSystem.IsLinux() && File.Exists("/usr/bin/script"), "It needs util-linux's script.");
@@ -180,6 +187,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task EndlessQuery_CanBeInterrupted()
     {
         using RealCluster.Background run =
@@ -190,6 +198,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task User_ReadsOnlyWhatItsRolesAllow()
     {
         string[] setup =
@@ -238,6 +247,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ReadModel_ThatMayLackEvents_IsQueriedWithAWarning()
     {
         const string Projections = "/harmony/projections";

@@ -7,6 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class SqlTypeTests(RealCluster cluster) : IClassFixture<RealCluster>, IAsyncLifetime
 {
     private const string Capitals = "AAAAAAAA-0000-0000-0000-00000000000B";

@@ -23,6 +23,7 @@ public sealed class AdmittedWriteTests : IDisposable
     [Theory]
     [InlineData(10, Budgets.MinClientWindow / Budgets.ClientCallWeight)]
     [InlineData(LargeBytes, 4)]
+    [Trait("Speed", "Slow")]
     public async Task Put_BeyondTheLimit_IsNotSent(int bytes, int limit)
     {
         await SendAsync(bytes, limit);

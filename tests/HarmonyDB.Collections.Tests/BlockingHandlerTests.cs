@@ -8,6 +8,7 @@ namespace HarmonyDB.Collections.Tests;
 /// <summary>Handlers that block the thread pool, which no other test may share meanwhile.</summary>
 [Collection(nameof(BlockingHandlerTests))]
 [CollectionDefinition(nameof(BlockingHandlerTests), DisableParallelization = true)]
+[Trait("Speed", "Slow")]
 public sealed class BlockingHandlerTests
 {
     [Fact]

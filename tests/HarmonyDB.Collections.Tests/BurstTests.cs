@@ -5,6 +5,7 @@ namespace HarmonyDB.Collections.Tests;
 
 /// <summary>More transactions than the database takes at once.</summary>
 [Collection(nameof(SharedCluster))]
+[Trait("Speed", "Slow")]
 public sealed class BurstTests(SharedCluster shared)
 {
     private const int Count = Budgets.MaxTransactionReads + 100;

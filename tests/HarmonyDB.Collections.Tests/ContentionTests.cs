@@ -150,6 +150,7 @@ public sealed class ContentionTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Loser_WhoseBodyOutlastsThePatienceOfTheWaiters_KeepsItsTurn()
     {
         var options = Patient with { TurnPatience = TimeSpan.FromSeconds(5) };
@@ -215,6 +216,7 @@ public sealed class ContentionTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task AbandonedTicket_IsRemovedByTheNextWriter()
     {
         await TakeTurnAsync();
@@ -224,6 +226,7 @@ public sealed class ContentionTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Updates_OnAllNodes_EachTakeEffectOnce()
     {
         HarmonyCollections[] nodes = shared.OnEachNode();

@@ -84,6 +84,7 @@ public sealed class DictionaryOperationTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Load_KeepsTheOrder_AndStopsBeforeTheBatchOfADuplicate()
     {
         var entries = Entries(7000).ToList();

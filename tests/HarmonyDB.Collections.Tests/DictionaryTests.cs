@@ -99,6 +99,7 @@ public sealed class DictionaryTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Index_BuiltUnderWritesAndInterrupted_EqualsAScan()
     {
         // More than one step takes, so the build has a fourth commit even if no write conflicts with it.
@@ -147,6 +148,7 @@ public sealed class DictionaryTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task UniqueIndex_OverDuplicates_IsRejectedAndDropped()
     {
         await FillAsync(_old, 100);
@@ -161,6 +163,7 @@ public sealed class DictionaryTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Drop_DeletesAllKeys_AndFreesTheName()
     {
         await FillAsync(_old, 1200);
@@ -176,6 +179,7 @@ public sealed class DictionaryTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Entries_ExpireWithTheirIndexEntries_AndNotEarly()
     {
         var timeToLive = TimeSpan.FromSeconds(1);
@@ -207,6 +211,7 @@ public sealed class DictionaryTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task EntriesWithTheirOwnLifetimes_ShareBoundedLeases_WithTheirDeadlinesAndIndexEntries()
     {
         await _new.TransactAsync(async scope =>

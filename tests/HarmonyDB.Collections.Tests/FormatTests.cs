@@ -8,6 +8,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace HarmonyDB.Collections.Tests;
 
 /// <summary>The golden files hold what programs have stored. A change to them is a change of the format.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FormatTests
 {
     private static readonly DateTimeOffset Time = new(2026, 1, 2, 3, 4, 5, TimeSpan.Zero);

@@ -8,6 +8,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace HarmonyDB.Collections.Tests;
 
 /// <summary>Workers and jobs continue while the store refuses new data.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FullStoreTests
 {
     private const string Quota = "harmony.store.quota-bytes = 4MiB";

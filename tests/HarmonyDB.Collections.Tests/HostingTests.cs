@@ -33,6 +33,7 @@ public sealed class HostingTests : IDisposable
     [InlineData("compaction { mode = auto, retention = auto }", CompactionMode.Periodic, 10)]
     [InlineData("compaction.mode = off", CompactionMode.Off, 0)]
     [InlineData("compaction.mode = periodic", CompactionMode.Periodic, 60)]
+    [Trait("Speed", "Slow")]
     public async Task Collections_AreAService_AndTurnOnCompactionUnlessAnotherModeIsSet(
         string hocon, CompactionMode mode, int minutes)
     {
@@ -65,6 +66,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reminders_SurviveARestart_AndMissedOccurrencesFireOnce()
     {
         DateTimeOffset start = _time.GetUtcNow();
@@ -94,6 +96,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reminder_WithoutAReplyOrWithAFailure_FiresAgain_AndCommitsWithItsTransaction()
     {
         using IHost host = await StartAsync("", WithActor);
@@ -120,6 +123,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reminders_ReachTheEntitiesOfAShardRegion()
     {
         using IHost host = await StartAsync("cluster.expected-members = 1", akka => akka
@@ -153,6 +157,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reminder_ThatAShardLoses_WarnsOnlyFromTheSecondAttempt()
     {
         using IHost host = await StartAsync("", akka => akka
@@ -235,6 +240,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Reminder_ThatCouldNotFireAsScheduled_IsRejected()
     {
         using IHost host = await StartAsync("", akka => WithActor(akka)
@@ -256,6 +262,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task StoppedReceiver_ClaimsNothing_AndItsSuccessorsLateReplyCounts_AndAnEndIsLogged()
     {
         using IHost host = await StartAsync("", akka => akka
@@ -320,6 +327,7 @@ public sealed class HostingTests : IDisposable
 
     // HARMONY_REMINDERS=1000000 runs it at full size.
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task PendingReminders_WhetherDueOrNot_AreNotHeldInMemory()
     {
         const int TotalBytes = 24 << 20;

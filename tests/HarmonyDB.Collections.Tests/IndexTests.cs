@@ -4,6 +4,7 @@ namespace HarmonyDB.Collections.Tests;
 
 /// <summary>Indexes whose selectors change, fail, return nothing or return several values.</summary>
 [Collection(nameof(SharedCluster))]
+[Trait("Speed", "Slow")]
 public sealed class IndexTests(SharedCluster shared)
 {
     private readonly DictionaryDefinition<int, User> _users = new(NewName());

@@ -13,6 +13,7 @@ namespace HarmonyDB.Collections.Tests;
 
 /// <summary>Recurring jobs, in a named database on a node without data.</summary>
 [Collection(nameof(SharedCluster))]
+[Trait("Speed", "Slow")]
 public sealed class JobTests(SharedCluster shared)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);

@@ -7,6 +7,7 @@ namespace HarmonyDB.Collections.Tests;
 
 /// <summary>Local reads on a follower whose store lags. No read outlasts the shared cluster's bound.</summary>
 [Collection(nameof(SharedCluster))]
+[Trait("Speed", "Slow")]
 public sealed class LocalReadTests(SharedCluster shared) : IAsyncLifetime
 {
     private static readonly CollectionOptions LocalOptions = new() { ReadConsistency = Local };

@@ -3,6 +3,7 @@ using System.Text.Json;
 namespace HarmonyDB.Collections.Tests;
 
 /// <summary>Scans whose revision is compacted between two pages.</summary>
+[Trait("Speed", "Slow")]
 public sealed class LongScanTests : IAsyncLifetime
 {
     private static readonly int[] Numbers = [.. Enumerable.Range(0, 40)];

@@ -107,6 +107,7 @@ public sealed class OrdinaryBodyTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task EveryAttempt_StartsOnTheCallersScheduler()
     {
         TaskScheduler caller = new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler;
@@ -122,6 +123,7 @@ public sealed class OrdinaryBodyTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Caller_ThatBlocksItsUiThread_GetsItsRetriesOnThePool()
     {
         await Task.Run(() =>
@@ -136,6 +138,7 @@ public sealed class OrdinaryBodyTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Retry_WaitsForABusyScheduler()
     {
         var caller = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);

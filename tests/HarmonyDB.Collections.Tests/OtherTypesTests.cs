@@ -4,6 +4,7 @@ using static HarmonyDB.Collections.Tests.SharedCluster;
 namespace HarmonyDB.Collections.Tests;
 
 [Collection(nameof(SharedCluster))]
+[Trait("Speed", "Slow")]
 public sealed class OtherTypesTests(SharedCluster shared)
 {
     private readonly HarmonyCollections _collections = new(shared.Database);

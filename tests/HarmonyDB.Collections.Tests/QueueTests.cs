@@ -231,6 +231,7 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Consumers_OnAllNodes_GetEachItemOnce_AcrossAChangeOfLeader()
     {
         var handled = new ConcurrentBag<int>();
@@ -274,6 +275,7 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task LargeItems_AreClaimedWithinARequest_AndLargerOnesAreRejected()
     {
         HarmonyQueue<byte[]> queue = Collections.Open(new QueueDefinition<byte[]>(NewName(), ValueCodec.Bytes));

@@ -7,6 +7,7 @@ namespace HarmonyDB.Collections.Tests;
 /// <summary>
 /// The collections on a member, on a node without data and over gRPC; with auth, and across a restore.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class RouteTests : IDisposable
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);

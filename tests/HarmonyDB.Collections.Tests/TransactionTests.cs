@@ -17,6 +17,7 @@ public sealed class TransactionTests(SharedCluster shared)
     [InlineData("delete in the range", 2)]
     [InlineData("insert beyond the part that was consumed", 1)]
     [InlineData("update of another key", 1)]
+    [Trait("Speed", "Slow")]
     public async Task Body_RunsAgainExactlyIfWhatItReadHasChanged(string change, int expectedRuns)
     {
         await FillAsync(1, 2, 10, 12, 14, 16);
@@ -83,6 +84,7 @@ public sealed class TransactionTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Scans_MergeOwnWrites_AsASortedDictionaryDoes()
     {
         var random = new Random(37);
@@ -122,6 +124,7 @@ public sealed class TransactionTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Transfers_OnAllNodes_KeepTheTotal()
     {
         await FillAsync(0, 1, 2, 3);
@@ -147,6 +150,7 @@ public sealed class TransactionTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Transaction_AtItsLimits_Commits_AndBeyondThemWritesNothing()
     {
         await FillAsync(-1);

@@ -41,6 +41,7 @@ public sealed class ValueTests
     public static TheoryData<string> OptionNames => [.. Options.Keys];
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Scalars_InEveryKindOfMember_ReadBack() => All(
         () => Everywhere("a😀\0"),
         () => Everywhere(double.NaN),
@@ -66,6 +67,7 @@ public sealed class ValueTests
         () => ReadsBack(new Box<object>(JsonElement.Parse("1"))));
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Collections_InEveryKindOfMember_ReadBack() => All(
         () => Everywhere(Numbers),
         () => Everywhere(Numbers.AsMemory()),

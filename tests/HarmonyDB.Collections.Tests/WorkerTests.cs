@@ -28,6 +28,7 @@ public sealed class WorkerTests(SharedCluster shared)
     private HarmonyQueue<int> Jobs => Collections.Open(_jobs);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Worker_ClaimsOnlyWhatItRuns_InAScopeEach_AndRecordsErrors()
     {
         await Collections.Open(new QueueDefinition<string>(_jobs.Name)).EnqueueAsync("text", id: "0");
@@ -66,6 +67,7 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Claim_IsRenewedAcrossAChangeOfLeader_AndAStopWaitsForItsHandler()
     {
         await EnqueueAsync(1);
@@ -152,6 +154,7 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ItemsBehindQuickOnes_AreNotClaimedInAdvance_SoACancelledOneNeverBegins()
     {
         _jobs = new(NewName());
@@ -167,6 +170,7 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Timeout_FailsTheAttempt_EvenIfTheHandlerReturns()
     {
         await EnqueueAsync(1);
@@ -180,6 +184,7 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task LoneNode_RetriesOnItsClockAlone_AndCountsAHandlersOwnRetryAsAFailure()
     {
         _jobs = new(NewName()) { MaxAttempts = 3 };
@@ -204,6 +209,7 @@ public sealed class WorkerTests(SharedCluster shared)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task LastAttempts_WaitForABusyNodeUntilItIsGone_AndHoldUpNothing(bool crashes)
     {
         _jobs = new(NewName()) { MaxAttempts = 2, RetryDelay = TimeSpan.Zero };
@@ -254,6 +260,7 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task DelayedItem_BeginsATrace_ThatLinksToItsSender()
     {
         using var telemetry = new WorkTelemetry(_jobs.Name);
@@ -282,6 +289,7 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ItemThatKillsItsProcess_RunsApartFromOtherSuspects_AndIsTheOnlyDeadLetter()
     {
         _jobs = new(NewName()) { MaxAttempts = 4 };
@@ -351,6 +359,7 @@ public sealed class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Gauges_ShowAQueueWithoutWorkers_AndReadNothingWithoutAListener()
     {
         await EnqueueAsync(3);

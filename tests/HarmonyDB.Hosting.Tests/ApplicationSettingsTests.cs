@@ -16,6 +16,7 @@ using static HarmonyDB.Hosting.Tests.TestHosts;
 namespace HarmonyDB.Hosting.Tests;
 
 /// <summary>The application's own Akka.NET settings hold, before and after <c>WithHarmonyDb</c>.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ApplicationSettingsTests : IAsyncLifetime
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";

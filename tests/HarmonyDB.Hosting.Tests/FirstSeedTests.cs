@@ -14,6 +14,7 @@ using Xunit;
 namespace HarmonyDB.Hosting.Tests;
 
 /// <summary>When the first seed node founds an Akka.Cluster.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FirstSeedTests : IAsyncLifetime
 {
     private readonly TestHosts _hosts = new();

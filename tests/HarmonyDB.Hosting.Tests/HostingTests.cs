@@ -42,6 +42,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Host_WithoutAQuorum_IsDegraded()
     {
         using var host = Build(Configuration(others: 2));
@@ -112,6 +113,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Host_NodeDoesNotStopInTime_GivesThePortBackOnceItCan()
     {
         var configuration = ConfigurationFactory.ParseString("harmony.store.quota-bytes = 1")

@@ -13,6 +13,7 @@ using Xunit;
 namespace HarmonyDB.Hosting.Tests;
 
 /// <summary>Nodes of one database in two Akka.Clusters. Of each four nodes, the last has no data.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SecondClusterTests : IAsyncLifetime
 {
     // The resolver never decides, and a terminated node does not leave.

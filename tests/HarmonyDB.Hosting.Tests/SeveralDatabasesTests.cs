@@ -10,6 +10,7 @@ using Xunit;
 namespace HarmonyDB.Hosting.Tests;
 
 /// <summary>What concerns the databases of a node together.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SeveralDatabasesTests
 {
     [Fact]

@@ -28,6 +28,7 @@ public sealed partial class SignalTests
     [InlineData(true, true)]
     [InlineData(false, true)]
     [InlineData(false, false)]
+    [Trait("Speed", "Slow")]
     public async Task Sigterm_CancelsEndlessCalls_AndLetsTheirRequestFinish(bool mainStopsHost, bool hasServices)
     {
         await using var hosts = new TestHosts();
@@ -67,6 +68,7 @@ public sealed partial class SignalTests
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(true, true)]
+    [Trait("Speed", "Slow")]
     public async Task Deadline_LeavesTheDatabaseToAServiceThatTheHostIsStopping(bool hasServices, bool stopsFirst)
     {
         await using var hosts = new TestHosts();
@@ -85,6 +87,7 @@ public sealed partial class SignalTests
     [UnixTheory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task Sigterm_WhileMainAwaitsTheSystem_LetsAWorkerFinish(bool holdsData)
     {
         await using var hosts = new TestHosts();

@@ -30,6 +30,7 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
     public async Task DisposeAsync() => await _hosts.DisposeAsync();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task TwentyWebApplications_RunAtOnce_EachWithItsOwnData_AndLeaveNothing()
     {
         await using var factory = new WebApplicationFactory<Till>();
@@ -138,6 +139,7 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task InAkkaCluster_ServesWithoutTheRole_UntilAnotherNodeJoins()
     {
         IReadOnlyList<int> ports = FreePorts.Take(2);
@@ -154,6 +156,7 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task SettingsOfARealCluster_FailTheStart()
     {
         IReadOnlyList<int> ports = FreePorts.Take(3);

@@ -18,6 +18,7 @@ public sealed class TransportTests
     [InlineData("hocon default remoting", "SocketTransport")]
     [InlineData("remoting default hocon", "SocketTransport")]
     [InlineData("remoting default named", "SocketTransport")]
+    [Trait("Speed", "Slow")]
     public async Task Choice_TakesEffect(string calls, string transport)
     {
         await using var hosts = new TestHosts();

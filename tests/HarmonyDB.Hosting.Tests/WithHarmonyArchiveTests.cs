@@ -12,6 +12,7 @@ using Xunit;
 namespace HarmonyDB.Hosting.Tests;
 
 /// <summary><see cref="HarmonyArchiveExtensions.WithHarmonyArchive"/>, and what monitoring sees of it.</summary>
+[Trait("Speed", "Slow")]
 public sealed class WithHarmonyArchiveTests : IAsyncLifetime
 {
     private const int Timeout = 120_000;

@@ -67,6 +67,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Timeout)]
+    [Trait("Speed", "Slow")]
     public async Task InAkkaCluster_NodesWaitForTheirMembersAndSaySo_AndAllUseTheDatabase()
     {
         IReadOnlyList<int> ports = FreePorts.Take(5);
@@ -104,6 +105,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Timeout)]
+    [Trait("Speed", "Slow")]
     public async Task OneClusteredNode_WithoutTheRole_GetsTheWholeRemedyAtOnce_WhichWorks()
     {
         IReadOnlyList<int> ports = FreePorts.Take(2);
@@ -125,6 +127,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     [InlineData("", "lease-majority", false)]
     [InlineData("split-brain-resolver.active-strategy = keep-oldest", "keep-oldest", true)]
     [InlineData("downing-provider-class = \"\"", "keep-majority", false)]
+    [Trait("Speed", "Slow")]
     public async Task Resolver_KeepsTheQuorumByDefault_AndAnAppendedStrategyStaysInForce(
         string appended, string strategy, bool warns)
     {
@@ -140,6 +143,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Timeout)]
+    [Trait("Speed", "Slow")]
     public async Task LocalNode_GetsRemoting_KeepsItsData_AndTheResolverFindsItsQuorum()
     {
         IHost local = await _hosts.StartAsync(akka => akka.WithHarmonyDb(_hosts.In("a")));
@@ -166,6 +170,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Timeout)]
+    [Trait("Speed", "Slow")]
     public async Task BootstrapIsForbidden_TheNodeIsUnhealthy_AndSaysWhy()
     {
         int port = FreePorts.Take(1)[0];
@@ -194,6 +199,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Timeout)]
+    [Trait("Speed", "Slow")]
     public async Task AuthEnabled_NodeWithoutDataServesNoNetworkClient_AndItsOwnCodeStaysTrusted()
     {
         IReadOnlyList<int> ports = FreePorts.Take(4);
@@ -282,6 +288,7 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     [Theory(Timeout = Timeout)]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task Actors_CanWriteFromTheirStartToTheirStop(bool addsServicesFirst)
     {
         var written = new TaskCompletionSource<long>();

@@ -13,6 +13,7 @@ using static HarmonyDB.Hosting.Tests.TestHosts;
 namespace HarmonyDB.Hosting.Tests;
 
 /// <summary><see cref="HarmonyDbOptions.Zone"/> and <see cref="HarmonyDbOptions.ClusterId"/> on real nodes.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ZoneAndClusterIdTests : IAsyncLifetime
 {
     private const int Timeout = 120_000;

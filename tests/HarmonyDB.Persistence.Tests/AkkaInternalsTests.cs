@@ -16,6 +16,7 @@ namespace HarmonyDB.Persistence.Tests;
 /// <summary>
 /// The warnings of docs/internals/dependency-assumptions.md. <see cref="TestNodes"/> fails a test with a false one.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class AkkaInternalsTests
 {
     private static readonly IMessageExtractor Extractor = HashCodeMessageExtractor.Create(1, id => id as string);

@@ -11,6 +11,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>All volumes are lost, and the members restore the archive while the application runs.</summary>
+[Trait("Speed", "Slow")]
 public sealed class AutomaticRestoreTests : IDisposable
 {
     private static readonly byte[] Key = "key"u8.ToArray();

@@ -8,6 +8,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>Events and snapshots with <c>compress = on</c>.</summary>
+[Trait("Speed", "Slow")]
 public sealed class CompressionTests
 {
     private const int LengthAt = 11;

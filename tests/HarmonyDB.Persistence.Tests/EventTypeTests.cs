@@ -14,6 +14,7 @@ using JsonSerializer = System.Text.Json.JsonSerializer;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>The examples and statements of docs/guide/persistence.md.</summary>
+[Trait("Speed", "Slow")]
 public sealed class EventTypeTests
 {
     [Fact]

@@ -10,6 +10,7 @@ using static HarmonyDB.Persistence.Tests.Plugins;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>The plugins while leaders change. The fault run <c>journal</c> does the same with processes.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FailoverTests
 {
     [Fact]

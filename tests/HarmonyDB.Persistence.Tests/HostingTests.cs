@@ -26,6 +26,7 @@ public sealed class HostingTests
         """;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task SeveralJournalsAndDatabases_KeepTheirDataApart_AndTheFirstIsTheDefault()
     {
         await using var nodes = new TestNodes();
@@ -128,6 +129,7 @@ public sealed class HostingTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Calls_AreMeasuredAndTraced()
     {
         await using var nodes = new TestNodes();
@@ -163,6 +165,7 @@ public sealed class HostingTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task RememberedEntities_ComeBackAfterARestart()
     {
         int count = TestNodes.IsFullSize ? 100_000 : 200;

@@ -83,6 +83,7 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Snapshot_WhoseNodeDiesMidway_LeavesTheOldOne_AndNoGarbage()
     {
         await using var own = new TestNodes();
@@ -118,6 +119,7 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Uploads_AboveTheNodesLimit_WaitInsteadOfBeingRejected()
     {
         await using var own = new TestNodes();

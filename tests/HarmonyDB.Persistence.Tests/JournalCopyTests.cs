@@ -18,6 +18,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>Copies from Akka.Persistence.Sql on SQLite.</summary>
+[Trait("Speed", "Slow")]
 public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClassFixture<JournalCopyTests.SqlSource>
 {
     private static readonly string[] Ids = ["a", "b", "c", "trimmed", "emptied"];

@@ -193,6 +193,7 @@ public abstract class JournalTests(ActorSystem system)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ConflictsAndAdapterFailures_DoNotOpenABreakerThatIsOn()
     {
         Plugins plugins = Add(
@@ -213,6 +214,7 @@ public abstract class JournalTests(ActorSystem system)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task PersistAll_OfSeveralRequests_IsStored()
     {
         byte[][] events = [.. Enumerable.Range(0, 1000).Select(i => Enumerable.Repeat((byte)i, 3000).ToArray())];

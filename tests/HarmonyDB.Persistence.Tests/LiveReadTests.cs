@@ -7,6 +7,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>Reads that run until they are cancelled wait through outages.</summary>
+[Trait("Speed", "Slow")]
 public sealed class LiveReadTests
 {
     private static readonly DictionaryDefinition<int, string> Names = new("names");

@@ -11,6 +11,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>Mistakes with several journals or databases, after which data looks gone.</summary>
+[Trait("Speed", "Slow")]
 public sealed class MisplacedDataTests
 {
     private static readonly QueueDefinition<string> Mail = new("mail");

@@ -16,6 +16,7 @@ namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>What OpenTelemetry's SDK exports of a node that runs a projection.</summary>
 [Collection(nameof(RunsAlone))]
+[Trait("Speed", "Slow")]
 public sealed class OpenTelemetryTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>The plugins in an ActorSystem that is set up in HOCON, without Akka.Hosting.</summary>
+[Trait("Speed", "Slow")]
 public sealed class PlainSystemTests
 {
     [Theory]

@@ -79,6 +79,7 @@ public abstract class QueryTests(ActorSystem system)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ByTagAndAll_AreInTheOrderOfCommits_AndResumeAfterAnOffset()
     {
         using Probe<EventEnvelope> red = _plugins.Run(Queries.EventsByTag("red", Offset.NoOffset()));
@@ -119,6 +120,7 @@ public abstract class QueryTests(ActorSystem system)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task DeletedAndPurgedEvents_AreInNoQuery()
     {
         await WriteColorsAsync();

@@ -55,12 +55,12 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
     {
         SnapshotFile.Restore(PathOf("snapshot.db"), PathOf("restored"));
 
-        await AssertSiteAsync(PathOf("restored"), "abcde");
+        await AssertSiteAsync(PathOf("restored"), "abcde", awaitsExpiry: false);
     }
 
     [Fact]
     public async Task Archive_Restored_IsWholeAndContinues() =>
-        await AssertSiteAsync(await RestoreAsync(new()), "abcd");
+        await AssertSiteAsync(await RestoreAsync(new()), "abcd", awaitsExpiry: false);
 
     [Theory]
     [InlineData("time", "a")]
@@ -93,6 +93,7 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
     [Theory]
     [InlineData(null, "abcdf")]
     [InlineData("before-mistake", "abcf")]
+    [Trait("Speed", "Slow")]
     public async Task Archive_IsContinuedByATakeover_InANewTimeline(string? mark, string events)
     {
         await ArchiveEventAsync(await RestoreAsync(new() { Mark = mark, TakeOver = true }), "f");
@@ -102,11 +103,33 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
         Assert.Equal("a", await RestoredEventsAsync(new() { Time = TimeAfterA }));
     }
 
-    private async Task AssertSiteAsync(string directory, string events)
+    // The release's node still owns the projection for 5 s.
+    private static long[] OwnerLeasesIn(string directory)
     {
+        using Store store = Store.Open(Path.Combine(directory, "store.hdb"), new StoreOptions());
+        using ReadTransaction read = store.BeginRead();
+        return [.. LeaseReader.All(read).Where(lease => lease.Record.TimeToLive == 5).Select(lease => lease.Id)];
+    }
+
+    private static async Task RevokeAsync(ActorSystem system, long lease)
+    {
+        try
+        {
+            await HarmonyDb.Connect(system).RevokeLeaseAsync(lease);
+        }
+        catch (LeaseException)
+        {
+            // It has expired meanwhile.
+        }
+    }
+
+    private async Task AssertSiteAsync(string directory, string events, bool awaitsExpiry = true)
+    {
+        long[] owners = awaitsExpiry ? [] : OwnerLeasesIn(directory);
         ActorSystem system = await _nodes.StartAsync(
             akka => akka.WithSite(directory), added => added.AddSingleton<TimeProvider>(_cacheClock).AddSite());
         IServiceProvider services = _nodes.HostOf(system).Services;
+        await Task.WhenAll(owners.Select(lease => RevokeAsync(system, lease)));
         IActorRef account = system.ActorOf(Props.Create<ReleasedShop.Account>());
 
         Assert.Equal(events, await EventsAsync(system));

@@ -5,6 +5,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 [Collection(nameof(SharedNodes))]
+[Trait("Speed", "Slow")]
 public sealed class ReplayPacerTests(SharedNodes nodes)
 {
     // Each fills a page.

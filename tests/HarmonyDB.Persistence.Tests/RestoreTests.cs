@@ -16,6 +16,7 @@ namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>A member is restored or recovered, while nodes without data keep their actors and queries.</summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+[Trait("Speed", "Slow")]
 public sealed class RestoreTests : IAsyncLifetime
 {
     private readonly TestNodes _nodes = new();

@@ -20,6 +20,7 @@ public sealed class RoundTripTests(SharedNodes nodes)
     [Theory]
     [InlineData(10)]
     [InlineData(600_000)]
+    [Trait("Speed", "Slow")]
     public async Task Recovery_FromASnapshotAndEvents_HasTwoBarriers(int snapshotBytes)
     {
         var plugins = Plugins.Add(nodes.Follower);

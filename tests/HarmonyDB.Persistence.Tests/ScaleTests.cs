@@ -15,6 +15,7 @@ namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>Limits, and costs that must not grow with the journal. See <see cref="TestNodes.IsFullSize"/>.</summary>
 [Collection(nameof(SharedNodes))]
+[Trait("Speed", "Slow")]
 public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
 {
     private const int Batch = 10_000;

@@ -7,6 +7,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>What the plugins do with calls that have to wait.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SnapshotBacklogTests
 {
     [Fact]

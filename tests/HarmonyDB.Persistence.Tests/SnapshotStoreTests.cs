@@ -14,6 +14,7 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     private readonly Plugins _plugins = Plugins.Add(system);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Load_GivesTheHighestMatch()
     {
         await SaveFiveAsync();
@@ -62,6 +63,7 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     [Theory]
     [InlineData(0, new long[] { 15, 14 })]
     [InlineData(-1, new long[] { 15, 14, 13 })]
+    [Trait("Speed", "Slow")]
     public async Task Delete_ByCriteria_KeepsLaterOnes(int ticks, long[] left)
     {
         await SaveFiveAsync();
@@ -85,6 +87,7 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task OverlappingSaves_TheLastWins(bool withEvents)
     {
         await Task.WhenAll(Enumerable.Range(0, TestNodes.IsFullSize ? 200 : 40).Select(async round =>
@@ -121,6 +124,7 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Snapshots_GoThroughTheirSerializers()
     {
         IActorRef actor = _plugins.Start("other");
@@ -139,6 +143,7 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     [Theory]
     [InlineData(10_000)]
     [InlineData(3_000_000)]
+    [Trait("Speed", "Slow")]
     public async Task Bytes_ComeBack(int length)
     {
         byte[] state = new byte[length];

@@ -14,6 +14,7 @@ namespace HarmonyDB.Persistence.Tests;
 /// <summary>
 /// Six nodes of one Akka.Cluster with two databases on separate roles, as in docs/operate/scaling.md.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class TwoDatabasesTests
 {
     private static readonly string[] Names = ["orders", "billing"];

@@ -3,6 +3,7 @@ using HarmonyDB.Raft.Tests.Cluster;
 namespace HarmonyDB.Raft.Tests;
 
 /// <summary>Whatever happened before, a cluster whose links allow a leader gets one and keeps it.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ElectabilityTests
 {
     private const int Voters = 5;

@@ -13,6 +13,7 @@ public sealed class LeaseReadTests
     [Theory]
     [InlineData(0.05)]
     [InlineData(0.5)]
+    [Trait("Speed", "Slow")]
     public void R22_ClocksWithinTheBound_NoReadIsStale(double drift)
     {
         var total = new Run(0, drift, drift);

@@ -50,6 +50,7 @@ public abstract class AddressTests(string transport) : NodeSystems(transport)
         StringComparison.Ordinal);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task OwnName_ResolvesLateAndFirstToAnotherMachine_IsWaitedFor()
     {
         var answers = new Queue<IPAddress[]>([[], Elsewhere, [.. Elsewhere, IPAddress.Loopback]]);

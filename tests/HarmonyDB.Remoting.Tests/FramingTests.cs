@@ -10,6 +10,7 @@ public sealed class FramingTests
     private const string TooLarge = "too large";
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void RandomStreams_SplitTruncatedAndCorrupted_AreReadAsTheModelReadsThem() =>
         Assert.All(Enumerable.Range(0, 1_000), seed =>
         {

@@ -18,6 +18,7 @@ public sealed class MixedTransportTests() : NodeSystems("sockets")
     [Theory]
     [InlineData("none")]
     [InlineData("pem")]
+    [Trait("Speed", "Slow")]
     public async Task MixedCluster_ReplicatesLargeValuesBothWays(string tls)
     {
         string shared = $$"""
@@ -52,6 +53,7 @@ public sealed class MixedTransportTests() : NodeSystems("sockets")
     [InlineData("pkcs12", "ssl.require-mutual-authentication = off")]
     [InlineData("pkcs12", "ssl.validate-certificate-hostname = off, hostname = localhost")]
     [InlineData("wrong authority", "")]
+    [Trait("Speed", "Slow")]
     public async Task DotNettySettings_MeanTheSame(string tls, string tcp)
     {
         string certificate = tls == "wrong authority" ? TestCertificates.Bad(tls) : TlsSettings(tls);
@@ -94,6 +96,7 @@ public sealed class MixedTransportTests() : NodeSystems("sockets")
     [Theory]
     [InlineData("")]
     [InlineData(DotNetty)]
+    [Trait("Speed", "Slow")]
     public async Task SuppressValidation_LeavesTheHostNameCheckOn(string transport)
     {
         string settings = $"{TestCertificates.Bad("wrong name")}\n{transport}";

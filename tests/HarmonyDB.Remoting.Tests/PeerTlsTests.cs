@@ -35,6 +35,7 @@ public abstract class PeerTlsTests(string transport) : NodeSystems(transport)
     [InlineData("sibling CA", "does not come from a trusted CA")]
     [InlineData("forged", "is not valid (NotSignatureValid")]
     [InlineData("name", "none of the names")]
+    [Trait("Speed", "Slow")]
     public async Task Stranger_IsRejectedInBothDirections_AndTheNodeGoesOn(string fault, string reason)
     {
         TestCertificate shown = fault switch
@@ -74,6 +75,7 @@ public abstract class PeerTlsTests(string transport) : NodeSystems(transport)
     [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task Peer_DiesDuringTheHandshake_TheNodeGoesOn(bool usesPem)
     {
         ActorSystem node = Create(

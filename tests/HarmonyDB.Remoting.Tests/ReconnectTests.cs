@@ -87,7 +87,9 @@ public abstract class ReconnectTests : Akka.TestKit.Xunit2.TestKit
     // Windows has no such list, so only the memory is checked there.
     private static int Descriptors() => OperatingSystem.IsWindows() ? 0 : Directory.GetFiles("/dev/fd").Length;
 
+    [Trait("Speed", "Slow")]
     public sealed class OnSockets() : ReconnectTests("sockets");
 
+    [Trait("Speed", "Slow")]
     public sealed class OnDotNetty() : ReconnectTests("dotnetty");
 }

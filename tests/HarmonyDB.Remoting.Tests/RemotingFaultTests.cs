@@ -25,6 +25,7 @@ public abstract class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void A5_PeerRestartsOnTheSamePort_MessagesFlowAgain_AndOldReferencesAreDead()
     {
         var peer = Peer();
@@ -116,6 +117,7 @@ public abstract class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void A15_ConsumerThatStandsStill_HoldsUpNoHeartbeat()
     {
         const int Waiting = 5_000;

@@ -17,6 +17,7 @@ public abstract class RemotingTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Order_Of10000Messages_IsKept()
     {
         var remote = Resolve();

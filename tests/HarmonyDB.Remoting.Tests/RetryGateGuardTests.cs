@@ -10,6 +10,7 @@ using Xunit;
 
 namespace HarmonyDB.Remoting.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class RetryGateGuardTests() : NodeSystems("sockets")
 {
     // To Akka.Remote, a gate of an hour looks like a gate of a second after the clock stepped back by an hour.

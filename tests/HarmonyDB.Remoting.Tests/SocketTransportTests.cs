@@ -43,6 +43,7 @@ public sealed class SocketTransportTests() : NodeSystems("sockets")
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task PeerThatNeverReads_IsClosedOnceItsBacklogIsFull()
     {
         ActorSystem system = Node();

@@ -182,7 +182,9 @@ public abstract class TlsTests : Akka.TestKit.Xunit2.TestKit
         }
     }
 
+    [Trait("Speed", "Slow")]
     public sealed class OnSockets() : TlsTests("sockets");
 
+    [Trait("Speed", "Slow")]
     public sealed class OnDotNetty() : TlsTests("dotnetty");
 }

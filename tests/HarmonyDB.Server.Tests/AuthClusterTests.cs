@@ -8,6 +8,7 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Tests;
 
 /// <summary>Users and roles across members, snapshots and restarts.</summary>
+[Trait("Speed", "Slow")]
 public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
 {
     [Fact(Timeout = 180_000)]

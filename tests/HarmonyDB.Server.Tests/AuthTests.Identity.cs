@@ -17,6 +17,7 @@ public sealed partial class AuthTests
     [InlineData("PS384")]
     [InlineData("ES256")]
     [InlineData("HS512")]
+    [Trait("Speed", "Slow")]
     public async Task Jwt_OutlivesOtherChanges_ButNotAChangeOfItsPassword(string method)
     {
         using var files = new TestAuthority();
@@ -45,6 +46,7 @@ public sealed partial class AuthTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Jwt_WithoutAClaim_Expired_OrOfAnotherAlgorithm_IsRejected()
     {
         using var files = new TestAuthority();
@@ -87,6 +89,7 @@ public sealed partial class AuthTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Cve201816886_CommonNameIdentifiesOnlyOverGrpc_AndOnlyWithoutAToken()
     {
         using var authority = new TestAuthority();

@@ -37,6 +37,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Cve202633413_WithoutALogin_EveryMethodButTheOpenOnesIsRejected()
     {
         string[] paths = [.. EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), WaitLimit).ServedPaths];
@@ -125,6 +126,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Management_OverJson_HasEtcdsPathsFieldsAndTexts()
     {
         string root = await node.LogInAsync("root");
@@ -212,6 +214,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Cve202644283_PutNeedsReadForThePreviousValue_AndWriteForItsLeasesKeys()
     {
         EtcdClient client = node.Connect(await node.AddUserAsync(Allow(Kind.Write, "w/", "w0")));
@@ -355,6 +358,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Cve202128235_PasswordsAndTokens_AreInNoLogTraceFileOrSnapshot()
     {
         var traced = new ConcurrentQueue<string>();

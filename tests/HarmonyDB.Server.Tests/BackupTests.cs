@@ -7,6 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class BackupTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("harmony-backup-").FullName;

@@ -7,6 +7,7 @@ namespace HarmonyDB.Server.Tests;
 public abstract partial class ClientContractTests
 {
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Calls_PostNothingToTheCallersContext()
     {
         var context = new CountingContext();

@@ -6,6 +6,7 @@ namespace HarmonyDB.Server.Tests;
 public abstract partial class ClientContractTests
 {
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Defragment_AfterCompactingAtADelete_SaysWhyTheFileStaysLarge()
     {
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => Database.PutAsync(Bytes($"k{i}"), new byte[100_000])));

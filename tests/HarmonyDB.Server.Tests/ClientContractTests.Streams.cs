@@ -42,6 +42,7 @@ public abstract partial class ClientContractTests
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Streams_ImportsUseReservedPositions_AndAppendsDoNot()
     {
         IEventStreams streams = Database.Streams();
@@ -54,6 +55,7 @@ public abstract partial class ClientContractTests
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Streams_QueriesSnapshotsAndPurges_AreAsAsked()
     {
         IEventStreams streams = Database.Streams();

@@ -51,6 +51,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Get_KeyThatIsThereAndOneThatIsNot_IsTheKeyAndNull()
     {
         var put = await Database.PutAsync(Bytes("fruit"), Bytes("apple"));
@@ -79,6 +80,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Rent_Value_IsExactlyTheValueUntilItIsGivenBack()
     {
         var put = await Database.PutAsync(Bytes("fruit"), Bytes("apple"));
@@ -95,6 +97,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     [InlineData(7, 1 << 20)]
     [InlineData(1000, 300)]
     [InlineData(1000, 1)]
+    [Trait("Speed", "Slow")]
     public async Task Scan_WhileKeysChange_IsOfOneRevisionInPagesWithinTheirBounds(int keys, int bytes)
     {
         // At once, and below not after each page: one after the other they would each wait for a flush.
@@ -203,6 +206,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Lease_GrantedKeptAliveAndRevoked_TakesItsKeyAlong()
     {
         var lease = await Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromSeconds(60)));
@@ -228,6 +232,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Watch_FromARevision_TellsEventsAndHowFarItIs()
     {
         var first = await Database.PutAsync(Bytes("w1"), Bytes("a"));
@@ -287,6 +292,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Refusals_OfEachKind_HaveTheirTypeAndSayThatNothingHappened()
     {
         var refusals = new List<HarmonyException>
@@ -319,6 +325,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Status_OfTheOneNode_KnowsItselfAsLeader()
     {
         await Database.PutAsync(Bytes("a"), Bytes("1"));
@@ -330,6 +337,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task WithTimeout_GenerousOrCancelled_IsTheSameDatabase()
     {
         var patient = Database.WithTimeout(TimeSpan.FromSeconds(30));
@@ -365,6 +373,7 @@ public sealed class EmbeddedClientTests : ClientContractTests
     private protected override IHarmonyDb Connect(HarmonyNode node) => node.Database;
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Read_SerializableInPlace_AllocatesNothing()
     {
         await Database.PutAsync(Bytes("fruit"), new byte[100_000]);
@@ -445,6 +454,7 @@ public sealed class RemoteClientTests : ClientContractTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Put_ThatIsNotAnsweredInTime_IsOfUnknownOutcome()
     {
         var fake = new FakeDatabase { Wait = token => Task.Delay(Timeout.Infinite, token) };
@@ -503,6 +513,7 @@ public sealed class RemoteClientTests : ClientContractTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Watch_ThatIsRefusedBeforeItIsAskedFor_SaysWhy()
     {
         await using var server = await HarmonyServer.StartAsync(
@@ -532,6 +543,7 @@ public sealed class RemoteClientTests : ClientContractTests
 
     [Theory]
     [MemberData(nameof(Failures))]
+    [Trait("Speed", "Slow")]
     public async Task Failure_OfEachType_ComesBackAsThatType(HarmonyException failure)
     {
         var fake = new FakeDatabase { Failure = failure };

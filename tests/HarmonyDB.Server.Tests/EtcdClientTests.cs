@@ -289,6 +289,7 @@ public sealed class EtcdClientTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Put_FirstEndpointTakesNoConnection_AsksTheNextNode()
     {
         // With one connection that is never accepted, its queue is full, and the OS accepts no further ones.
@@ -395,6 +396,7 @@ public sealed class EtcdClientTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Watch_NodeVanishesWithoutAWord_GoesOnElsewhere()
     {
         var opened = 0;

@@ -7,6 +7,7 @@ using Xunit;
 namespace HarmonyDB.Server.Tests;
 
 /// <summary>The texts are what etcd's clients compare with, so they are spelled out here once more.</summary>
+[Trait("Speed", "Slow")]
 public sealed class EtcdErrorsTests : ServerFixture
 {
     public static TheoryData<Exception, GrpcStatusCode, string, bool> Failures => new()

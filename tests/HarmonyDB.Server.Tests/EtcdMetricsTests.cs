@@ -10,6 +10,7 @@ using Xunit;
 namespace HarmonyDB.Server.Tests;
 
 /// <summary>The metrics that etcd's dashboard and alert rules read, from a cluster of two.</summary>
+[Trait("Speed", "Slow")]
 public sealed class EtcdMetricsTests : IAsyncLifetime
 {
     private const string Put = "grpc_method=\"Put\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"";

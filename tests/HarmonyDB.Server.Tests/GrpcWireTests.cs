@@ -198,6 +198,7 @@ public sealed class GrpcWireTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task S13_RandomBytes_NeverEndTheServer()
     {
         const int Seed = 60413;

@@ -22,6 +22,7 @@ public sealed class HarmonyNodeTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task NewNode_ReportsItsQuotaAHashThatIsNotZeroAndPeerUrlsAsGiven()
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("harmony-node-");
@@ -101,6 +102,7 @@ public sealed class HarmonyNodeTests
     }
 
     [Fact(Timeout = 60_000)]
+    [Trait("Speed", "Slow")]
     public async Task Stop_DatabaseDoesNotStopInTime_SystemEndsOnceItCan()
     {
         var folder = Directory.CreateTempSubdirectory("harmony-node-");

@@ -49,6 +49,7 @@ public sealed class HarmonyServerOptionsTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
+    [Trait("Speed", "Slow")]
     public async Task From_ANodeThatIsNotSaidToServe_IsRefused()
     {
         var problem = await Assert.ThrowsAsync<ConfigurationProblemException>(() => OptionsOfAsync(""));

@@ -132,6 +132,7 @@ public sealed class HarmonyServerTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task S4_S5_ConnectionThatSaysNothing_IsClosed()
     {
         using var silent = await ConnectAsync();

@@ -53,6 +53,7 @@ public sealed class HealthTests : ServerFixture
     }
 
     [Fact(Timeout = 60_000)]
+    [Trait("Speed", "Slow")]
     public async Task GrpcWatch_SendsTheStatusAndEachChange()
     {
         using var request = GrpcRequest(HealthService.Watch, Frame([]));

@@ -91,6 +91,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         {"requestTxn":{"success":[{"requestRange":{"key":"aw==","rangeEnd":"bA==","limit":400}}]}},{"requestTxn":{}},
         {"requestRange":{"key":"azAwMDA3"}}]}
         """)]
+    [Trait("Speed", "Slow")]
     public async Task S1_AResponseFromASnapshot_IsTheOneFromMemory(string path, string json)
     {
         var database = _full.Node!.Database;
@@ -222,6 +223,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [InlineData(EtcdMethods.Range, false)]
     [InlineData(EtcdMethods.RangeStream, true)]
     [InlineData("/v3/kv/range", false)]
+    [Trait("Speed", "Slow")]
     public async Task S1_ACallerThatStopsReading_IsCutOff_AndItsMemoryIsFree(string path, bool isLarge)
     {
         var answers = new AnswerBudget(3 << 20);
@@ -239,6 +241,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [InlineData(EtcdMethods.DeleteRange)]
     [InlineData(EtcdMethods.Txn)]
     [InlineData("/v3/kv/txn")]
+    [Trait("Speed", "Slow")]
     public async Task S1_AWriterThatStopsReading_CountsAsACallUntilItIsCutOff(string path)
     {
         await using var server = await ServeAsync(new AnswerBudget(3 << 20), ShortSendTimeout, callsMax: 1);
@@ -270,6 +273,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [Theory(Timeout = TestTimeoutMilliseconds)]
     [InlineData(EtcdMethods.Range)]
     [InlineData(EtcdMethods.RangeStream)]
+    [Trait("Speed", "Slow")]
     public async Task S1_ACallerThatReadsALargeValueSlowly_GetsItWhole(string path)
     {
         const int valueBytes = 1 << 20;
@@ -289,6 +293,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task S1_CallersThatStopReadingTheirSnapshots_GiveTheirTurnsBack()
     {
         await using var server = await ServeAsync(new AnswerBudget(3 << 20), ShortSendTimeout);
@@ -323,6 +328,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [InlineData(1_000, 0, false, false)]
     [InlineData(0, 1_500, false, false)]
     [InlineData(0, 0, false, true)]
+    [Trait("Speed", "Slow")]
     public async Task RangeStream_Merged_IsTheAnswerOfRange(long limit, long revision, bool keysOnly, bool countOnly)
     {
         var request = new Etcd.RangeRequest
@@ -427,6 +433,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 
     /// <summary>One more server for the node's database.</summary>
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task S2_SlowReadersOfQueries_BeyondTheBudget_AreDisconnected_AndResumeWithoutAGap()
     {
         const int Events = 500;
@@ -464,6 +471,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Transfers_BeyondTheirShare_WaitForRoom()
     {
         IHarmonyDb database = _full.Node!.Database.WithTimeout(TimeSpan.FromMinutes(1));

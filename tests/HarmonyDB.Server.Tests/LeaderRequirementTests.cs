@@ -56,6 +56,7 @@ public sealed class LeaderRequirementTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Watch_LeaderIsLost_EndsForThoseWhoAskForOneAndGoesOnForOthers()
     {
         Database.Watch = (_, cancellation) => ForeverAsync(cancellation);

@@ -58,6 +58,7 @@ public sealed class LeaderlessClientTests : ServerFixture
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Put_NoLeaderBeforeTheDeadline_NothingHappened()
     {
         await using var isolated = await ServeIsolatedAsync();
@@ -96,6 +97,7 @@ public sealed class LeaderlessClientTests : ServerFixture
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Put_CallersMemoryIsUsedAgainDuringAnElection_WritesWhatItWasGiven()
     {
         Database.Leader = 0;

@@ -93,6 +93,7 @@ public sealed class LockAndElectionTests : IAsyncLifetime
     [InlineData("election/campaign", "name", true)]
     [InlineData("lock/unlock", "key", false)]
     [InlineData("kv/put", "key", false)]
+    [Trait("Speed", "Slow")]
     public async Task Write_OfACaller_IsOfTheNodesSessionWhereTheNodeRepeatsIt(
         string path, string field, bool isOfTheSession)
     {

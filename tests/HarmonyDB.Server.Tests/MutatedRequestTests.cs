@@ -50,6 +50,7 @@ public sealed class MutatedRequestTests
     [Theory(Timeout = TimeoutMilliseconds)]
     [InlineData(false, 2)]
     [InlineData(true, 3)]
+    [Trait("Speed", "Slow")]
     public Task MutatedRequest_IsReadOrRejectedWithAStatus(bool isJson, int seed) => Task.Run(async () =>
     {
         const int Cases = 3_000;

@@ -130,6 +130,7 @@ public sealed class RequestPacerTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task CallHangs_LargeOnesWaitForTheirTurnAndGetThrough()
     {
         var gate = new TaskCompletionSource();

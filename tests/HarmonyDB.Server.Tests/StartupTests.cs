@@ -7,6 +7,7 @@ using Xunit;
 namespace HarmonyDB.Server.Tests;
 
 /// <summary>Calls to a node that is still starting.</summary>
+[Trait("Speed", "Slow")]
 public sealed class StartupTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("harmony-startup-");

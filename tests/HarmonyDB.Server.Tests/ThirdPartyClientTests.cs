@@ -100,6 +100,7 @@ public sealed class ThirdPartyClientTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Call_BesideOverAThousandStreamsOfItsConnection_IsAnswered()
     {
         var transport = new GrpcTransport(Http, int.MaxValue);
@@ -111,6 +112,7 @@ public sealed class ThirdPartyClientTests : ServerFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Watches_OfOneStream_AreLimitedOnlyByTheServersCapacity()
     {
         using var stream = await OpenAsync(new GrpcTransport(Http, int.MaxValue));

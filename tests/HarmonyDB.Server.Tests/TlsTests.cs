@@ -71,6 +71,7 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("expired", "NotTimeValid")]
     [InlineData("early", "NotTimeValid")]
     [InlineData("server", "NotValidForUsage")]
+    [Trait("Speed", "Slow")]
     public async Task S8_S11_ClientWithoutACertificateThatCounts_IsRefusedWhateverItAsksFor(
         string? name, string reasons)
     {
@@ -166,6 +167,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task S4_ConnectionThatIsSilent_BeforeInOrAfterTheHandshake_IsClosed()
     {
         using var silent = await ConnectAsync();
@@ -227,6 +229,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task S22_CallHangs_LargeOnesWaitForTheirTurn()
     {
         using var client = Connect(_authority.Client());

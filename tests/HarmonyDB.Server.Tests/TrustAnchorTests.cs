@@ -48,6 +48,7 @@ public sealed class TrustAnchorTests : IDisposable
 
     [Theory]
     [MemberData(nameof(CaseNames))]
+    [Trait("Speed", "Slow")]
     public async Task Certificate_IsJudgedAlikeByServerAndClient(string name)
     {
         (string trusted, TestCertificate shown, bool isAccepted) = Cases[name];

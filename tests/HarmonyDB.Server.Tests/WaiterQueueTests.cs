@@ -13,6 +13,7 @@ public sealed class WaiterQueueTests
     private static readonly KeyValue Other = Own with { Key = "job/1"u8.ToArray(), CreateRevision = 2 };
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task CallerGivesUp_NoLeaderTakesThePlaceBack_IsToldSoon()
     {
         var database = new FakeDatabase { TxnAnswer = header => Joined(header, Own, Other) };

@@ -10,6 +10,7 @@ using Wire = HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Server.Tests;
 
 /// <summary>What streams of watches take of a node, and when they give it back.</summary>
+[Trait("Speed", "Slow")]
 public sealed class WatchStreamTests : ServerFixture
 {
     // A caller takes 64 KiB without reading.

@@ -90,6 +90,7 @@ public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDi
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ServerStops_DuringASend_TheWatchHasNoGapAndEndsAsUnavailable()
     {
         await using HarmonyServer server = await node.ServeAsync();

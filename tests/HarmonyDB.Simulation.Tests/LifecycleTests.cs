@@ -137,6 +137,7 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void OlderDatabaseArrivesLater_ItStops_AndProductionIsDegradedForAWhile()
     {
         VolumeImage older = SingleVoterVolume();

@@ -8,6 +8,7 @@ public sealed class SimulationTests
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(5);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void M4_HundredSeedsRunTwice_HaveEqualTraces()
     {
         for (ulong seed = 1; seed <= 100; seed++)
@@ -25,6 +26,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void M4_SeedsInAkkaClusterRunTwice_HaveEqualTraces()
     {
         for (ulong seed = 1; seed <= 4; seed++)
@@ -80,6 +82,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void LogsAreKeptWhole_SnapshotsAreSentByChoice()
     {
         long installed = 0;

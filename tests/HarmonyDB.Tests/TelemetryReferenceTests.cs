@@ -7,6 +7,7 @@ namespace HarmonyDB.Tests;
 /// The tables of docs/reference/metrics-and-events.md have what the packages declare, and nothing else. The tests read
 /// the source, since many instruments exist only while their feature runs.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed partial class TelemetryReferenceTests
 {
     private const string Page = "docs/reference/metrics-and-events.md";

@@ -76,6 +76,7 @@ public sealed class ArchiveSecretTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ExampleConfig_TakesTheArchiveFromTheEnvironment_AndTheNodeLogsNoKey()
     {
         string example = Path.Combine(ConfigurationTests.RepositoryRoot(), "hocon", "node.conf");

@@ -9,6 +9,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class ArchiveServerTests : IDisposable
 {
     private readonly ArchivedNode _node = new();

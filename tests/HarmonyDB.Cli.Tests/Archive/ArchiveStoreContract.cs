@@ -69,6 +69,7 @@ public abstract class ArchiveStoreContract : IDisposable
     }
 
     [SkippableFact]
+    [Trait("Speed", "Slow")]
     public async Task Mistake_IsFoundInTheLog_AndUndone()
     {
         await CreateBucketAsync();

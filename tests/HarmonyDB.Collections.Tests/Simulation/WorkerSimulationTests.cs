@@ -20,21 +20,31 @@ public sealed class WorkerSimulationTests
     }
 
     [Fact]
+    public void FirstSeeds_BreakNoRule() =>
+        Assert.All(Enumerable.Range(0, 12), seed => Assert.Empty(new Seed(seed).Run().Breaches));
+
+    [Fact]
+    [Trait("Speed", "Slow")]
     public void Rule1_NoItemIsLost_OrAcknowledgedTwice() => Assert.Empty(Breaches.Value[1]);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Rule2_CancelledItem_NeverBegins() => Assert.Empty(Breaches.Value[2]);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Rule3_OneFault_MakesNoDeadLetterOfASoundItem() => Assert.Empty(Breaches.Value[3]);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Rule4_FreeSlot_TakesADueItem() => Assert.Empty(Breaches.Value[4]);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Rule5_IdleWorker_SendsNothing() => Assert.Empty(Breaches.Value[5]);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Seed_RepeatsExactly() => Assert.All(Enumerable.Range(1, 8), seed =>
     {
         (WorkerWorld first, WorkerWorld second) = (new Seed(seed).Run(), new Seed(seed).Run());

@@ -13,6 +13,7 @@ using Xunit;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>Cuts the power after every disk operation while a data directory of 0.1.0 moves to version 2.</summary>
+[Trait("Speed", "Slow")]
 public sealed class MigrationCrashTests
 {
     private const int MaxEnumeratedImages = 32;

@@ -13,6 +13,7 @@ namespace HarmonyDB.Faults.CrashImages;
 /// Cuts the power after every disk operation while the streams' index is deferred, merged and swept, and while events
 /// are split and repacked.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class StreamCrashTests
 {
     private const string StorePath = $"{CrashImage.StoreFolder}/store.hdb";

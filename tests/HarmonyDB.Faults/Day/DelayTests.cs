@@ -5,6 +5,7 @@ using Xunit;
 namespace HarmonyDB.Faults.Day;
 
 // Only lower bounds, which a busy machine cannot break.
+[Trait("Speed", "Slow")]
 public sealed class DelayTests
 {
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(300);

@@ -8,6 +8,7 @@ using Xunit;
 namespace HarmonyDB.Faults.FullScans;
 
 /// <summary>Many clients that scan the whole keyspace at once, against a node in its own process.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FullScanTests
 {
     private const int Clients = 100;

@@ -5,6 +5,7 @@ using Xunit;
 
 namespace HarmonyDB.Faults.Partitions;
 
+[Trait("Speed", "Slow")]
 public sealed class NetworkNamespacesTests
 {
     [Fact]

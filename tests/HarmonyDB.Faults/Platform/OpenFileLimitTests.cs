@@ -6,6 +6,7 @@ using Xunit;
 
 namespace HarmonyDB.Faults.Platform;
 
+[Trait("Speed", "Slow")]
 public sealed class OpenFileLimitTests
 {
     [SkippableFact(Timeout = 120_000)]

@@ -3,6 +3,7 @@ using Xunit;
 
 namespace HarmonyDB.Faults.Platform;
 
+[Trait("Speed", "Slow")]
 public sealed class PlatformTests : IDisposable
 {
     private const int Aborted = 134;

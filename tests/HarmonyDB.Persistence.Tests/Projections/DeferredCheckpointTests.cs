@@ -45,6 +45,7 @@ public sealed class DeferredCheckpointTests(ProjectionHost host) : IClassFixture
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Status_GetsTheDeferredPosition_AlsoWhileAHandlerHangs()
     {
         await IgnoreAsync();
@@ -57,6 +58,7 @@ public sealed class DeferredCheckpointTests(ProjectionHost host) : IClassFixture
     [Theory]
     [InlineData("writes", Ignored + 1)]
     [InlineData("fails", Ignored)]
+    [Trait("Speed", "Slow")]
     public async Task WriteOrFailure_EndsTheDeferral(string last, long position)
     {
         await IgnoreAsync();

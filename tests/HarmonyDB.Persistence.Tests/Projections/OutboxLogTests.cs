@@ -7,6 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class OutboxLogTests
 {
     private static readonly QueueDefinition<string> Mail = new("mail");

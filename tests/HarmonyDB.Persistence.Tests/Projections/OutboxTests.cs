@@ -5,6 +5,7 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 
 namespace HarmonyDB.Persistence.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 {
     private readonly Plugins _plugins = Plugins.Add(host.System);

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class PostgresProjectionTests
 {
     [PostgresFact]

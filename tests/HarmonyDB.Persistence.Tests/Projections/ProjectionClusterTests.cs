@@ -8,6 +8,7 @@ using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;
 
 namespace HarmonyDB.Persistence.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class ProjectionClusterTests
 {
     private const string Name = "chain";

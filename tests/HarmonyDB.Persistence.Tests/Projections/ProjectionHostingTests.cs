@@ -30,6 +30,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
     public async Task DisposeAsync() => await _nodes.DisposeAsync();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task OneCall_RunsIt_WithServicesCompactionAndAStoreThatStaysFlat()
     {
         ActorSystem system = await _nodes.StartAsync(akka => akka
@@ -93,6 +94,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task HealthLogAndMetrics_NameWhatIsWrong()
     {
         var gate = new Gate();
@@ -131,6 +133,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ChangedTag_WithoutANewVersion_DoesNotRun_AndSaysWhy()
     {
         ActorSystem system = await StartAsync("local", new Chain(Name) { Tag = "old" });
@@ -158,6 +161,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
+    [Trait("Speed", "Slow")]
     public async Task Restore_LeavesAReadModelConsistent_AndTellsAnExternalProjection(
         bool storesPosition, bool isInBackup)
     {

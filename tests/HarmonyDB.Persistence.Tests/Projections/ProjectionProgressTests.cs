@@ -7,6 +7,7 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 
 namespace HarmonyDB.Persistence.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class ProjectionProgressTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(300);

@@ -15,6 +15,7 @@ using Xunit;
 namespace HarmonyDB.Persistence.Tests;
 
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+[Trait("Speed", "Slow")]
 public sealed class ProjectionServiceTests : IAsyncLifetime
 {
     private readonly TestNodes _nodes = new();

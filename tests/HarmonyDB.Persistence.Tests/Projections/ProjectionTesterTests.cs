@@ -27,6 +27,7 @@ public sealed class ProjectionTesterTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task ReadModel_HasIndexesAndAnOutbox_AndDiscardsAFailedEvent()
     {
         var tester = new ProjectionTester(new Chain("chain")

@@ -12,6 +12,7 @@ public sealed class QueueLedgerTests
     private readonly MemoryReader _store = new();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Trim_BoundsTheKeys_RepeatsNoEvent_AndKeepsParkedOnesOpen()
     {
         const int Blocks = QueueLedger.MaxBlocks + 700;

@@ -6,6 +6,7 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 
 namespace HarmonyDB.Persistence.Tests;
 
+[Trait("Speed", "Slow")]
 public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 {
     private static readonly DictionaryDefinition<int, string> Rows = new("rows");

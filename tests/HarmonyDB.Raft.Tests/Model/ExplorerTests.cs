@@ -11,6 +11,7 @@ public sealed class ExplorerTests
 
     [Theory]
     [MemberData(nameof(ScenarioNames))]
+    [Trait("Speed", "Slow")]
     public void Scenario_SmallBound_IsClean(string name)
     {
         var exploration = new Explorer(Scenario.Named(name).Bounds with { States = States }, TextWriter.Null).Run();
@@ -30,6 +31,7 @@ public sealed class ExplorerTests
 
     // A run in which nothing happened shows nothing.
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Succession_SmallBound_CommitsUnderSeveralLeaders()
     {
         var exploration = new Explorer(Scenario.Named("succession").Bounds with { States = States }, TextWriter.Null)

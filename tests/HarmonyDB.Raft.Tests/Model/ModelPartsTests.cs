@@ -67,6 +67,7 @@ public sealed class ModelPartsTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Frontier_ManyStates_GivesThemBackInOrder()
     {
         const int count = 200_000;

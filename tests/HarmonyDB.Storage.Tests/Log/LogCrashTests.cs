@@ -54,6 +54,7 @@ public sealed class LogCrashTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void W3_AnySubsetOfUnflushedSectors_OpensWithWhatWasFlushed()
     {
         using var disk = CreateDisk();

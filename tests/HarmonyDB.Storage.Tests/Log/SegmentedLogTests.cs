@@ -210,6 +210,7 @@ public sealed class SegmentedLogTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Model_RandomOperationsAndRestarts_AgreeWithAList()
     {
         for (var seed = 0; seed < 40; seed++)

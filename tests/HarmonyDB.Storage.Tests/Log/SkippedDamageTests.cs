@@ -14,6 +14,7 @@ public sealed class SkippedDamageTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Speed", "Slow")]
     public void Open_KeepsTheVoteAndAllUncommittedEntries_OrRefuses(int seed)
     {
         using var original = new SimulatedDisk();

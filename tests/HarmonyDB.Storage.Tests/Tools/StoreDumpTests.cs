@@ -12,6 +12,7 @@ public sealed class StoreDumpTests
     [Theory]
     [InlineData(4096, 4096)]
     [InlineData(4096, 16384)]
+    [Trait("Speed", "Slow")]
     public void DumpThenLoad_BinaryKeysValuesAndTrees_GivesTheSameDump(int fromPageBytes, int toPageBytes)
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();

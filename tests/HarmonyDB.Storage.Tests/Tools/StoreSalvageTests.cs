@@ -163,6 +163,7 @@ public sealed class StoreSalvageTests
     [Theory]
     [InlineData(21)]
     [InlineData(22)]
+    [Trait("Speed", "Slow")]
     public void SalvageAndCheck_RandomDamage_NeverFailAndNeverInvent(int seed)
     {
         byte[] healthy = CreateFile("t");

@@ -15,6 +15,7 @@ public sealed class NestedTreeTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Speed", "Slow")]
     public void RandomChanges_MatchAModel_AndEveryToolKeepsThem(int seed)
     {
         var random = new Random(seed);

@@ -20,6 +20,7 @@ public sealed class StoreAppendTests
     [InlineData(4096, 0, false)]
     [InlineData(16384, 100, false)]
     [InlineData(65536, 20, true)]
+    [Trait("Speed", "Slow")]
     public void SortedInput_KeysOf16Bytes_FillsLeavesAndBranches(int pageSizeBytes, int valueBytes, bool appends)
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
@@ -133,6 +134,7 @@ public sealed class StoreAppendTests
     [InlineData(51)]
     [InlineData(52)]
     [InlineData(53)]
+    [Trait("Speed", "Slow")]
     public void Append_MixedWithEverythingElse_EqualsSortedDictionary(int seed)
     {
         // The place at the end that is kept between two appends must be given up whenever anything else changes.

@@ -6,6 +6,7 @@ using Xunit;
 namespace HarmonyDB.Storage.Tests.Tree;
 
 /// <summary>Every single bit of a small store file, turned over.</summary>
+[Trait("Speed", "Slow")]
 public sealed class StoreBitFlipTests
 {
     [Fact]

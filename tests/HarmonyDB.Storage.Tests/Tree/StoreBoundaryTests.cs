@@ -125,6 +125,7 @@ public sealed unsafe class StoreBoundaryTests
     }
 
     [SkippableFact]
+    [Trait("Speed", "Slow")]
     public void B15_ValueOf1GiB_IsKeptAndOneByteMoreRefused()
     {
         // Use an in-memory file system if there is one, since disk speed does not matter here.

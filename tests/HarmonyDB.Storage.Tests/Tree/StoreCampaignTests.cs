@@ -10,6 +10,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// Millions of operations against a model, with commits, aborts, checkpoints, reopening and crashes. The model is one
 /// number for each key that there could be: the version of its value, from which the value follows, or 0.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class StoreCampaignTests
 {
     private const int OperationsPerSeed = 550_000;

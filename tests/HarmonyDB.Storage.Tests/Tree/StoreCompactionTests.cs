@@ -69,6 +69,7 @@ public sealed class StoreCompactionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void CompactStep_ReadersAtOldStates_KeepTheirPagesAndTheFileEnd()
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
@@ -127,6 +128,7 @@ public sealed class StoreCompactionTests
     // A restore puts the space map behind everything else, and a file of more than one chunk has parts of it that no
     // commit of the compaction would change.
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Compact_AfterARestore_TakesTheSpaceMapFromTheEndToo()
     {
         const int ValueBytes = 16 << 20;

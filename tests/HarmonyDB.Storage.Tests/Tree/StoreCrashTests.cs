@@ -5,6 +5,7 @@ using State = System.Collections.Generic.SortedDictionary<byte[], byte[]>;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
+[Trait("Speed", "Slow")]
 public sealed class StoreCrashTests
 {
     [Theory]

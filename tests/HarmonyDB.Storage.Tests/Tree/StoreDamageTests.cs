@@ -44,6 +44,7 @@ public sealed class StoreDamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void B29_RandomPagesWithValidChecksums_NeverCrashOrHang()
     {
         const int Seed = 8;

@@ -13,6 +13,7 @@ public sealed class StoreDeleteRangeTests
     [InlineData(73, 4096, 60_000, 4)]
     [InlineData(74, 16384, 20_000, 10)]
     [InlineData(75, 4096, 300, 60)]
+    [Trait("Speed", "Slow")]
     public void DeleteRange_MixedWithPutsAndAborts_EqualsSortedDictionary(
         int seed, int pageSizeBytes, int keyCount, int rounds)
     {

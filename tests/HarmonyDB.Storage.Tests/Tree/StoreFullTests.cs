@@ -7,6 +7,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// <summary>
 /// B22: a store at its limit, whichever that is, can be emptied as soon as no reader is left, and used again.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class StoreFullTests
 {
     public static TheoryData<int, bool> Seeds

@@ -7,6 +7,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// <summary>
 /// Whatever the store calls free is overwritten with noise at once, so that a page which was still needed shows.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class StorePoisonTests
 {
     [Theory]

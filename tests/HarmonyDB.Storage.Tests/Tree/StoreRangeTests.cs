@@ -26,6 +26,7 @@ public sealed class StoreRangeTests : IDisposable
     [InlineData(21, 300)]
     [InlineData(22, 5_000)]
     [InlineData(23, 20_000)]
+    [Trait("Speed", "Slow")]
     public void Ranges_RandomBounds_EqualSortedKeys(int seed, int keyCount)
     {
         var model = new StoreModel(seed, keyCount);
@@ -137,6 +138,7 @@ public sealed class StoreRangeTests : IDisposable
     [Theory]
     [InlineData(41, 500)]
     [InlineData(42, 20_000)]
+    [Trait("Speed", "Slow")]
     public void DeleteRange_RandomBounds_EqualsSortedDictionary(int seed, int keyCount)
     {
         var model = new StoreModel(seed, keyCount);

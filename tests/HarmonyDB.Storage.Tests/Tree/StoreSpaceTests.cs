@@ -160,6 +160,7 @@ public sealed class StoreSpaceTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Checkpoint_WhileWriterAndReadersRun_LosesNothing()
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();

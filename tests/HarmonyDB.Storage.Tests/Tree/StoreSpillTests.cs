@@ -12,6 +12,7 @@ public sealed class StoreSpillTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public void Put_FarMoreThanFitsInMemory_TakesBoundedMemoryAndIsAtomic(bool mapsBeyondEnd)
     {
         const int Count = 6_000;

@@ -21,6 +21,7 @@ namespace HarmonyDB.Tests.Actors;
 /// That stays open, has heartbeats, and carries nothing. Here a socket of the test's plays it, between two systems that
 /// are configured as nodes are.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class AbandonedConnectionTests : TestKit
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);

@@ -9,6 +9,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>When a follower is notified that a write is committed.</summary>
+[Trait("Speed", "Slow")]
 public sealed class CommitNoticeTests : RaftScenario
 {
     private static readonly TimeSpan Never = TimeSpan.FromHours(1);

@@ -11,6 +11,7 @@ namespace HarmonyDB.Tests.Actors;
 /// A node whose disk is full: it acknowledges nothing that it could not write, still communicates, and recovers by
 /// itself.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class DiskFullTests : RaftScenario
 {
     private const int LargeBytes = 1_400_000;

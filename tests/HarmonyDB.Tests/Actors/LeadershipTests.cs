@@ -11,6 +11,7 @@ namespace HarmonyDB.Tests.Actors;
 /// <summary>
 /// A leader that transfers leadership, stalls or is replaced: which messages its actors send, and in which order.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class LeadershipTests : RaftScenario
 {
     private static readonly HardState Fresh = new(new Term(1), MemberId.None, new LogIndex(1));

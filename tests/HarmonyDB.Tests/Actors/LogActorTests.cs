@@ -47,6 +47,7 @@ public sealed class LogActorTests : TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Append_SegmentIsHalfFull_TheNextOneIsMadeMeanwhileAndTakenWhenItIsNeeded()
     {
         // Empty entries are a hundred bytes with their marks: this many are well over half of a segment of 128 KiB, and

@@ -10,6 +10,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
+[Trait("Speed", "Slow")]
 public sealed class RaftActorTests : RaftScenario
 {
     private static readonly HardState Fresh = new(new Term(1), MemberId.None, new LogIndex(1));

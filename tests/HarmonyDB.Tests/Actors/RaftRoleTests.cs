@@ -11,6 +11,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>One scenario for each transition between the behaviours of <c>RaftActor</c>.</summary>
+[Trait("Speed", "Slow")]
 public sealed class RaftRoleTests : RaftScenario
 {
     private static readonly HardState Fresh = new(new Term(1), MemberId.None, new LogIndex(1));

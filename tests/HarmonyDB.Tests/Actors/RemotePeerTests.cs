@@ -56,6 +56,7 @@ public sealed class RemotePeerTests : TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task A4_A5_PeerGoneAndBack_IsReachedAgainAndAnswersAndOrderHolds()
     {
         for (ulong life = 0; life < 3; life++)

@@ -11,6 +11,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>A stalled disk blocks only the operations that need durability.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SlowDiskTests : RaftScenario
 {
     private static readonly HardState Fresh = new(new Term(1), MemberId.None, new LogIndex(1));

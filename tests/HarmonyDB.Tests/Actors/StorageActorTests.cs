@@ -16,6 +16,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>What StorageActor does when the disk is in its way.</summary>
+[Trait("Speed", "Slow")]
 public sealed class StorageActorTests : TestKit
 {
     public StorageActorTests()

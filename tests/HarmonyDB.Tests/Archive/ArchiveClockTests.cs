@@ -5,6 +5,7 @@ using static HarmonyDB.Tests.Archive.ArchiveScenario;
 
 namespace HarmonyDB.Tests.Archive;
 
+[Trait("Speed", "Slow")]
 public sealed class ArchiveClockTests : IDisposable
 {
     private readonly ArchiveScenario _scenario = new();

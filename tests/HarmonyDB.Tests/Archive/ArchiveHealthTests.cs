@@ -9,6 +9,7 @@ using static HarmonyDB.Tests.Archive.ArchiveScenario;
 
 namespace HarmonyDB.Tests.Archive;
 
+[Trait("Speed", "Slow")]
 public sealed class ArchiveHealthTests : IDisposable
 {
     private readonly ArchiveScenario _scenario = new();

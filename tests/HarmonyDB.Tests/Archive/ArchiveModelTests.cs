@@ -11,6 +11,7 @@ namespace HarmonyDB.Tests.Archive;
 /// Drives three members through a seeded order of faults, and compares restores with a model. The seed fixes the events
 /// and the targets, but not the timing. HARMONY_ARCHIVE_SEEDS sets the number of seeds.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class ArchiveModelTests(ITestOutputHelper output) : IDisposable
 {
     private readonly ArchiveScenario _scenario = new();

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Archive;
 
+[Trait("Speed", "Slow")]
 public sealed class ArchiveRestoreTests(RecordedArchive recorded) : IClassFixture<RecordedArchive>
 {
     private readonly ArchiveScenario _scenario = recorded.Scenario;

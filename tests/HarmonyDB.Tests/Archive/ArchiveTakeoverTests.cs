@@ -5,6 +5,7 @@ using static HarmonyDB.Tests.Archive.ArchiveScenario;
 
 namespace HarmonyDB.Tests.Archive;
 
+[Trait("Speed", "Slow")]
 public sealed class ArchiveTakeoverTests : IDisposable
 {
     private static readonly ArchiveRestoreOptions TakeOver = new() { Name = "n1", TakeOver = true };

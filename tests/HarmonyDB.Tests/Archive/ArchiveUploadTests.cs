@@ -7,6 +7,7 @@ using static HarmonyDB.Tests.Archive.ArchiveScenario;
 
 namespace HarmonyDB.Tests.Archive;
 
+[Trait("Speed", "Slow")]
 public sealed class ArchiveUploadTests : IDisposable
 {
     private const string ShortLog = """

@@ -9,6 +9,7 @@ using static HarmonyDB.Tests.Archive.ArchiveScenario;
 
 namespace HarmonyDB.Tests.Archive;
 
+[Trait("Speed", "Slow")]
 public sealed class AutomaticRestoreTests : IDisposable
 {
     private const string RestoreIfEmpty = "harmony.archive.restore-if-empty = on";

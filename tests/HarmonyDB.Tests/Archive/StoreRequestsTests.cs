@@ -31,6 +31,7 @@ public sealed class StoreRequestsTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task TransientFailure_IsRetriedForTheWholeTime_AndAPermanentOneNot()
     {
         var requests = new StoreRequests(TimeSpan.FromMinutes(5), null, _time);

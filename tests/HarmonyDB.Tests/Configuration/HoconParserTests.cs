@@ -87,6 +87,7 @@ public sealed class HoconParserTests
 
     [Theory]
     [MemberData(nameof(OverTheLimits))]
+    [Trait("Speed", "Slow")]
     public void Parse_OverALimit_IsRejected(string kind, string message)
     {
         static string Lines(int count, Func<int, string> line) =>

@@ -6,6 +6,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Configuration;
 
 /// <summary>Random documents, the same in every run unless <c>HARMONY_TEST_SEED</c> names another seed.</summary>
+[Trait("Speed", "Slow")]
 public sealed class HoconPropertyTests
 {
     private static readonly string[] Tokens =

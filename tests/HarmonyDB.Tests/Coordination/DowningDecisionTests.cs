@@ -121,6 +121,7 @@ public sealed class DowningDecisionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void RandomNetworks_AtMostOneSideSurvives_AndAFullyConnectedQuorumDoes()
     {
         int resolved = Enumerable.Range(0, 3000).Count(ResolvesRandomNetwork);

@@ -72,6 +72,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Holder_IsPartitioned_LosesItBeforeAnotherAcquires_WhichOutlastsTheElection()
     {
         TestNode leader = await _cluster.LeaderAsync();
@@ -88,6 +89,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Holder_Crashes_ItsNextIncarnationIsANewOwner()
     {
         Assert.True(await LeaseOn("c1").Acquire());

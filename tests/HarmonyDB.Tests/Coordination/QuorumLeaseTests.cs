@@ -7,6 +7,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Coordination;
 
 /// <summary>The split brain resolver's lease, on three members that are never downed.</summary>
+[Trait("Speed", "Slow")]
 public sealed class QuorumLeaseTests
 {
     private const string Path = "akka.coordination.lease.harmony-quorum";

@@ -10,6 +10,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Coordination;
 
 /// <summary>The split brain resolver, in test clusters whose members come from Akka.Cluster.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SplitBrainResolverTests
 {
     // What release 0.3.0 runs by default.

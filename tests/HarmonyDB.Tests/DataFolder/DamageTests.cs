@@ -89,6 +89,7 @@ public sealed class DamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void W4_Open_LogIsDamagedAndNobodyElseHasTheData_IsRefused()
     {
         using SimulatedDisk disk = Member(lastIndex: 5);
@@ -100,6 +101,7 @@ public sealed class DamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void W4_Open_LogIsDamagedAndTheClusterGrewSinceItWasFoundedAlone_IsToldWhomToAskAndThenBeginsAnew()
     {
         using SimulatedDisk disk = Member(5, others: Others);
@@ -129,6 +131,7 @@ public sealed class DamageTests
     [Theory]
     [InlineData(2)]
     [InlineData(4)]
+    [Trait("Speed", "Slow")]
     public void W4_Open_LogIsDamagedAndTheStoreIsOlderThanTheOtherMembers_KnowsThemFromWhatIsWhole(ulong damagedIndex)
     {
         using SimulatedDisk disk = Grown(damagedIndex);
@@ -188,6 +191,7 @@ public sealed class DamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Open_LogOrStoreOfAnotherFormatVersion_IsRefusedWithTheRemedyAndNothingIsChanged()
     {
         using SimulatedDisk disk = Member(5, others: Others);
@@ -207,6 +211,7 @@ public sealed class DamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Open_StoreWithoutTheStateThatItMustHave_IsRefusedWithTheRemedy()
     {
         using SimulatedDisk disk = Member(5, others: Others);
@@ -221,6 +226,7 @@ public sealed class DamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void W20_Open_StoreIsLostAndThereIsNobodyToAsk_NamesTheDamageAtEveryStartAndChangesNothing()
     {
         using SimulatedDisk disk = Shortened();
@@ -339,6 +345,7 @@ public sealed class DamageTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Open_LoneNodeLacksAnEntryThatHasRotted_NamesTheLog()
     {
         using SimulatedDisk disk = Member(lastIndex: 3);
@@ -408,6 +415,7 @@ public sealed class DamageTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Speed", "Slow")]
     public void W16_Open_SettingAsideIsCutOffAtAnyOperation_EndsAsIfItWereNot(int crashes)
     {
         byte[] log;

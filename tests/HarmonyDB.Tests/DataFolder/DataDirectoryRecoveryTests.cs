@@ -56,6 +56,7 @@ public sealed class DataDirectoryRecoveryTests
     [InlineData(DiskFault.PowerCut, CrashKind.ProcessKilled)]
     [InlineData(DiskFault.PowerCut, CrashKind.PowerLostTorn)]
     [InlineData(DiskFault.DiskFull, CrashKind.PowerLost)]
+    [Trait("Speed", "Slow")]
     public void Recover_InterruptedAtAnyDiskOperation_StartsAsTheOldOrTheNewMemberOrNotAtAll_AndCanBeRepeated(
         DiskFault fault, CrashKind crash)
     {

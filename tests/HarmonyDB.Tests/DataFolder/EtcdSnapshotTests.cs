@@ -29,6 +29,7 @@ public sealed class EtcdSnapshotTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public void Restore_InitialCluster_IsOneClusterOnlyForTheSameFileAndOptions(bool skipHashCheck)
     {
         byte[] file = BoltWriter.WithHash(Snapshot(History(1, commands: 20), Compaction.None, 0, 4096).ToArray());
@@ -70,6 +71,7 @@ public sealed class EtcdSnapshotTests : IDisposable
     [InlineData(3, Compaction.Finished, 4096)]
     [InlineData(4, Compaction.Finished, 16384)]
     [InlineData(5, Compaction.Finished, 65536)]
+    [Trait("Speed", "Slow")]
     public void Restore_RandomHistory_ReadsAndWatchesAsTheModel(int seed, Compaction compaction, int pageBytes)
     {
         KeyspaceModel model = History(seed, commands: 300);
@@ -100,6 +102,7 @@ public sealed class EtcdSnapshotTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Restore_HistoryLargerThanOneTransaction_KeepsOnlyWhatIsNotCompacted()
     {
         BoltWriter file = Empty(compacted: 95);
@@ -218,6 +221,7 @@ public sealed class EtcdSnapshotTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
+    [Trait("Speed", "Slow")]
     public Task Import_SeededMutations_AreRejectedOrGiveASoundStore() => Task.Run(() =>
     {
         KeyspaceModel model = History(7, commands: 60);

@@ -44,6 +44,7 @@ public sealed class IncomingSnapshotTests
     [InlineData(CrashKind.PowerLost, 0)]
     [InlineData(CrashKind.PowerLostTorn, 1)]
     [InlineData(CrashKind.PowerLostTorn, 2)]
+    [Trait("Speed", "Slow")]
     public void R45_R46_R48_R50_Install_CutAtAnyDiskOperation_HasTheOldStateOrTheNewOne(CrashKind kind, ulong seed)
     {
         int operations = Count();
@@ -79,6 +80,7 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Stream_IsLarge_IsFlushedAsItComesAndNeedsOnlyItsOwnSize()
     {
         byte[] stream = MakeLargeStream(3 * SteadyWriter.StepBytes);
@@ -108,6 +110,7 @@ public sealed class IncomingSnapshotTests
     [InlineData(CrashKind.PowerLost, 0)]
     [InlineData(CrashKind.PowerLostTorn, 1)]
     [InlineData(CrashKind.PowerLostTorn, 2)]
+    [Trait("Speed", "Slow")]
     public void Resume_AfterACrashAtAnyDiskOperation_LosesAtMostTwoFlushesAndEndsWithTheSameStore(
         CrashKind kind, ulong seed)
     {
@@ -228,6 +231,7 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void R57_Stream_DamagedAtAnyByte_IsRefusedAndTheOldStateStays()
     {
         using SimulatedDisk disk = Member(OldIndex);
@@ -249,6 +253,7 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void W13_Stream_CutShortAnywhere_IsRefused()
     {
         using SimulatedDisk disk = Member(OldIndex);

@@ -41,6 +41,7 @@ public sealed class NodeFilesCrashTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Speed", "Slow")]
     public void W16_OpeningAfterACrash_CutAtAnyDiskOperationAndOnceMore_OpensAndKeepsWhatItWasTold(ulong seed)
     {
         int operations = CountOperations();

@@ -51,6 +51,7 @@ public sealed class SnapshotInstallationTests
     [InlineData(DiskFault.PowerCut, CrashKind.PowerLostTorn, 1, true)]
     [InlineData(DiskFault.PowerCut, CrashKind.ProcessKilled, 0, true)]
     [InlineData(DiskFault.DeviceError, CrashKind.PowerLost, 0, true)]
+    [Trait("Speed", "Slow")]
     public void R45_R46_R47_R48_R50_Follower_StoppedAtAnyDiskOperation_KeepsWhatItToldAndEndsWithTheSameState(
         DiskFault fault, CrashKind kind, ulong seed, bool isWindows = false)
     {

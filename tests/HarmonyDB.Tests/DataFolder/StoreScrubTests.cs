@@ -9,6 +9,7 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
 namespace HarmonyDB.Tests.DataFolder;
 
+[Trait("Speed", "Slow")]
 public sealed class StoreScrubTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -16,6 +16,7 @@ public sealed class PinnedThreadTests : TestKit
     public PinnedThreadTests() => _thread = new PinnedThread("pinned", Sys.EventStream);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Work_OfManyThreads_RunsOnOneThread_InTheOrderOfEach()
     {
         const int Givers = 4;
@@ -104,6 +105,7 @@ public sealed class PinnedThreadTests : TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Alarms_ThatRingJustAsWorkComes_LoseNeither()
     {
         using var done = new SemaphoreSlim(0);

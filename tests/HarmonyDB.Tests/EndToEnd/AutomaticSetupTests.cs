@@ -63,6 +63,7 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task InAkkaCluster_TheRoleDecidesWhoHoldsData_ForEachDatabase()
     {
         IReadOnlyList<int> ports = FreePorts.Take(2);

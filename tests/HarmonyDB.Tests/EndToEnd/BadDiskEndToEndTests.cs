@@ -12,6 +12,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>The files of n3, a member of three, are damaged while it runs.</summary>
+[Trait("Speed", "Slow")]
 public sealed class BadDiskEndToEndTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 240_000;

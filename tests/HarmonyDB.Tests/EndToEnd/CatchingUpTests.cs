@@ -8,6 +8,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A member whose store is behind serves its application through the others.</summary>
+[Trait("Speed", "Slow")]
 public sealed class CatchingUpTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

@@ -12,6 +12,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Nodes that know nothing but seed nodes: they found a cluster, take later ones in, and replace one that stays away.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class ClusterMembershipTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 180_000;

@@ -5,6 +5,7 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node of three whose files are damaged while it is down.</summary>
+[Trait("Speed", "Slow")]
 public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture<EmbeddedCluster>
 {
     private const int TestTimeoutMilliseconds = 90_000;

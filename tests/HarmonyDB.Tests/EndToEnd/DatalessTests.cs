@@ -8,6 +8,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node without data in front of three members.</summary>
+[Trait("Speed", "Slow")]
 public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<DatalessTests.Fixture>
 {
     private readonly IHarmonyDb _db = nodes.Database;

@@ -9,6 +9,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node on a file system of a few megabytes that fills up, and has space again.</summary>
+[Trait("Speed", "Slow")]
 public sealed class DiskFullEndToEndTests : IDisposable
 {
     private const int TestTimeoutMilliseconds = 90_000;

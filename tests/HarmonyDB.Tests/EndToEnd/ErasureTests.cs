@@ -6,6 +6,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Follows "Erasing data" in docs/operate/backups.md, and searches the files.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ErasureTests : IAsyncLifetime
 {
     private const string Person = "ada-lovelace";

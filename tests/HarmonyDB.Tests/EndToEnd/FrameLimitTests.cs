@@ -6,6 +6,7 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Three nodes with the smallest frames that they start with, and requests as large as their limits.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FrameLimitTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

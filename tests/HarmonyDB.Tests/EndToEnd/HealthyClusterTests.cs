@@ -5,6 +5,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Three nodes over real remoting, none of which fails: every node serves every request.</summary>
+[Trait("Speed", "Slow")]
 public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture<EmbeddedCluster>
 {
     private const int TestTimeoutMilliseconds = 60_000;

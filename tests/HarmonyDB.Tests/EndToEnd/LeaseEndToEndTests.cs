@@ -9,6 +9,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Leases on three nodes over real remoting: each node serves them, and they outlive their leader, but not their time.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class LeaseEndToEndTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 60_000;

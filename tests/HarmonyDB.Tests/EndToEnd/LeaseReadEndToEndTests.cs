@@ -8,6 +8,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Three nodes: a leader with a lease reads on the caller's thread, and only such a one, and only what may be read so.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class LeaseReadEndToEndTests
 {
     private const int TestTimeoutMilliseconds = 60_000;

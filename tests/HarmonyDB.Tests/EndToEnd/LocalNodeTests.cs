@@ -70,6 +70,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Stop_FolderIsBeingOpenedAnewForTooLong_IsToldToo()
     {
         _system.ActorSelection("/user/harmony")

@@ -9,6 +9,7 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Most members are lost for good: what docs/operate/recovery.md says to do then.</summary>
+[Trait("Speed", "Slow")]
 public sealed class LostMajorityTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;

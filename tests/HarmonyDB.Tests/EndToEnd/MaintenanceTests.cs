@@ -30,6 +30,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Save_Compressed_IsVerifiedWithoutACopyAndRestoredUnderAnyName()
     {
         EmbeddedNode node = await StartAsync("n1");
@@ -179,6 +180,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Defragment_AfterOneThatAReaderKeptFromTheEnd_MovesWhatHasGrownSince()
     {
         EmbeddedNode node = await StartAsync("n1");

@@ -8,6 +8,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Members join, lead and leave a cluster of real nodes, and one that comes late gets the store instead of the log.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class MembershipTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;

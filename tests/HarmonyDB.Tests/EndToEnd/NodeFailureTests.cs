@@ -8,6 +8,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Nodes of a cluster of three go away and come back.</summary>
+[Trait("Speed", "Slow")]
 public sealed class NodeFailureTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

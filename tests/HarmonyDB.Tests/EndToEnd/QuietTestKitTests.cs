@@ -8,6 +8,7 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>What an application's test sees in the log of the test kit's nodes.</summary>
+[Trait("Speed", "Slow")]
 public sealed class QuietTestKitTests
 {
     private static readonly ConcurrentQueue<string> Lines = [];

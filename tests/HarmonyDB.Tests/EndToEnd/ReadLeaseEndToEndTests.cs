@@ -9,6 +9,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>Whole nodes with read leases, which last long enough to outlive a missing wait.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ReadLeaseEndToEndTests : IAsyncLifetime
 {
     private static readonly byte[] Key = Bytes("key");

@@ -56,6 +56,7 @@ public sealed class ReleasedFilesTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Defragment_AfterTheUpgrade_RepacksOldValues_WhichTheArchiveRestores()
     {
         const int Count = 1_000;

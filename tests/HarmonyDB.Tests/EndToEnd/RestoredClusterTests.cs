@@ -10,6 +10,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// A cluster that begins with a snapshot, whose log begins where the snapshot ends: a node that joins it, or comes back
 /// late, has no entry to start from.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class RestoredClusterTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;

@@ -75,6 +75,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Get_SystemThatSerializesEveryMessage_Serves()
     {
         var database = HarmonyDb.Get(System("akka.actor.serialize-messages = on"));
@@ -131,6 +132,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
     [Theory(Timeout = TestTimeoutMilliseconds)]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task R52_StopWhileTheStoreIsMadeAnew_IsInGoodOrderAndLosesNothing(bool isSetAside)
     {
         ActorSystem system = System();
@@ -259,6 +261,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    [Trait("Speed", "Slow")]
     public async Task Txn_OfSerializableReads_NeedsNoQuorum()
     {
         int port = FreePorts.Take(1)[0];

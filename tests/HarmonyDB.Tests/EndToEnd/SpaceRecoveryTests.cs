@@ -8,6 +8,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A cluster runs out of space, and recovers without a restart while its writers keep trying.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SpaceRecoveryTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 180_000;

@@ -9,6 +9,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>A node of three whose store says something else than the others'.</summary>
+[Trait("Speed", "Slow")]
 public sealed class StateHashEndToEndTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

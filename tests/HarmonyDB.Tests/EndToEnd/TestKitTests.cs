@@ -11,6 +11,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>HarmonyDB.TestKit through its public API, as an application's tests use it.</summary>
+[Trait("Speed", "Slow")]
 public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
 {
     private static readonly byte[] Key = Bytes("key");

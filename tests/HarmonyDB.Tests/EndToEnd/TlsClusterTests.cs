@@ -8,6 +8,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Three nodes that talk over TLS. Whose certificate is trusted is the affair of remoting, so that here they take any.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class TlsClusterTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

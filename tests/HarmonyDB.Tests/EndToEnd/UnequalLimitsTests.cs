@@ -7,6 +7,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Members that do not allow requests of the same size, as while the limit is changed on one after the other.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class UnequalLimitsTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;

@@ -8,6 +8,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>
 /// Watches of a cluster of real nodes: on every member, across a change of the leader, and until the node stops.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class WatchEndToEndTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 60_000;

@@ -79,6 +79,7 @@ public sealed class AuthTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Ranges_AreAllowedExactlyIfEveryKeyInThemIs()
     {
         // Between each two letters lies a key, and one more lies after the last.

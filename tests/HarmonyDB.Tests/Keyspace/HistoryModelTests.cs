@@ -10,6 +10,7 @@ public sealed class HistoryModelTests
     [Theory]
     [InlineData(31)]
     [InlineData(32)]
+    [Trait("Speed", "Slow")]
     public void Range_AtAnyRevisionWithCompactionsCrashesAndReplay_AgreesWithTheModel(int seed)
     {
         var random = new Random(seed);

@@ -16,6 +16,7 @@ public sealed class PackingTests
     [InlineData(1, 4096, 3_000)]
     [InlineData(2, 4096, 14_000)]
     [InlineData(3, 16_384, 14_000)]
+    [Trait("Speed", "Slow")]
     public void Members_ThatPackDifferently_HaveTheSameResultsHistoryAndHashes(int seed, int pageBytes, int valueBytes)
     {
         (var random, var generator) = (new Random(seed), new CommandGenerator(seed, valueBytes));

@@ -18,6 +18,7 @@ public sealed class PagingTests : IDisposable
     [Theory]
     [InlineData(61)]
     [InlineData(62)]
+    [Trait("Speed", "Slow")]
     public void Pages_AtAnyRevisionAndInAnyOrder_AgreeWithTheModel(int seed)
     {
         var (random, generator) = (new Random(seed), new CommandGenerator(seed));

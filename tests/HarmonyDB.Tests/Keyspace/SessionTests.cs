@@ -257,6 +257,7 @@ public sealed class SessionTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Register_MoreThanThereMayBe_EndsTheOneUsedLeastLately()
     {
         var entry = new CommandBatch();

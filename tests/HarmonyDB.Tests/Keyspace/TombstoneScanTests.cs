@@ -8,6 +8,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Keyspace;
 
 /// <summary>Past revisions of a range in which many keys were deleted earlier.</summary>
+[Trait("Speed", "Slow")]
 public sealed class TombstoneScanTests : IDisposable
 {
     private const int Tombstones = 1000;

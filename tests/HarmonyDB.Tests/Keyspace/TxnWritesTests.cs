@@ -34,6 +34,7 @@ public sealed class TxnWritesTests
 
     [Theory]
     [InlineData(1)]
+    [Trait("Speed", "Slow")]
     public void AnyTwice_AnyTransaction_IsWhatEtcdFinds(int seed)
     {
         var random = new Random(seed);
@@ -52,6 +53,7 @@ public sealed class TxnWritesTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void AnyTwice_AsManyPutsAndDeletesAsARequestHolds_ComesToAnEnd()
     {
         // Each put against each delete would be 5 billion comparisons.

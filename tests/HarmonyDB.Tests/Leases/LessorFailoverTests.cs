@@ -10,6 +10,7 @@ namespace HarmonyDB.Tests.Leases;
 /// simulated time. No lease ends before the time that its holder was promised, and none lives longer than checkpoints
 /// and failovers explain.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class LessorFailoverTests
 {
     private static readonly TimeSpan CheckpointInterval = TimeSpan.FromSeconds(20);

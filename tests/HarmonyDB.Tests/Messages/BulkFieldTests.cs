@@ -33,6 +33,7 @@ public sealed class BulkFieldTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Parse_ChangedBytes_HasTheResultOfThePlainParser()
     {
         var random = new Random(2);

@@ -113,6 +113,7 @@ public sealed class ForwardedBatchTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Speed", "Slow")]
     public void A11_BatchProblem_DamagedBatches_WhateverHasNoneCanBeApplied(int seed)
     {
         const int Inputs = 10_000;

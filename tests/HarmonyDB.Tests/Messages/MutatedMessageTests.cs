@@ -8,6 +8,7 @@ namespace HarmonyDB.Tests.Messages;
 /// <summary>
 /// Whatever a peer sends costs that one message: a typed exception, and memory in proportion to what was sent.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class MutatedMessageTests : TestKit
 {
     private const int InputsPerSeed = 10_000;

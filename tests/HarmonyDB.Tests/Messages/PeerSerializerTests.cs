@@ -37,6 +37,7 @@ public sealed class PeerSerializerTests : TestKit
 
     [Theory]
     [MemberData(nameof(Samples))]
+    [Trait("Speed", "Slow")]
     public void RoundTrip_AnyMessage_SaysTheSame(int sample)
     {
         IPeerMessage message = All[sample];

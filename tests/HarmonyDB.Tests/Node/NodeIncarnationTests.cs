@@ -67,6 +67,7 @@ public sealed class NodeIncarnationTests : TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Succeed_CallersMayAskAgainAfterItsEnd()
     {
         _incarnation.Succeed();

@@ -44,6 +44,7 @@ public sealed class NodeRequirementsTests : TestKit
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Speed", "Slow")]
     public async Task A7_ActorSystemIsDowned_NodeStopsInGoodOrder_AndSaysThatItFailed(bool hadJoined)
     {
         Configure("cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }]");
@@ -84,6 +85,7 @@ public sealed class NodeRequirementsTests : TestKit
     [InlineData("enable-ssl = off", false)]
     [InlineData("enable-ssl = on", true)]
     [InlineData("enable-ssl = on, ssl.require-mutual-authentication = off", false)]
+    [Trait("Speed", "Slow")]
     public void A8_AuthoritiesOfPeers_CountWhereTheyMakePeers(string tcp, bool count)
     {
         int authorities = NodeRequirements.CountPeerAuthorities(

@@ -20,6 +20,7 @@ public sealed class SecondClusterSimulationTests
     [InlineData(3, false)]
     [InlineData(1, true)]
     [InlineData(3, true)]
+    [Trait("Speed", "Slow")]
     public void TwoSides_NeverBothDownThemselves_AndTheMinorityEnds(int databases, bool hasFixedMembers)
     {
         int reversals = 0;
@@ -33,6 +34,14 @@ public sealed class SecondClusterSimulationTests
 
         Assert.True(reversals > Seeds / 2, $"The majority has changed sides only {reversals} times.");
     }
+
+    [Fact]
+    public void FirstSeeds_BreakNoRule() => Assert.All(Enumerable.Range(0, 20), seed =>
+    {
+        var world = new World(seed, 1 + (seed % 3), seed % 2 == 0);
+        world.Run(steps: 600, hasFaults: true);
+        world.Settle();
+    });
 
     [Fact]
     public void Voters_OfAnotherDatabase_OrInSeveralClusters_DownNobody()

@@ -55,6 +55,7 @@ public sealed class SnapshotResumptionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void ReceiverRestarts_AndVerifiesForLongerThanThePinTimeout_IsWaitedFor()
     {
         StallAt(10 * Chunk);
@@ -131,6 +132,7 @@ public sealed class SnapshotResumptionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void SenderIsSilentForThePinTimeout_WhatWasReceivedIsDeleted()
     {
         StallAt(10 * Chunk);
@@ -158,6 +160,7 @@ public sealed class SnapshotResumptionTests
     [Theory]
     [InlineData(false, SnapshotWindow.MaxBytes)]
     [InlineData(true, SnapshotWindow.MinBytes)]
+    [Trait("Speed", "Slow")]
     public void RoundTripOfTenMilliseconds_CarriesAsMuchAsTheReceiverAccepts(bool isOldReceiver, int windowBytes)
     {
         SetSize(48 << 20);

@@ -131,6 +131,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Transfer_ReceiverGoneForGood_IsGivenUpWhenItsStateMayNotBeKeptLonger()
     {
         ReplicaCluster cluster = Behind(out string away);
@@ -146,6 +147,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Transfer_TakesLongerThanTheTimeoutButGetsOn_ArrivesAtTheFirstTry()
     {
         ReplicaCluster cluster = Behind(out string away);
@@ -158,6 +160,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Transfer_ReceiverAnswersButGetsNoFurther_IsGivenUp()
     {
         ReplicaCluster cluster = Behind(out _);
@@ -171,6 +174,7 @@ public sealed class SnapshotTransferTests
     [Theory]
     [InlineData(0, 4)]
     [InlineData(4 * PartBytes, 1)]
+    [Trait("Speed", "Slow")]
     public void Transfer_ReceiversDiskStandsStill_IsGivenUpAndNoMoreThanIsUnderWayWaits(
         long standsStillFrom, int partsWaiting)
     {
@@ -219,6 +223,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Transfer_ReceiversDiskIsAlwaysFull_IsTriedEverMoreSeldom()
     {
         ReplicaCluster cluster = Behind(out string away);

@@ -25,6 +25,7 @@ public sealed class WriteOrderTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void R26_DiskStandsStillForLong_AnswersThatWaitDoNotPileUp()
     {
         var order = new WriteOrder(_ => { });

@@ -46,6 +46,7 @@ public sealed class AdmissionRulesTests
     });
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Rule4_DeletesAndUpkeep_DoNotWaitBehindRefusedWrites() => ForEachSeed((node, random) =>
     {
         node.Decide = batch => batch.Any(CommandSpace.AddsData) ? BatchOutcome.DiskFull : BatchOutcome.Applied;
@@ -114,6 +115,7 @@ public sealed class AdmissionRulesTests
     });
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Rule7_AFloodedLane_HoldsUpNoOther() => ForEachSeed((node, random) =>
     {
         var flooded = (Lane)random.Next((int)Lane.Upkeep);

@@ -15,6 +15,7 @@ public sealed class AdmissionTests
     [Theory]
     [InlineData(Large, 600, 10e6)]
     [InlineData(100, 45_000, 500e3)]
+    [Trait("Speed", "Slow")]
     public void Burst_AboveTheCapacity_KeepsTheLeaderBusy_AndTheRestIsNotWritten(int bytes, int count, double rate)
     {
         _node.BytesPerSecond = rate;

@@ -44,6 +44,7 @@ public sealed class SlowOperationTests : ClientScenario
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Writes_FasterThanTheThreshold_AreNotTold()
     {
         Lead();
@@ -54,6 +55,7 @@ public sealed class SlowOperationTests : ClientScenario
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Threshold_Off_NothingIsTold()
     {
         IActorRef client = Create(Settings("", "slow-operation-threshold = off"));
@@ -65,6 +67,7 @@ public sealed class SlowOperationTests : ClientScenario
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Writes_ManyAreSlow_OneLineASecondAboutTheSlowest()
     {
         Lead();

@@ -50,6 +50,7 @@ public sealed class DeferredIndexTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void ASnapshot_SeesItsOwnState_WhileLaterEntriesAppendMergeAndDelete()
     {
         using var fixture = new StreamFixture(ClusterVersion.V3);

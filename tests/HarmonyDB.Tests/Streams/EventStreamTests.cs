@@ -20,6 +20,7 @@ public sealed class EventStreamTests : IDisposable
     public void Dispose() => _fixture.Dispose();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Delete_OfManyEvents_HidesThemAtOnce_AndFreesThemInSteps()
     {
         await AppendAsync("a", 1, 20_000);
@@ -97,6 +98,7 @@ public sealed class EventStreamTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Snapshot_ReplacedWhileItIsRead_IsNeverMixed()
     {
         await Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 0, Large));
@@ -128,6 +130,7 @@ public sealed class EventStreamTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Append_OfRandomBytes_IsRejectedOrReadable()
     {
         var random = new Random(1);

@@ -26,6 +26,7 @@ public sealed class NodeLogTests : TestKit
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Notices_HaveAnEventOfTheirKindAndTheRightLevel()
     {
         var events = new RecordingLogger();

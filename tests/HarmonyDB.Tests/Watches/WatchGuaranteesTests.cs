@@ -12,6 +12,7 @@ namespace HarmonyDB.Tests.Watches;
 /// events are ordered, unique, none is missing, those of a revision come together, a watch can be resumed at any
 /// revision, and a progress notice is never ahead of the events.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class WatchGuaranteesTests
 {
     [Theory]

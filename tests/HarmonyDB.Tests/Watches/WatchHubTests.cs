@@ -166,6 +166,7 @@ public sealed class WatchHubTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void S2_AThousandWatchersThatAreNotRead_StayWithinTheBudget()
     {
         var limits = new WatchLimits { TotalBytesMaximum = 64 << 10 };
@@ -185,6 +186,7 @@ public sealed class WatchHubTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void S2_ManyWatchersThatCatchUpAndAreNotRead_HaveAnEventEachBeyondTheBudget()
     {
         var limits = new WatchLimits { TotalBytesMaximum = 64 << 10 };
@@ -252,6 +254,7 @@ public sealed class WatchHubTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void S2_OneRevisionOfManyEventsForManyWatchers_IsNotGatheredForEach()
     {
         var limits = new WatchLimits { TotalBytesMaximum = 64 << 10 };

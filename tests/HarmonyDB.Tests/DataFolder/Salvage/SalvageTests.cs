@@ -12,6 +12,7 @@ using static HarmonyDB.Tests.DataFolder.SalvageFixture;
 namespace HarmonyDB.Tests.DataFolder;
 
 /// <summary>Each <see cref="SalvageFixture.Salvage"/> asserts that what is not listed equals the original.</summary>
+[Trait("Speed", "Slow")]
 public sealed class SalvageTests(ITestOutputHelper output)
 {
     private static readonly string[] Dispensable =
