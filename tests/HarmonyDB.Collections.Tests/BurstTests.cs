@@ -129,7 +129,7 @@ public sealed class BurstTests(SharedCluster shared)
         await Task.Delay(4 * options.TurnPatience);
         commits.SetResult();
         await Task.WhenAll([smaller, .. holders, .. appends]);
-        Assert.Equal("0123456789", (await pages.TryGetAsync(6)).Value![^10..]);
+        Assert.Equal("0123456789", (await pages.ScanAsync().LastAsync()).Value[^10..]);
 
         Task EditAsync(int key) => pages.TryUpdateAsync(key, _ => $"{Interlocked.Increment(ref edits)}").AsTask();
     }

@@ -148,7 +148,8 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
     {
         await FillAsync(marked: "k500");
         await CompactLogsAsync();
-        EmbeddedNode leader = await _cluster.MoveLeaderAsync(2);
+        EmbeddedNode leader = _cluster["n2"];
+        await _cluster.MoveLeaderAsync(await IdOfAsync(leader));
         await _cluster.StopAsync("n1");
         EmbeddedNode victim = _cluster["n3"];
         IHarmonyDb network = victim.Database.WithoutSession;
@@ -175,7 +176,8 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
     public async Task StalledLoneNode_FailsWritesAtOnce_AndIsUnhealthy()
     {
         await FillAsync(marked: "k500");
-        EmbeddedNode node = await _cluster.MoveLeaderAsync(3);
+        EmbeddedNode node = _cluster["n3"];
+        await _cluster.MoveLeaderAsync(await IdOfAsync(node));
         await CompactLogsAsync();
         await node.Database.RemoveMemberAsync(1);
         await node.Database.RemoveMemberAsync(2);
