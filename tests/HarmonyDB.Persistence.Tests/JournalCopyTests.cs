@@ -317,7 +317,7 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     {
         using var manual = new StreamReader(typeof(Plugins).Assembly.GetManifestResourceStream("migrating.md")!);
         string line = (await manual.ReadToEndAsync()).Split('\n')
-            .Single(each => each.Contains("AdditionalPersistenceIds = ", StringComparison.Ordinal));
+            .Single(each => each.Contains("// SELECT persistence_id", StringComparison.Ordinal));
         await using var database = new SqliteConnection($"Data Source={nodes.Root}/source.db;Pooling=False");
         await database.OpenAsync();
         await using var query = new SqliteCommand(line.Split("//")[1], database);

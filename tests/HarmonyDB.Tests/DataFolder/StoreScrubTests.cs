@@ -54,11 +54,17 @@ public sealed class StoreScrubTests : IDisposable
         Assert.True(_disk.TryChangeOnDevice(StorePath, early / 512, new byte[512]));
 
         StoreScrub restarted = Create();
-        await TickUntilAsync(restarted, () => restarted.AgeSeconds == 0);
+        await Poll.UntilAsync("the pass has ended", () =>
+        {
+            // After a crash, the tick that ends this pass begins the next one on another thread.
+            Assert.Null(_files.Findings.Damage);
+            restarted.Tick();
+            return restarted.AgeSeconds == 0;
+        });
         _time.Advance(TimeSpan.FromDays(crashes ? 0 : 1));
 
         Assert.Equal(crashes ? 0 : 86_400, Create().AgeSeconds);
-        Assert.Null(_files.Findings.Damage);
+        Assert.True(crashes || _files.Findings.Damage is null);
         await TickUntilAsync(restarted, () => _files.Findings.Damage is not null);
     }
 
