@@ -72,6 +72,13 @@ internal sealed class SteeringRows() : RowSet("0.6.0")
 
     private async Task<object?> StateAsync(string name)
     {
+#if EARLIER_RELEASE
+        // Up to 0.7.0, the wait can end before a requested run has begun.
+        while ((await Jobs.WaitAsync(name)).LastRun is null)
+        {
+            await Task.Delay(20);
+        }
+#endif
         HarmonyJobStatus status = await Jobs.WaitAsync(name);
         return (status.Schedule, status.NextRun, status.IsGivenUp, status.LastSuccess.HasValue,
             (await Jobs.HistoryAsync(name)).Select(run => $"{run.Attempt} {run.Outcome} {TypeOf(run.Error)}"));
