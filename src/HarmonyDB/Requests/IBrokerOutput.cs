@@ -25,7 +25,7 @@ internal interface IBrokerOutput
 internal interface IBrokerObserver
 {
     /// <summary>A batch was applied. Only the leader knows the times of its stages.</summary>
-    void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now);
+    void Applied(SentBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now);
 
     /// <summary>The writes that wait at a tick.</summary>
     void Waiting(IReadOnlyList<WaitingLine<PendingCommand>> lanes, TimeSpan now);

@@ -1,27 +1,32 @@
-using HarmonyDB.Actors;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>A batch that was sent to a leader.</summary>
-/// <param name="Commands">The commands of this node's clients; empty for a batch that was received whole.</param>
-/// <param name="Proposer">
-/// The sender of a batch that was received whole: another node's ClientActor, or a local actor
-/// (<see cref="ProposeInTerm"/>). Null for a batch built here.
-/// </param>
-/// <param name="ProposerBatchId">Its number there.</param>
+/// <summary>What happens to a batch in flight while it has no outcome. An outcome ends every state.</summary>
+internal enum InflightState
+{
+    /// <summary>This node's own replica has it, and is certain to respond.</summary>
+    Proposed,
+
+    /// <summary>It was forwarded and may be lost. After a silence it becomes <see cref="Repeated"/>.</summary>
+    Repeatable,
+
+    /// <summary>It was forwarded, and none of its commands may be resent. A silence releases its permit.</summary>
+    Unrepeatable,
+
+    /// <summary>Its retryable commands were requeued, and no longer belong to it. It holds no permit.</summary>
+    Repeated,
+}
+
+/// <summary>A batch of this node's own writes that has no outcome yet.</summary>
+/// <param name="Commands">Its commands.</param>
 /// <param name="Deadline">The latest deadline of its commands.</param>
 /// <param name="SentTo">The leader that it was sent to.</param>
 /// <param name="Bytes">Its size in memory.</param>
-/// <param name="SentAt">When that was.</param>
+/// <param name="SentAt">When it was sent.</param>
 internal sealed record InflightBatch(
-    IReadOnlyList<PendingCommand> Commands,
-    object? Proposer,
-    ulong ProposerBatchId,
-    TimeSpan Deadline,
-    LeaderKnown SentTo,
-    long Bytes,
-    TimeSpan SentAt)
+    IReadOnlyList<PendingCommand> Commands, TimeSpan Deadline, LeaderKnown SentTo, long Bytes, TimeSpan SentAt)
+    : SentBatch(Commands, Bytes, SentAt)
 {
     /// <summary>The next deadline of its commands.</summary>
     public TimeSpan NextDeadline { get; set; } = NextAfter(Commands, TimeSpan.MinValue);
@@ -29,17 +34,19 @@ internal sealed record InflightBatch(
     /// <summary>How many of its commands count as in flight. A resent command counts in its new batch.</summary>
     public int CountedCommands { get; set; } = Commands.Count;
 
-    /// <summary>Its permit; null for a batch that was received whole.</summary>
-    public Permit? Permit { get; init; }
+    /// <summary>Its share of the node's window.</summary>
+    public required Permit Permit { get; init; }
 
     /// <summary>The batch that the leader must have accepted first; 0 for none.</summary>
     public ulong After { get; init; }
 
-    /// <summary>After how long a silence its retryable commands are resent; null for never.</summary>
-    public TimeSpan? RepeatAfter { get; set; }
+    public InflightState State { get; set; }
 
-    /// <summary>Whether they were resent, and so no longer belong to this batch.</summary>
-    public bool IsRepeated { get; set; }
+    /// <summary>After how long a silence a forwarded batch is taken for lost.</summary>
+    public TimeSpan MaxSilence { get; set; }
+
+    /// <inheritdoc cref="InflightState.Repeated"/>
+    public bool IsRepeated => State == InflightState.Repeated;
 
     /// <summary>Whether its response is no longer needed, because its commands were resent and are complete.</summary>
     public bool IsCompletedElsewhere => IsRepeated && Commands.All(c => c.IsDone);

@@ -38,7 +38,7 @@ internal static class NodeActivities
     /// <param name="batch">The batch.</param>
     /// <param name="times">The times of its stages; null if another node leads.</param>
     /// <param name="now">The time.</param>
-    public static void Applied(InflightBatch batch, BatchTimes? times, TimeSpan now)
+    public static void Applied(SentBatch batch, BatchTimes? times, TimeSpan now)
     {
         if (!Source.HasListeners())
         {

@@ -22,7 +22,6 @@ internal sealed class PendingWrites
     private readonly Dictionary<ulong, InflightBatch> _inflight = [];
     private readonly ProposalOrder _order = new();
     private int _inflightCommands;
-    private (int Count, long Bytes) _received;
     private bool _isLeaderOverloaded;
     private ulong _lastBatchId;
     private TimeSpan _lastBatchAt;
@@ -111,20 +110,21 @@ internal sealed class PendingWrites
             return false;
         }
 
-        var inflight = new InflightBatch(commands, null, 0, commands.Max(c => c.Deadline), leader, bytes, now)
+        InflightState state = leader.IsSelf ? InflightState.Proposed
+            : commands.Exists(c => c.IsSafeToRepeat) ? InflightState.Repeatable
+            : InflightState.Unrepeatable;
+        int doublings = state == InflightState.Repeatable ? Math.Min(commands.Max(c => c.SendCount) - 1, 6) : 0;
+        batchId = NextBatchId();
+        _inflight[batchId] = new InflightBatch(commands, commands.Max(c => c.Deadline), leader, bytes, now)
         {
             After = after,
             Permit = permit,
+            State = state,
+            MaxSilence = _limits.RepeatAfter * (1 << doublings),
         };
-        if (!leader.IsSelf && commands.Exists(c => c.IsSafeToRepeat))
-        {
-            // A message between nodes can get lost; one to this node's own RaftActor cannot.
-            inflight.RepeatAfter = _limits.RepeatAfter * (1 << Math.Min(commands.Max(c => c.SendCount) - 1, 6));
-        }
-
-        batchId = Track(inflight);
+        _inflightCommands += commands.Count;
         _lastBatchAt = now;
-        if (leader.IsSelf || inflight.RepeatAfter is not null)
+        if (state != InflightState.Unrepeatable)
         {
             _order.Begin(batchId);
         }
@@ -133,26 +133,17 @@ internal sealed class PendingWrites
         return true;
     }
 
-    /// <summary>Whether there is room for another node's batch. This node's own writes take none of it.</summary>
-    public bool HasRoomFor(long bytes) => _received.Count < _limits.RequestsMaximum
-        && (_received.Bytes == 0 || _received.Bytes + bytes <= _limits.BytesMaximum);
-
-    /// <summary>Tracks a batch that was received whole, and returns its number.</summary>
-    public ulong Track(
-        object proposer, ulong proposerBatchId, long bytes, TimeSpan now, TimeSpan timeout, LeaderKnown leader)
-    {
-        _received = (_received.Count + 1, _received.Bytes + bytes);
-        return Track(new InflightBatch([], proposer, proposerBatchId, now + timeout, leader, bytes, now));
-    }
+    /// <summary>Takes a batch number. <see cref="ReceivedBatches"/> share the sequence.</summary>
+    public ulong NextBatchId() => ++_lastBatchId;
 
     /// <summary>The batch in flight with this id; null if there is none.</summary>
     public InflightBatch? Find(ulong batchId) => _inflight.GetValueOrDefault(batchId);
 
     /// <summary>Learns the cluster's pace from a batch that was applied, before it is completed.</summary>
-    public void Measure(ulong batchId, InflightBatch batch, TimeSpan now)
+    public void Measure(ulong batchId, SentBatch batch, TimeSpan now)
     {
         _roundTrip = now - batch.SentAt;
-        if (batch.Permit is { } permit)
+        if (batch is InflightBatch { Permit: var permit })
         {
             (_lastApplied, _isLeaderOverloaded) = ((batchId, now), false);
             _permits.Measure(permit, now);
@@ -174,7 +165,7 @@ internal sealed class PendingWrites
         _isLeaderOverloaded = false;
         ulong[] lost =
         [
-            .. _inflight.Where(b => b.Value.Proposer is null && !b.Value.SentTo.IsSelf && b.Value.SentTo != leader)
+            .. _inflight.Where(b => b.Value.State != InflightState.Proposed && b.Value.SentTo != leader)
                 .Select(b => b.Key),
         ];
         foreach (ulong batchId in lost)
@@ -182,7 +173,7 @@ internal sealed class PendingWrites
             Complete(batchId, BatchOutcome.Unknown, []);
         }
 
-        foreach (InflightBatch own in _inflight.Values.Where(b => b.Proposer is null && b.SentTo != leader))
+        foreach (InflightBatch own in _inflight.Values.Where(b => b.SentTo != leader))
         {
             _permits.Release(own.Permit);
 
@@ -245,12 +236,12 @@ internal sealed class PendingWrites
             // A batch is only queued for as long as earlier ones are applied.
             bool isQueued = _lastApplied.BatchId < batchId && _lastApplied.At > batch.SentAt;
             TimeSpan silence = now - (isQueued ? _lastApplied.At : batch.SentAt);
-            if (silence >= batch.RepeatAfter)
+            if (silence >= batch.MaxSilence && batch.State == InflightState.Repeatable)
             {
                 _order.End(batchId);
                 Repeat(batch);
             }
-            else if (batch is { RepeatAfter: null, SentTo.IsSelf: false } && silence >= _limits.RepeatAfter)
+            else if (silence >= batch.MaxSilence && batch.State == InflightState.Unrepeatable)
             {
                 // It may be lost, and must not hold back the others until its deadline.
                 _permits.Release(batch.Permit);
@@ -263,7 +254,7 @@ internal sealed class PendingWrites
     /// <summary>Fails this node's writes, since no store can apply them.</summary>
     public void FailAll(string damage)
     {
-        foreach ((ulong batchId, InflightBatch batch) in _inflight.Where(b => b.Value.Proposer is null).ToArray())
+        foreach ((ulong batchId, InflightBatch batch) in _inflight.ToArray())
         {
             FailEach(batch.Commands);
             Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
@@ -306,13 +297,7 @@ internal sealed class PendingWrites
         Uncount(batch, batch.CountedCommands);
         _permits.Release(batch.Permit);
         _order.End(batchId);
-        if (batch.Proposer is not null)
-        {
-            _received = (_received.Count - 1, _received.Bytes - batch.Bytes);
-            _reply(batch.Proposer, new ForwardedBatchResponse(
-                batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
-        }
-        else if (outcome is BatchOutcome.NotTaken or BatchOutcome.Overloaded
+        if (outcome is BatchOutcome.NotTaken or BatchOutcome.Overloaded
             || (batch.Commands.Count > 1 && batch.Commands.Any(c => MayPassAlone(c, outcome))))
         {
             _order.MarkReturned();
@@ -321,9 +306,9 @@ internal sealed class PendingWrites
             {
                 // The preceding batch may be lost, and all writes now wait for it. A batch that did reach the leader
                 // usually completes sooner than this.
-                foreach (InflightBatch silent in _inflight.Values.Where(b => b.RepeatAfter is not null))
+                foreach (InflightBatch silent in _inflight.Values.Where(b => b.State == InflightState.Repeatable))
                 {
-                    silent.RepeatAfter = _limits.RepeatAfter / 4;
+                    silent.MaxSilence = _limits.RepeatAfter / 4;
                 }
             }
 
@@ -355,7 +340,7 @@ internal sealed class PendingWrites
     // The first response counts.
     private void Repeat(InflightBatch batch)
     {
-        (batch.RepeatAfter, batch.IsRepeated) = (null, true);
+        batch.State = InflightState.Repeated;
         _permits.Release(batch.Permit);
         PendingCommand[] again = [.. batch.Commands.Where(c => c.IsSafeToRepeat)];
         Uncount(batch, again.Length);
@@ -557,13 +542,6 @@ internal sealed class PendingWrites
         }
 
         _reply(command.Requester!, response);
-    }
-
-    private ulong Track(InflightBatch batch)
-    {
-        _inflight.Add(++_lastBatchId, batch);
-        _inflightCommands += batch.CountedCommands;
-        return _lastBatchId;
     }
 
     private void Uncount(InflightBatch batch, int commands)

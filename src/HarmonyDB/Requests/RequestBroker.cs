@@ -29,6 +29,7 @@ internal sealed class RequestBroker
     private readonly IBrokerOutput _output;
     private readonly IBrokerObserver? _observer;
     private readonly PendingWrites _writes;
+    private readonly ReceivedBatches _received;
     private readonly PendingReads _reads;
     private readonly ulong _firstTicket;
     private LeaderKnown? _leader;
@@ -62,6 +63,7 @@ internal sealed class RequestBroker
             2 * raft.ElectionTimeoutMaximum,
             Math.Max(Budgets.MinNodeWindow, 2 * raft.InflightBytesMaximum));
         _writes = new PendingWrites(writeLimits, output.Reply) { Failed = command => observer?.Failed(command, Now) };
+        _received = new ReceivedBatches(writeLimits, output.Reply);
         _reads = new PendingReads(limits.PendingRequestsMaximum, 2 * raft.HeartbeatInterval, output.Reply);
     }
 
@@ -72,7 +74,7 @@ internal sealed class RequestBroker
     public NodeFacts Node { get; set; } = new(0, ServingState.Current);
 
     /// <summary>Whether no request waits or is in flight.</summary>
-    public bool IsIdle => _writes.IsEmpty && _reads.IsEmpty;
+    public bool IsIdle => _writes.IsEmpty && _received.IsEmpty && _reads.IsEmpty;
 
     /// <summary>Whether a write waits for <see cref="Send"/>.</summary>
     public bool HasUnsentWrites => _writes.AnyWaiting;
@@ -109,6 +111,7 @@ internal sealed class RequestBroker
         if (_cluster != 0 && Node.ClusterId != _cluster)
         {
             _writes.ClusterChanged();
+            _received.Abandon();
         }
 
         (_cluster, _writes.HoldsUserWrites, _writes.Serving) = (Node.ClusterId, HoldsUserWrites, Node.Serving);
@@ -199,10 +202,10 @@ internal sealed class RequestBroker
             _observer?.Rejected(sender, problem);
             Reject(sender, batch.BatchId, BatchOutcome.Invalid);
         }
-        else if (_writes.HasRoomFor(batch.Payload.Length))
+        else if (_received.HasRoomFor(batch.Payload.Length))
         {
-            ulong batchId =
-                _writes.Track(sender, batch.BatchId, batch.Payload.Length, Now, _limits.RequestTimeout, _leader);
+            ulong batchId = _writes.NextBatchId();
+            _received.Add(batchId, sender, batch.BatchId, batch.Payload.Length, Now, _limits.RequestTimeout);
             var place = new BatchPlace(sender, batch.BatchId, batch.After)
             {
                 Ticket = Committer.IsNone ? null : batch.Ticket,
@@ -223,7 +226,8 @@ internal sealed class RequestBroker
     {
         if (_leader is { IsSelf: true } && _leader.Term == term)
         {
-            ulong batchId = _writes.Track(sender, senderBatchId, payload.Length, Now, NoDeadline, _leader);
+            ulong batchId = _writes.NextBatchId();
+            _received.Add(batchId, sender, senderBatchId, payload.Length, Now, NoDeadline);
             _output.Propose(batchId, payload, term, null);
         }
         else
@@ -236,6 +240,7 @@ internal sealed class RequestBroker
     public void Tick()
     {
         _writes.Expire(Now);
+        _received.Expire(Now);
         _observer?.Waiting(_writes.Lines, Now);
 
         // A store that is behind is logged once, and is not the leader's fault.
@@ -252,6 +257,7 @@ internal sealed class RequestBroker
     public void Stop()
     {
         _writes.Stop();
+        _received.Abandon();
         _reads.Stop();
     }
 
@@ -263,13 +269,14 @@ internal sealed class RequestBroker
 
     private void Complete(ulong batchId, BatchOutcome outcome, IReadOnlyList<CommandResult> results, BatchTimes? times)
     {
-        if (outcome == BatchOutcome.Applied && _writes.Find(batchId) is { } batch)
+        if (outcome == BatchOutcome.Applied && (_writes.Find(batchId) ?? _received.Find(batchId)) is { } batch)
         {
             _writes.Measure(batchId, batch, Now);
             _observer?.Applied(batch, results, times, Now);
         }
 
         _writes.Complete(batchId, outcome, results);
+        _received.Complete(batchId, outcome, results);
         if (outcome is BatchOutcome.NotTaken or BatchOutcome.Overloaded)
         {
             // The cause will not pass at once. Without a pause, each new request would resend all waiting ones.

@@ -44,7 +44,7 @@ internal sealed class SlowOperations : IBrokerObserver
     /// The times of its stages if this node leads. Otherwise null, and the leader's log has them.
     /// </param>
     /// <param name="now">The time.</param>
-    public void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now)
+    public void Applied(SentBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now)
     {
         NodeActivities.Applied(batch, times, now);
         TimeSpan arrivedAt = batch.Commands.Count > 0 ? batch.Commands[0].ArrivedAt : batch.SentAt;
@@ -133,7 +133,7 @@ internal sealed class SlowOperations : IBrokerObserver
     };
 
     private Action<int> Describe(
-        InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan arrivedAt, TimeSpan now)
+        SentBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan arrivedAt, TimeSpan now)
     {
         // The oldest command represents its batch. For a forwarded batch, only the fact that it was forwarded is known.
         PendingCommand? oldest = batch.Commands.Count > 0 ? batch.Commands[0] : null;
