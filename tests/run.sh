@@ -142,5 +142,7 @@ if [ "$passed" -eq 0 ]; then
 fi
 echo "$passed tests passed in $SECONDS s."
 if [ -n "$is_short" ]; then
-  echo "$(cat "$logs"/*.slow | grep -c '^    ') slow tests were left out. To run them too: bash tests/run.sh --all"
+  # A theory whose rows cannot be listed counts once.
+  left_out=$(cat "$logs"/*.slow | grep -c '^    ')
+  echo "At least $left_out slow tests were left out. To run them too: bash tests/run.sh --all"
 fi

@@ -18,6 +18,7 @@ if (builder.Configuration["restore"] is { } mark)
 }
 
 builder.Services.AddHarmonyDb();
+builder.Services.AddHealthChecks();
 builder.Services.AddOpenTelemetry()
     .WithMetrics(metrics => metrics.AddMeter("HarmonyDB", "System.Runtime").AddPrometheusExporter());
 builder.Services.AddAkka("shop", akka => akka
