@@ -5,6 +5,7 @@ using HarmonyDB.Benchmarks.Bursts;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Collections;
+using HarmonyDB.Benchmarks.Cost;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
 using HarmonyDB.Benchmarks.Leases;
@@ -22,7 +23,7 @@ const string Usage = """
     usage: HarmonyDB.Benchmarks VERB [OPTION VALUE] ...
 
     With --check, the exit code is 1 if a figure misses its target.
-    clients, collections, journal, projections and reads take --transport sockets|dotnetty (sockets) and
+    clients, collections, cost, journal, projections and reads take --transport sockets|dotnetty (sockets) and
     --tls on|off (off).
 
       summary   measures all figures of the performance page and the README, and writes their tables and the chart
@@ -39,6 +40,13 @@ const string Usage = """
       builds    compares builds with the first one, under the loads of requests. A build is a directory with a
                 harmony.dll, or this, dotnetty (this on DotNetty), auth (this with a login) or etcd
                 --of BUILD,BUILD,...  --seconds N (2)  --rounds N (15)  --value-bytes N (256)  --only LOAD,...
+      cost      bytes allocated, pages copied, Raft entries, messages, flushes and CPU time of each kind of write
+                --only KIND,... such as put,put-follower-4,txn,bulk-1n,event-1000,event-100k,projected,links (root)
+                --of BUILD,... (this), each this or a directory with HarmonyDB*.dll; ratios are over the first
+                --seconds N (2)  --rounds N (5)  --warm-up N (180) seconds at most  --keys N (200000) of a bulk load
+                --round-trip-ms N (2)  --flush-ms N (2)  --hocon SETTINGS within harmony  --dir DIR (temporary)
+      cost-limits
+                checks those counts of a write that do not depend on the machine
       watch-fanout
                 puts at the leader, with watchers of every key on all three nodes
                 --seconds N (5)  --rounds N (3)  --watchers N (100)  --in-flight N (256)
@@ -162,6 +170,14 @@ try
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 2, 1, 3600)),
                 arguments.Number("--rounds", 15, 1, 1_000)).RunAsync(
                     arguments.Text("--of", "").Split(',', StringSplitOptions.RemoveEmptyEntries), stopping.Token);
+        case CostBenchmark.Verb:
+            StopGracefully();
+            return await new CostBenchmark(arguments, only, network, stopping.Token).RunAsync();
+        case CostLimits.Verb:
+            StopGracefully();
+            return await CostLimits.RunAsync(network, stopping.Token);
+        case CostNode.Verb:
+            return await CostNode.RunAsync(arguments);
         case "watch-fanout":
             return await WatchFanout.RunAsync(
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 5, 1, 3600)),

@@ -27,6 +27,11 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     private const string ClientFramesManifest = "calls1";
     private const string MemberFramesManifest = "responses1";
 
+    private static long _sentMessages;
+
+    /// <summary>Messages that this process has serialized. The benchmark <c>cost</c> reads it by name.</summary>
+    internal static long SentMessages => Volatile.Read(ref _sentMessages);
+
     /// <summary>All peer message types.</summary>
     internal static IReadOnlyList<Type> Types { get; } =
     [
@@ -68,6 +73,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     public override byte[] ToBinary(object obj)
     {
         byte[] bytes = Encode(obj);
+        Interlocked.Increment(ref _sentMessages);
         PeerTraffic.Sent.Add((obj as PeerFrame)?.Message.To ?? MemberId.None, bytes.Length);
         return bytes;
     }

@@ -48,10 +48,10 @@ internal sealed class ActorLoads(ActorSystem system)
     private HarmonyReadJournal Queries =>
         PersistenceQuery.Get(system).ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier);
 
-    // New writers that have recovered.
-    private async Task<IActorRef[]> StartAsync(int count, string? tag = null)
+    /// <summary>New writers that have recovered. Their ids begin with the name, or else a random one.</summary>
+    public async Task<IActorRef[]> StartAsync(int count, string? tag = null, string? name = null)
     {
-        string name = Guid.NewGuid().ToString("N")[..8];
+        name ??= Guid.NewGuid().ToString("N")[..8];
         var actors = new IActorRef[count];
         await Parallel.ForAsync(
             0, count, new ParallelOptions { MaxDegreeOfParallelism = StartedAtOnce }, async (i, _) =>

@@ -60,6 +60,3 @@ internal sealed class JournalCluster(string parent, Network network, Cancellatio
         typeof(JournalNode).Assembly.Location, JournalNode.Verb, "--member", $"{node}", "--dir", DirectoryOf(node),
         "--ports", string.Join(',', _ports.Take(members)), "--hocon", network.Hocon + hocon, option, value);
 }
-
-/// <summary>Runs the load that a line names in one ActorSystem, and returns its figures.</summary>
-internal delegate Task<double[]> LoadHost(string line);

@@ -1,11 +1,7 @@
 using System.Diagnostics;
-using System.Text;
-using System.Text.Json;
 using Akka.Actor;
-using Akka.Persistence;
 using Akka.Persistence.Query;
 using Akka.Remote.Hosting;
-using Akka.Serialization;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
@@ -15,40 +11,24 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Benchmarks.Projections;
 
-/// <summary>The event. <paramref name="Sent"/> is a timestamp of <see cref="Stopwatch"/>.</summary>
-public sealed record Deposited(long Amount, long Sent);
-
-/// <summary>The document of one account.</summary>
-public sealed record Balance(long Total, long Count, long Sent);
-
 /// <summary>A process of the benchmark <c>projections</c>: an application with default settings.</summary>
 internal sealed class ProjectionNode(ActorSystem system)
 {
     public const string Verb = "projection-node";
     public const int Accounts = 10_000;
-    private const int EventsPerSecond = 1000;
 
-    private static readonly DictionaryDefinition<string, Balance> ByAccount = new("by-account");
     private static readonly DictionaryDefinition<long, Deposited> ByOffset = new("by-offset");
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     private readonly IHarmonyDb _database = HarmonyDb.Connect(system).WithTimeout(Timeout);
     private readonly HarmonyProjections _projections = new(system);
+    private PacedDeposits? _deposits;
 
     /// <summary>Obeys its input until that ends.</summary>
     public static async Task<int> RunAsync(int member, int[] ports, string directory, string hocon)
     {
-        const string Silent = "akka { loglevel = OFF, stdout-loglevel = OFF }";
-        using IHost host = await ApplicationHost.StartAsync("bench", Silent, akka => akka
-            .WithCustomSerializer("deposits", [typeof(Deposited)], system => new DepositSerializer(system))
-            .WithRemoting("127.0.0.1", ports[member])
-            .WithHarmonyDb(db =>
-            {
-                db.DataDirectory = directory;
-                db.Hocon = hocon;
-                db.Members = [.. ports.Select(port => $"127.0.0.1:{port}")];
-            })
-            .WithHarmonyPersistence());
+        using IHost host =
+            await StartHostAsync(member, [.. ports.Select(port => $"127.0.0.1:{port}")], directory, hocon);
         var node = new ProjectionNode(host.GetSystem());
         while (await LineProcess.ReadCommandAsync() is { } line)
         {
@@ -57,6 +37,22 @@ internal sealed class ProjectionNode(ActorSystem system)
 
         await host.StopAsync();
         return 0;
+    }
+
+    /// <summary>Starts the application at one of the members' addresses.</summary>
+    public static Task<IHost> StartHostAsync(int member, string[] members, string directory, string hocon)
+    {
+        var own = new Uri($"tcp://{members[member]}");
+        return ApplicationHost.StartAsync("bench", "akka { loglevel = OFF, stdout-loglevel = OFF }", akka => akka
+            .WithCustomSerializer("deposits", [typeof(Deposited)], system => new DepositSerializer(system))
+            .WithRemoting(own.Host, own.Port)
+            .WithHarmonyDb(db =>
+            {
+                db.DataDirectory = directory;
+                db.Hocon = hocon;
+                db.Members = [.. members];
+            })
+            .WithHarmonyPersistence());
     }
 
     private static int Number(string text) => int.Parse(text, provider: null);
@@ -69,10 +65,11 @@ internal sealed class ProjectionNode(ActorSystem system)
         ["copy", var name, var into] => await CopyAsync(name, enqueues: into == "queue"),
         ["wait", var name] => await WaitAsync(name),
         ["pause", var name] => await _projections.SetPausedAsync(name, true),
-        ["count", var name] => await _projections.ReadModel(name).Open(ByAccount).ScanAsync()
+        ["count", var name] => await _projections.ReadModel(name).Open(Balances.ByAccount).ScanAsync()
             .Select(entry => entry.Value.Count).SumAsync(),
         ["takeover", var name, var owner] => await TakeOverAsync(name, owner),
-        ["latency", var name, var seconds] => await LatencyAsync(name, Number(seconds) * EventsPerSecond),
+        ["latency", var name, var seconds, var rate] => await LatencyAsync(name, Number(seconds), Number(rate)),
+        [JitTime.Command] => string.Join(' ', JitTime.OfThisProcess()),
         _ => throw new FormatException($"'{string.Join(' ', command)}' is no command."),
     };
 
@@ -157,69 +154,10 @@ internal sealed class ProjectionNode(ActorSystem system)
     private async Task<string?> WaitForStatusAsync(string name) =>
         (await new ProjectionCatalog(_database).StatusAsync(name, 1)).Owner;
 
-    // From the message to a persistent actor until this node has applied the document's change. Returns each time.
-    private async Task<string> LatencyAsync(string name, int events)
+    private async Task<string> LatencyAsync(string name, int seconds, int perSecond)
     {
-        string run = Guid.NewGuid().ToString("N")[..8];
-        IActorRef[] actors =
-            [.. Enumerable.Range(0, EventsPerSecond).Select(i => system.ActorOf(Props.Create<Account>($"{run}-{i}")))];
-        await Task.WhenAll(actors.Select(actor => actor.Ask<long>(new Deposited(0, 0), Timeout)));
-        await _projections.WaitAsync(name);
-        byte[] prefix = Encoding.UTF8.GetBytes($"/harmony/projections/data/{name}/1/{ByAccount.Name}/e/");
-        var watch = new WatchRequest(prefix, RangeEnd.OfPrefix(prefix))
-        {
-            StartRevision = (await _database.StatusAsync()).Header.Revision + 1,
-        };
-        Task<double[]> seen = _database.WatchAsync(watch)
-            .SelectMany(response => response.Events)
-            .Select(change => Stopwatch.GetElapsedTime(ByAccount.Codec.Decode(change.KeyValue.Value.Span).Sent))
-            .Select(latency => latency.TotalMilliseconds)
-            .Take(events)
-            .ToArrayAsync().AsTask();
-        await Task.Factory.StartNew(Send, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        double[] latencies = await seen.WaitAsync(Timeout);
-        Array.ForEach(actors, system.Stop);
-        return string.Join(' ', latencies);
-
-        void Send()
-        {
-            long started = Stopwatch.GetTimestamp();
-            for (int sent = 0; sent < events; sent++)
-            {
-                while (Stopwatch.GetElapsedTime(started).TotalSeconds * EventsPerSecond < sent)
-                {
-                    Thread.Sleep(1);
-                }
-
-                actors[sent % actors.Length].Tell(new Deposited(1, Stopwatch.GetTimestamp()));
-            }
-        }
-    }
-
-    // The manual advises a serializer of one's own. This one uses System.Text.Json, as Marten does.
-    private sealed class DepositSerializer(ExtendedActorSystem system) : Serializer(system)
-    {
-        public override int Identifier => 1000;
-
-        public override bool IncludeManifest => false;
-
-        public override byte[] ToBinary(object obj) => JsonSerializer.SerializeToUtf8Bytes((Deposited)obj);
-
-        public override object FromBinary(byte[] bytes, Type type) => JsonSerializer.Deserialize<Deposited>(bytes)!;
-    }
-
-    private sealed class Balances(string name) : ReadModelProjection(name)
-    {
-        public override async ValueTask HandleAsync(
-            EventEnvelope envelope, ICollectionScope model, CancellationToken cancellationToken)
-        {
-            var deposited = (Deposited)envelope.Event;
-            HarmonyDictionary<string, Balance> balances = model.Open(ByAccount);
-            (bool found, Balance old) = await balances.TryGetAsync(envelope.PersistenceId, cancellationToken);
-            var balance =
-                new Balance((found ? old.Total : 0) + deposited.Amount, found ? old.Count + 1 : 1, deposited.Sent);
-            await balances.SetAsync(envelope.PersistenceId, balance, null, cancellationToken);
-        }
+        _deposits ??= await PacedDeposits.StartAsync(system, name);
+        return string.Join(' ', await _deposits.MeasureAsync(seconds * perSecond, perSecond));
     }
 
     private sealed class Copies(string name, QueueDefinition<Deposited>? queue) : ReadModelProjection(name)
@@ -237,22 +175,5 @@ internal sealed class ProjectionNode(ActorSystem system)
                 await model.Open(queue).EnqueueAsync(copy, cancellationToken: cancellationToken);
             }
         }
-    }
-
-    private sealed class Account(string id) : UntypedPersistentActor
-    {
-        public override string PersistenceId => id;
-
-        protected override void OnRecover(object message)
-        {
-        }
-
-        protected override void OnCommand(object message) => Persist(message, _ =>
-        {
-            if (!Sender.IsNobody())
-            {
-                Sender.Tell(LastSequenceNr);
-            }
-        });
     }
 }

@@ -184,7 +184,8 @@ internal sealed class ProjectionsBenchmark(
         {
             foreach ((string name, LineProcess process, string command, List<double> all) in sides)
             {
-                double[] times = await process.MeasureAsync($"{command} {(round == 0 ? _warmUpSeconds : _seconds)}");
+                double[] times =
+                    await process.MeasureAsync($"{command} {(round == 0 ? _warmUpSeconds : _seconds)} 1000");
                 Console.WriteLine($"{Prefix}{name}p99-ms, round {round}: {Quantile.Of(times, 0.99):N2} ms");
                 all.AddRange(round == 0 ? [] : times);
             }

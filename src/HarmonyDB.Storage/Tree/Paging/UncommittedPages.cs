@@ -22,6 +22,8 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <summary>An operation copies a root, and may put a new one above it.</summary>
     private const int RootsPerOperation = 2;
 
+    private static long _copiedPages;
+
     private readonly StoreFile _file;
     private readonly Freelist _freelist;
     private readonly Lock _stateLock;
@@ -34,6 +36,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     private readonly long _reservePages;
     private readonly long _maxDirtyPages;
     private readonly Action _makeRoom;
+    private long _copies;
 
     /// <param name="file">The store file.</param>
     /// <param name="freelist">The places.</param>
@@ -72,6 +75,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         RightScratch = memory.RightScratch;
         AttachMapping();
     }
+
+    /// <summary>Committed pages that this process has copied. The benchmark <c>cost</c> reads it by name.</summary>
+    internal static long CopiedPages => Volatile.Read(ref _copiedPages);
 
     internal ulong Transaction { get; }
 
@@ -205,6 +211,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
             return new NodeEditor(reloaded, PageSizeBytes);
         }
 
+        _copies++;
         ulong copyId = Take(places, out byte* copy);
         source = Copy(source, copy);
         ulong birth = source.Transaction;
@@ -419,7 +426,11 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     }
 
     /// <summary>Returns the working memory.</summary>
-    public void Dispose() => _memory.Clear();
+    public void Dispose()
+    {
+        Interlocked.Add(ref _copiedPages, _copies);
+        _memory.Clear();
+    }
 
     private OverflowReference WriteOverflow(ReadOnlySpan<byte> value, ulong first, int count, bool isCopy = false)
     {
