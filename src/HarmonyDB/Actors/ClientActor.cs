@@ -18,11 +18,13 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     private readonly RequestBroker _broker;
     private readonly SlowOperations _slow;
     private readonly SpaceGate? _gate;
+    private readonly ActorTimer _sendTimer = new(Context, new SendDue());
 
     // The leader's ClientActor, which is cheaper to reach than a name. It serves one batch, so a retry goes by name.
     private IActorRef? _lastResponder;
     private ulong? _firstBatchToLeader;
     private IActorRef _raft = ActorRefs.Nobody;
+    private TimeSpan? _sendAt;
     private bool _isGathering;
     private bool _isTicking;
 
@@ -47,6 +49,11 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         On<Gathered>(_ =>
         {
             _isGathering = false;
+            _broker.Send();
+        });
+        On<SendDue>(_ =>
+        {
+            _sendAt = null;
             _broker.Send();
         });
         OnOutcome<CompleteBatchEffect>(done =>
@@ -110,6 +117,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     protected override void PostStop()
     {
         _broker.Now = _host.Clock();
+        _sendTimer.Cancel();
         TakeHeldReads();
         _broker.Stop();
     }
@@ -119,6 +127,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         _broker.Now = _host.Clock();
         _broker.Node = _host.Describe(_broker.Now);
         handle(received);
+        SetSendTimer(_broker.NextSendAt);
 
         // The timer runs only while there are deadlines, so an idle node does not wake up.
         if (!_isTicking && (!_broker.IsIdle || _slow.IsPending || _gate is { IsIdle: false }))
@@ -151,6 +160,24 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         {
             _isGathering = true;
             Self.Tell(Gathered.Instance);
+        }
+    }
+
+    private void SetSendTimer(TimeSpan? time)
+    {
+        if (time == _sendAt)
+        {
+            return;
+        }
+
+        _sendAt = time;
+        if (time is { } at)
+        {
+            _sendTimer.Set(at - _broker.Now);
+        }
+        else
+        {
+            _sendTimer.Cancel();
         }
     }
 
@@ -192,6 +219,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
     }
+
+    private sealed record SendDue : ILocalMessage;
 
     private sealed record SpaceChecked : ILocalMessage;
 }

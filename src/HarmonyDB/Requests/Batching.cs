@@ -9,8 +9,8 @@ internal static class Batching
     /// <summary>After this time without a batch, one is due. On a slow disk, those in flight take seconds.</summary>
     public static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(50);
 
-    // A batch of this size has amortized those costs, and need not wait for the one in flight.
-    private const int MinPipelinedCommands = 64;
+    /// <summary>A batch of this size has amortized those costs, and need not wait for the one in flight.</summary>
+    public const int MinPipelinedCommands = 64;
 
     // With this many commands in flight, CPU time matters more than latency.
     private const int ManyCommands = 128;

@@ -21,6 +21,7 @@ internal sealed class PendingWrites
     private readonly WaitingLine<PendingCommand> _waitingForSession = new();
     private readonly Dictionary<ulong, InflightBatch> _inflight = [];
     private readonly ProposalOrder _order = new();
+    private readonly BatchGathering _gathering = new();
     private int _inflightCommands;
     private bool _isLeaderOverloaded;
     private ulong _lastBatchId;
@@ -62,14 +63,25 @@ internal sealed class PendingWrites
     private long WaitingBytes => _permits.Weight - ((long)WaitingCount * Budgets.CommandWeight);
 
     /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
-    public bool IsBatchDue(LeaderKnown leader, TimeSpan now) =>
-        WaitingCount >= _limits.BatchCommandsMaximum || WaitingBytes >= _limits.BatchBytesMaximum
-        || now - _lastBatchAt >= Batching.MaxPause
-        || Batching.IsWorthBatch(WaitingCount, _inflightCommands, _roundTrip)
-        || (!leader.IsSelf && Batching.IsForwardingDue(_inflight.Count, now - _lastBatchAt));
+    /// <param name="leader">The current leader.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="heldUntil">When to ask again; null if the next event or tick is soon enough.</param>
+    public bool IsBatchDue(LeaderKnown leader, TimeSpan now, out TimeSpan? heldUntil)
+    {
+        bool cannotWait = WaitingCount >= _limits.BatchCommandsMaximum || WaitingBytes >= _limits.BatchBytesMaximum
+            || now - _lastBatchAt >= Batching.MaxPause;
+        bool isDue = cannotWait || Batching.IsWorthBatch(WaitingCount, _inflightCommands, _roundTrip)
+            || (!leader.IsSelf && Batching.IsForwardingDue(_inflight.Count, now - _lastBatchAt));
+        heldUntil = isDue && !cannotWait ? _gathering.Hold(WaitingCount, WaitingBytes, _inflightCommands, now) : null;
+        return isDue && heldUntil is null;
+    }
 
     /// <summary>Queues a command. <see cref="RequestGateway"/> has counted its memory.</summary>
-    public void Add(PendingCommand command) => _permits.Add(command);
+    public void Add(PendingCommand command)
+    {
+        _gathering.Arrived();
+        _permits.Add(command);
+    }
 
     /// <summary>Builds the next batch for a leader from the waiting commands.</summary>
     /// <param name="leader">The current leader.</param>
@@ -124,6 +136,7 @@ internal sealed class PendingWrites
         };
         _inflightCommands += commands.Count;
         _lastBatchAt = now;
+        _gathering.Sent(_inflight[batchId]);
         if (state != InflightState.Unrepeatable)
         {
             _order.Begin(batchId);
@@ -147,6 +160,7 @@ internal sealed class PendingWrites
         {
             (_lastApplied, _isLeaderOverloaded) = ((batchId, now), false);
             _permits.Measure(permit, now);
+            _gathering.Applied(batch, now);
         }
     }
 

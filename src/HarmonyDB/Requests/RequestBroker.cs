@@ -13,8 +13,8 @@ namespace HarmonyDB.Requests;
 /// </summary>
 /// <remarks>
 /// Pure, and not thread-safe. <c>ClientActor</c> and the simulator run this same class. The host sets <see cref="Now"/>
-/// and <see cref="Node"/> before each event. It calls <see cref="Send"/> once it has no more requests at hand, and
-/// <see cref="Tick"/> at each <see cref="TickInterval"/> unless <see cref="IsIdle"/>.
+/// and <see cref="Node"/> before each event. It calls <see cref="Send"/> once it has no more requests at hand and at
+/// <see cref="NextSendAt"/>, and <see cref="Tick"/> at each <see cref="TickInterval"/> unless <see cref="IsIdle"/>.
 /// </remarks>
 internal sealed class RequestBroker
 {
@@ -34,6 +34,7 @@ internal sealed class RequestBroker
     private readonly ulong _firstTicket;
     private LeaderKnown? _leader;
     private TimeSpan _sendFrom;
+    private TimeSpan? _nextSendAt;
     private ulong _cluster;
 
     /// <summary>Creates a broker that knows no leader.</summary>
@@ -79,6 +80,9 @@ internal sealed class RequestBroker
     /// <summary>Whether a write waits for <see cref="Send"/>.</summary>
     public bool HasUnsentWrites => _writes.AnyWaiting;
 
+    /// <summary>When to call <see cref="Send"/> again, for writes that it has held back; null if it has not.</summary>
+    public TimeSpan? NextSendAt => _nextSendAt;
+
     /// <summary>How many reads wait for a read index.</summary>
     public int WaitingReads => _reads.Count;
 
@@ -120,10 +124,11 @@ internal sealed class RequestBroker
             _writes.FailAll(damage);
         }
 
+        _nextSendAt = null;
         while (_leader is { IsSelf: true } or { Address: not null }
             && _writes.AnyWaiting
             && Now >= _sendFrom
-            && _writes.IsBatchDue(_leader, Now)
+            && _writes.IsBatchDue(_leader, Now, out _nextSendAt)
             && _writes.TryTakeBatch(_leader, Now, out ulong batchId, out ulong after, out byte[] payload))
         {
             if (_leader.IsSelf)

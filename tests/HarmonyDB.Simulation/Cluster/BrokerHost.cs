@@ -29,6 +29,7 @@ internal sealed class BrokerHost : IBrokerOutput, ISpaceAdmission
     private TaskCompletionSource<SpaceVerdict>? _verdict;
     private bool _isSpaceShort;
     private int _batchesSinceCompaction;
+    private TimeSpan _sendAt;
     private bool _isGathering;
     private bool _isTicking;
 
@@ -120,6 +121,12 @@ internal sealed class BrokerHost : IBrokerOutput, ISpaceAdmission
                 _broker.Complete(response);
                 AfterOutcome();
                 break;
+        }
+
+        if (_broker.NextSendAt is { } sendAt && sendAt != _sendAt)
+        {
+            _sendAt = sendAt;
+            _node.Schedule(_node.Clock.WhenReached(sendAt), EventKind.HandOver);
         }
 
         if (!_isTicking && !_broker.IsIdle)

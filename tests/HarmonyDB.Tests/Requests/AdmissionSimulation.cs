@@ -110,6 +110,11 @@ internal sealed class AdmissionSimulation : IBrokerOutput
                 _broker.Send();
             }
 
+            if (_broker.NextSendAt <= Now)
+            {
+                _broker.Send();
+            }
+
             if (Now.Ticks % RequestBroker.TickInterval.Ticks == 0)
             {
                 _broker.Tick();
