@@ -13,17 +13,17 @@ internal sealed class VersionFence
     // When the cluster last rejected an expected version; 0 if it never has.
     private long _rejectedAt;
 
-    /// <summary>Appends. A stream that has used the first sequence number is a conflict at every version.</summary>
-    public Task<AppendResult> AppendAsync(
-        IEventStreams streams, AppendRequest request, StreamVersion? expected, CancellationToken cancellationToken) =>
-        WriteAsync(
-            expected, version => streams.AppendAsync(request with { ExpectedVersion = version }, cancellationToken));
+    /// <summary>Whether the next write should name its version.</summary>
+    public bool IsAvailable => Volatile.Read(ref _rejectedAt) is var rejectedAt
+        && (rejectedAt == 0 || Stopwatch.GetElapsedTime(rejectedAt) > RecheckInterval);
+
+    /// <summary>Notes that the cluster is too old for expected versions.</summary>
+    public void Rejected() => Volatile.Write(ref _rejectedAt, Stopwatch.GetTimestamp());
 
     /// <summary>Makes a write with the expected version, or with null if the cluster is too old for one.</summary>
     public async Task<T> WriteAsync<T>(StreamVersion? expected, Func<StreamVersion?, Task<T>> write)
     {
-        long rejectedAt = Volatile.Read(ref _rejectedAt);
-        if (expected is not null && (rejectedAt == 0 || Stopwatch.GetElapsedTime(rejectedAt) > RecheckInterval))
+        if (expected is not null && IsAvailable)
         {
             try
             {
@@ -31,7 +31,7 @@ internal sealed class VersionFence
             }
             catch (ClusterVersionException)
             {
-                Volatile.Write(ref _rejectedAt, Stopwatch.GetTimestamp());
+                Rejected();
             }
         }
 

@@ -28,14 +28,14 @@ internal sealed class WriteCall
         foreach (AtomicWrite write in writes)
         {
             var messages = (IImmutableList<IPersistentRepresentation>)write.Payload;
-            var events = new List<StreamEvent>(messages.Count);
+            var events = new StreamEvent[messages.Count];
             _writes.Add(Request(write.PersistenceId, events, write.LowestSequenceNr, write.HighestSequenceNr));
             _isSplit |= write.PersistenceId != PersistenceId;
             try
             {
-                foreach (IPersistentRepresentation message in messages)
+                for (int i = 0; i < events.Length; i++)
                 {
-                    events.Add(store.Serializer.ToEvent(message, now));
+                    events[i] = store.Serializer.ToEvent(messages[i], now);
                 }
             }
             catch (Exception e)
@@ -63,11 +63,26 @@ internal sealed class WriteCall
         {
             int count = _isSplit ? 1 : _writes.Count;
             AppendRequest request = count == 1 ? _writes[_stored] : Joined();
+            RecoveredWriter? writer = _writer?.Writes(_store, request.Stream) == true ? _writer : null;
+            StreamVersion? expected = writer?.Version;
+
+            // Without a version, a stream that has used the first sequence number is still a conflict.
+            request = _store.Fence.IsAvailable ? request with { ExpectedVersion = expected } : request;
             try
             {
-                await AppendAsync(streams, request, cancellationToken).ConfigureAwait(false);
+                AppendResult result = await streams.AppendAsync(request, cancellationToken).ConfigureAwait(false);
+                long position = result.Succeeded
+                    ? result.Position
+                    : await ResolveConflictAsync(streams, request, result.HighestSequenceNumber, cancellationToken)
+                        .ConfigureAwait(false);
+                writer?.Version = new StreamVersion(
+                    request.LastSequenceNumber!.Value, request.Events is [] ? expected?.Position : position);
                 _telemetry.CountEvents("written", request.Events.Count);
                 (_stored, _mayHaveHappened) = (_stored + count, false);
+            }
+            catch (ClusterVersionException) when (request.ExpectedVersion is not null)
+            {
+                _store.Fence.Rejected();
             }
             catch (InvalidRequestException) when (count > 1)
             {
@@ -112,30 +127,18 @@ internal sealed class WriteCall
             .ConfigureAwait(false);
     }
 
-    private async Task AppendAsync(IEventStreams streams, AppendRequest request, CancellationToken cancellationToken)
+    // The position of an earlier attempt's last event, if that attempt is the cause of the conflict.
+    private async Task<long> ResolveConflictAsync(
+        IEventStreams streams, AppendRequest request, long highest, CancellationToken cancellationToken)
     {
-        RecoveredWriter? writer = _writer?.Writes(_store, request.Stream) == true ? _writer : null;
-        StreamVersion? expected = writer?.Version;
-        AppendResult result =
-            await _store.Fence.AppendAsync(streams, request, expected, cancellationToken).ConfigureAwait(false);
-        long position = result.Position;
-        if (!result.Succeeded)
+        if (_mayHaveHappened
+            && await FindLastEventAsync(streams, request, cancellationToken).ConfigureAwait(false) is { } own)
         {
-            StoredEvent? own = _mayHaveHappened
-                ? await FindLastEventAsync(streams, request, cancellationToken).ConfigureAwait(false)
-                : null;
-            if (own is null)
-            {
-                _telemetry.CountConflict();
-                throw new WriterConflictException(
-                    request.Stream, request.FirstSequenceNumber!.Value, result.HighestSequenceNumber);
-            }
-
-            position = own.Position;
+            return own.Position;
         }
 
-        writer?.Version =
-            new StreamVersion(request.LastSequenceNumber!.Value, request.Events is [] ? expected?.Position : position);
+        _telemetry.CountConflict();
+        throw new WriterConflictException(request.Stream, request.FirstSequenceNumber!.Value, highest);
     }
 
     private AppendRequest Joined() => Request(

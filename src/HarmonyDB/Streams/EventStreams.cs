@@ -25,7 +25,8 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         };
         command.Expected = ToWire(request.ExpectedVersion);
         ReadOnlyMemory<byte> run = StreamEncoding.Encode(request.Events, command.Append);
-        StreamResult result = await transport.WriteAsync(command, run, cancellationToken).ConfigureAwait(false);
+        StreamResult result =
+            StreamTransport.Checked(await transport.SendAsync(command, run, cancellationToken).ConfigureAwait(false));
         return new AppendResult(result.Outcome == Outcome.Done, result.Highest, result.Position);
     }
 

@@ -38,6 +38,11 @@ internal sealed record StreamTransport(
     /// <returns>A result that is done, unfinished or a conflict.</returns>
     /// <exception cref="HarmonyException">It failed.</exception>
     public async Task<StreamResult> WriteAsync(
+        StreamCommand command, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        Checked(await SendAsync(command, content, cancellationToken).ConfigureAwait(false));
+
+    /// <summary>The same without a task of its own. Pass the result to <see cref="Checked"/>.</summary>
+    public Task<StreamResult> SendAsync(
         StreamCommand command, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
         int chunks = Math.Max(0, content.Length - 1) / ChunkBytes;
@@ -47,36 +52,18 @@ internal sealed record StreamTransport(
         {
             bool addsData = command is { Append: not null } or { SaveSnapshot: not null };
             Ticket? own = IsUnordered && addsData ? new Ticket(Lane.Events, Timeout) : null;
-            return Checked(await Write(command, own, cancellationToken).ConfigureAwait(false));
+            return Write(command, own, cancellationToken);
         }
 
-        // It may wait for as long as its requests could take, one round after another.
-        int rounds = 1 + ((chunks - 1) / MaxChunksInFlight);
-        var ticket = new Ticket(rounds == 1 ? Lane.Bulk : Lane.Uploads, rounds * Timeout);
-
-        // A snapshot's content is its caller's memory. One huge event must leave room for other writes.
-        long counted = command.SaveSnapshot is null ? Math.Min(content.Length, Budgets.Backlog.MaxBytes / 4) : 0;
-        using MemoryBudget.Share memory = Budgets.Backlog.Enter(counted);
-        for (int attempt = 1; attempt <= MaxUploadAttempts; attempt++)
-        {
-            command = new StreamCommand(command) { Upload = Random.Shared.NextInt64(1, long.MaxValue) };
-            await UploadAsync(command, content, chunks, ticket, cancellationToken).ConfigureAwait(false);
-            StreamResult result = await WritePartAsync(command, ticket, cancellationToken).ConfigureAwait(false);
-            if (result.Outcome != Outcome.UploadLost)
-            {
-                return result;
-            }
-        }
-
-        throw new RequestTimeoutException(
-            "The upload stalled for longer than harmony.streams.upload-timeout, several times. Nothing was written.");
+        return WriteLargeAsync(command, content, chunks, cancellationToken);
     }
 
     /// <summary>The same transport, whose queries share a barrier.</summary>
     public StreamTransport Behind(SharedBarrier barrier) =>
         this with { Read = (query, cancellationToken) => ReadAsync(barrier, query, cancellationToken) };
 
-    private static StreamResult Checked(StreamResult result) => result.Outcome switch
+    /// <summary>Returns a result, unless its outcome is an error.</summary>
+    public static StreamResult Checked(StreamResult result) => result.Outcome switch
     {
         Outcome.Malformed =>
             throw new InvalidRequestException(InvalidRequestReason.Malformed, "The content is invalid."),
@@ -100,6 +87,31 @@ internal sealed record StreamTransport(
             barrier.Advance(new StorePoint(page.ClusterId, page.AppliedIndex, page.Revision));
             yield return page;
         }
+    }
+
+    private async Task<StreamResult> WriteLargeAsync(
+        StreamCommand command, ReadOnlyMemory<byte> content, int chunks, CancellationToken cancellationToken)
+    {
+        // It may wait for as long as its requests could take, one round after another.
+        int rounds = 1 + ((chunks - 1) / MaxChunksInFlight);
+        var ticket = new Ticket(rounds == 1 ? Lane.Bulk : Lane.Uploads, rounds * Timeout);
+
+        // A snapshot's content is its caller's memory. One huge event must leave room for other writes.
+        long counted = command.SaveSnapshot is null ? Math.Min(content.Length, Budgets.Backlog.MaxBytes / 4) : 0;
+        using MemoryBudget.Share memory = Budgets.Backlog.Enter(counted);
+        for (int attempt = 1; attempt <= MaxUploadAttempts; attempt++)
+        {
+            command = new StreamCommand(command) { Upload = Random.Shared.NextInt64(1, long.MaxValue) };
+            await UploadAsync(command, content, chunks, ticket, cancellationToken).ConfigureAwait(false);
+            StreamResult result = await WritePartAsync(command, ticket, cancellationToken).ConfigureAwait(false);
+            if (result.Outcome != Outcome.UploadLost)
+            {
+                return result;
+            }
+        }
+
+        throw new RequestTimeoutException(
+            "The upload stalled for longer than harmony.streams.upload-timeout, several times. Nothing was written.");
     }
 
     private async Task<StreamResult> WritePartAsync(StreamCommand part, Ticket ticket, CancellationToken token) =>
