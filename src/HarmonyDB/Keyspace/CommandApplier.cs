@@ -52,7 +52,7 @@ internal sealed class CommandApplier(
         var count = alarms.Alarms.All.Count == 0 ? PutFastPath.Count(entry) : 0;
         if (count == 0)
         {
-            return null;
+            return TryApplyAppends(index, entry);
         }
 
         var responses = AreResultsAwaited ? new CommandResult[count] : [];
@@ -129,6 +129,37 @@ internal sealed class CommandApplier(
         }
 
         return result;
+    }
+
+    private CommandResult[]? TryApplyAppends(ulong index, ReadOnlySpan<byte> entry)
+    {
+        var isOrdinary = alarms.Alarms.All.Count == 0 && writer.ClusterVersion >= ClusterVersion.V3;
+        var count = isOrdinary ? AppendFastPath.Count(entry) : 0;
+        if (count == 0)
+        {
+            return null;
+        }
+
+        var responses = AreResultsAwaited ? new CommandResult[count] : [];
+        var unawaited = AreResultsAwaited ? null : new CommandResult { Stream = new() };
+        for (var i = 0; AppendFastPath.TryTake(ref entry, out var append); i++)
+        {
+            if (Recall(append.Session, index) is not { } result)
+            {
+                result = unawaited ?? new CommandResult { Stream = new() };
+                Streams.Apply(append, result.Stream);
+                result.Revision = writer.Revision;
+                writer.Sessions.Keep(append.Session, result);
+            }
+
+            if (AreResultsAwaited)
+            {
+                responses[i] = result;
+            }
+        }
+
+        EndEntry(index, count);
+        return responses;
     }
 
     private void EndEntry(ulong index, int commandCount)

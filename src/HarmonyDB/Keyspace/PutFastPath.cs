@@ -81,7 +81,7 @@ internal static class PutFastPath
         return command.IsEmpty && caller.IsEmpty && Utf8.IsValid(user);
     }
 
-    private static bool TryReadSession(ReadOnlySpan<byte> fields, out SessionSequence session)
+    internal static bool TryReadSession(ReadOnlySpan<byte> fields, out SessionSequence session)
     {
         session = new SessionSequence(
             TakeNumber(ref fields, SessionId),
@@ -92,7 +92,7 @@ internal static class PutFastPath
 
     // Returns 0, which is never encoded, if another field comes next or the varint is overlong. Nothing is consumed
     // then.
-    private static ulong TakeNumber(scoped ref ReadOnlySpan<byte> rest, byte tag)
+    internal static ulong TakeNumber(scoped ref ReadOnlySpan<byte> rest, byte tag)
     {
         if (rest.IsEmpty || rest[0] != tag)
         {
@@ -114,7 +114,7 @@ internal static class PutFastPath
     }
 
     // Empty fields are never encoded, so they are not accepted.
-    private static bool TryTakeField(scoped ref ReadOnlySpan<byte> rest, byte tag, out ReadOnlySpan<byte> field)
+    internal static bool TryTakeField(scoped ref ReadOnlySpan<byte> rest, byte tag, out ReadOnlySpan<byte> field)
     {
         field = default;
         var content = rest;

@@ -22,6 +22,12 @@ internal static class CommandLimits
     public static string? BatchProblem(
         ReadOnlyMemory<byte> payload, LimitSettings limits, int clusterVersion = ClusterVersion.Newest)
     {
+        if (clusterVersion >= ClusterVersion.V3 && payload.Length <= limits.RequestBytesMaximum
+            && AppendFastPath.Count(payload.Span) is > 0 and <= BatchCommandsMaximum)
+        {
+            return null;
+        }
+
         CommandBatch batch;
         try
         {

@@ -23,6 +23,7 @@ internal sealed class EventStreamWriter
     private readonly UploadWriter _uploads;
     private readonly TreeWriter _system;
     private readonly ReadBudget _reads;
+    private ByteString _lastJournal = ByteString.Empty;
     private long _floor;
     private bool _isVersion3;
     private long _sweepUnits;
@@ -50,9 +51,7 @@ internal sealed class EventStreamWriter
     /// <summary>Applies a command that has no <see cref="StreamLayout.Problem(StreamCommand)"/>.</summary>
     public StreamResult Apply(StreamCommand command, int clusterVersion)
     {
-        _isVersion3 = clusterVersion >= ClusterVersion.V3;
-        _deletions.IsEnabled = _isVersion3;
-        _sweepUnits = Math.Max(_sweepUnits, SweptPerEntry);
+        BeginCommand(clusterVersion);
         if (command.ActionCase == Action.Sweep)
         {
             _sweeper.Sweep(SweptPerStep);
@@ -86,6 +85,28 @@ internal sealed class EventStreamWriter
         return new StreamResult { Outcome = outcome, Highest = stream.Highest, Position = counters.Position };
     }
 
+    /// <summary>Applies an append as its command would be, from cluster version 3 on.</summary>
+    public void Apply(in PlainAppend append, StreamResult result)
+    {
+        BeginCommand(ClusterVersion.V3);
+        if (_trees.Journal(append.Journal, creates: true) is not { } counters)
+        {
+            (result.Outcome, result.Highest, result.Position) = (Outcome.TooManyJournals, 0, 0);
+            return;
+        }
+
+        if (!append.Journal.SequenceEqual(_lastJournal.Span))
+        {
+            _lastJournal = ByteString.CopyFrom(append.Journal);
+        }
+
+        counters.Number = Math.Max(counters.Number, _floor);
+        StreamRecord stream = _index.Find(_lastJournal, counters, append.Stream);
+        bool isConflict = append.First <= stream.Highest || (append.Expected is { } expected && !stream.IsAt(expected));
+        result.Outcome = isConflict ? Outcome.Conflict : StoreRun(_lastJournal, counters, ref stream, append);
+        (result.Highest, result.Position) = (stream.Highest, counters.Position);
+    }
+
     /// <summary>Moves the numbers of all journals, present and future, beyond those of the cluster before.</summary>
     public void BeginCluster(ulong clusterId)
     {
@@ -111,6 +132,13 @@ internal sealed class EventStreamWriter
         _trees.WriteJournals();
     }
 
+    private void BeginCommand(int clusterVersion)
+    {
+        _isVersion3 = clusterVersion >= ClusterVersion.V3;
+        _deletions.IsEnabled = _isVersion3;
+        _sweepUnits = Math.Max(_sweepUnits, SweptPerEntry);
+    }
+
     private Outcome Append(in StreamKey journal, JournalRecord counters, ref StreamRecord stream, StreamCommand command)
     {
         // The fence: all numbers of all writers pass here in order, so one that has missed a write repeats a number.
@@ -121,13 +149,27 @@ internal sealed class EventStreamWriter
             return failure;
         }
 
-        if (!EventCodec.IsValidRun(run, command.Append.First, command.Append.Last))
+        var append = new PlainAppend
+        {
+            Stream = command.Stream.Span,
+            First = command.Append.First,
+            Last = command.Append.Last,
+            Events = run,
+        };
+        return StoreRun(command.Journal, counters, ref stream, append);
+    }
+
+    private Outcome StoreRun(ByteString name, JournalRecord counters, ref StreamRecord stream, in PlainAppend append)
+    {
+        var journal = new StreamKey(name.Span);
+        ReadOnlySpan<byte> run = append.Events;
+        if (!EventCodec.IsValidRun(run, append.First, append.Last))
         {
             return Outcome.Malformed;
         }
 
         bool isNew = stream.Number == 0;
-        stream = isNew ? Create(journal, counters, stream, command.Stream.Span) : stream;
+        stream = isNew ? Create(journal, counters, stream, append.Stream) : stream;
         long newest = 0;
         if (!run.IsEmpty)
         {
@@ -140,7 +182,7 @@ internal sealed class EventStreamWriter
             while (!run.IsEmpty)
             {
                 var next = new EventCodec(ref run);
-                Store(command.Journal, counters, stream.Number, ++counters.Position, next);
+                Store(name, counters, stream.Number, ++counters.Position, next);
                 newest = next.Sequence;
             }
 
@@ -148,14 +190,14 @@ internal sealed class EventStreamWriter
         }
 
         // A record can be deferred only if its new value follows from the events alone.
-        stream = stream with { Highest = command.Append.Last };
+        stream = stream with { Highest = append.Last };
         if (isNew || counters.Deferral is null || newest != stream.Highest)
         {
-            _index.Write(journal, stream, command.Stream.Span);
+            _index.Write(journal, stream, append.Stream);
         }
 
-        Topics.Add(StreamLayout.Topic(Kind.EventsOfStream, command.Journal.Span, command.Stream.Span));
-        Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
+        Topics.Add(StreamLayout.Topic(Kind.EventsOfStream, name.Span, append.Stream));
+        Topics.Add(StreamLayout.Topic(Kind.AllEvents, name.Span, []));
         return Outcome.Done;
     }
 

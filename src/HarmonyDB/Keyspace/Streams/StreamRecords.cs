@@ -123,7 +123,11 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
 
     /// <summary>Whether it has the history that a writer has seen. No position is given out twice.</summary>
     public bool IsAt(Messages.ExpectedVersion expected) =>
-        Highest == expected.Highest && (Position == 0 || !expected.HasPosition || Position == expected.Position);
+        IsAt(new Client.StreamVersion(expected.Highest, expected.HasPosition ? expected.Position : null));
+
+    /// <inheritdoc cref="IsAt(Messages.ExpectedVersion)"/>
+    public bool IsAt(Client.StreamVersion expected) =>
+        Highest == expected.HighestSequenceNumber && (Position == 0 || Position == (expected.Position ?? Position));
 }
 
 /// <summary>An upload that is open. Stored as varints.</summary>
