@@ -28,6 +28,10 @@ internal sealed class HarmonyStore(string path, Durability durability, KeyShape 
 
     public override void Open() => _store = TreeStore.Open(path, new StoreOptions());
 
+    /// <summary>Opens it with a node's default of <c>harmony.store.reverify-after</c>.</summary>
+    public void OpenReverifying() =>
+        _store = TreeStore.Open(path, new StoreOptions { ReverifyAfter = TimeSpan.FromSeconds(1) });
+
     public override void Close()
     {
         _store?.Dispose();
@@ -110,6 +114,16 @@ internal sealed class HarmonyStore(string path, Durability durability, KeyShape 
         var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count, shape);
         var started = Stopwatch.GetTimestamp();
         var sum = GetMany(sequence);
+        return new Timing(Stopwatch.GetElapsedTime(started).TotalNanoseconds, count, sum);
+    }
+
+    /// <summary>Gets on one thread in many transactions, since only a new one makes verified pages expire.</summary>
+    public Timing GetInShortTransactions(int keys, int count, int seed)
+    {
+        byte[][] chunks =
+            [.. Workload.Keys(Workload.Order(keys, (ulong)seed), count, shape).Chunk(ChunkSize * _keyBytes)];
+        var started = Stopwatch.GetTimestamp();
+        var sum = chunks.Aggregate(0UL, (total, chunk) => total + Get(chunk));
         return new Timing(Stopwatch.GetElapsedTime(started).TotalNanoseconds, count, sum);
     }
 

@@ -94,6 +94,7 @@ internal sealed class StoreBenchmark
         ours.Open();
         lmdb?.Open();
         Read(ours, lmdb);
+        ReadReverifying(ours, lmdb);
         Allocation(ours);
         Overwrite(ours, lmdb);
         ours.Close();
@@ -201,6 +202,21 @@ internal sealed class StoreBenchmark
             store.Open();
             return store.ScanByCursor();
         });
+    }
+
+    private void ReadReverifying(HarmonyStore ours, PeerStore? lmdb)
+    {
+        if (_options.Wants("get-reverify"))
+        {
+            var keys = _options.Keys;
+            ours.Close();
+            ours.OpenReverifying();
+            Measure("get-reverify", ours, lmdb, (store, seed) => store is HarmonyStore own
+                ? own.GetInShortTransactions(keys, Gets(keys), seed)
+                : store.Get(keys, Gets(keys), 1, seed));
+            ours.Close();
+            ours.Open();
+        }
     }
 
     private void Allocation(HarmonyStore ours)
