@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Text.Json;
 
 namespace HarmonyDB.Benchmarks.Journal;
 
@@ -7,10 +8,12 @@ namespace HarmonyDB.Benchmarks.Journal;
 internal sealed class EventShape
 {
     private const int SampleCount = 256;
+    private const int OrdersPerEvent = 20;
 
     private static readonly ConcurrentDictionary<string, EventShape> Shapes = new();
 
     private readonly byte[][] _samples;
+    private readonly bool _isJson;
 
     private EventShape(string name)
     {
@@ -21,6 +24,7 @@ internal sealed class EventShape
             "mix" => RandomBytes(random, LogNormal(random)),
             _ => RandomBytes(random, int.Parse(name, provider: null)),
         })];
+        _isJson = name == "json";
         MeanBytes = _samples.Average(sample => sample.Length);
     }
 
@@ -39,10 +43,15 @@ internal sealed class EventShape
         return data;
     }
 
+    /// <summary>Deserializes an event of JSON, as its actor would. Random bytes need nothing.</summary>
+    public bool TryRead(byte[] data) => !_isJson
+        || JsonSerializer.Deserialize<PlacedOrder[]>(data.AsSpan(sizeof(long)), JsonSerializerOptions.Web)
+            is { Length: OrdersPerEvent } and [.., { Quantity: > 0 }];
+
     private static byte[] Json(int stream)
     {
         IEnumerable<byte> items =
-            Enumerable.Range(0, 20).SelectMany(i => OrderEvents.Data(stream, i).Append((byte)','));
+            Enumerable.Range(0, OrdersPerEvent).SelectMany(i => OrderEvents.Data(stream, i).Append((byte)','));
         return [.. new byte[sizeof(long)], (byte)'[', .. items.SkipLast(1), (byte)']'];
     }
 
@@ -58,4 +67,8 @@ internal sealed class EventShape
         random.NextBytes(bytes);
         return bytes;
     }
+
+    private sealed record PlacedOrder(
+        string Type, string Order, string Customer, string Item, int Quantity, int PriceCents, string Currency,
+        long PlacedAt);
 }

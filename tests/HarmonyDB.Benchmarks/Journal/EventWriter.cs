@@ -12,7 +12,8 @@ internal sealed class EventWriter(string id, string? tag, EventShape shape) : Un
 
     public override string PersistenceId => id;
 
-    protected override void OnRecover(object message) => _recovered += (message is byte[]) ? 1 : 0;
+    protected override void OnRecover(object message) =>
+        _recovered += message is byte[] data && shape.TryRead(data) ? 1 : 0;
 
     protected override void OnCommand(object message)
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using HarmonyDB.Benchmarks.Journal;
+using HarmonyDB.Benchmarks.Store;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -38,14 +39,24 @@ internal static class KeyReads
         }
     }
 
-    private static void Range(ReadTransaction read, RangeRequest request) =>
-        ArgumentOutOfRangeException.ThrowIfZero(KeyspaceReader.Range(read, request, new(0, 0, 0, 0)).Count);
+    private static void Range(ReadTransaction read, RangeRequest request)
+    {
+        RangeResult result = KeyspaceReader.Range(read, request, new(0, 0, 0, 0));
+        ArgumentOutOfRangeException.ThrowIfZero(result.Count);
+        for (int i = 0; i < result.KeyValues.Count && !request.KeysOnly; i++)
+        {
+            Use(result.KeyValues[i].Value.Span);
+        }
+    }
+
+    // A reader that took only the length would never touch an unsplit value.
+    private static void Use(ReadOnlySpan<byte> value) => ArgumentOutOfRangeException.ThrowIfZero(Workload.Sum(value));
 
     private static void ReadInPlace(ReadTransaction read, byte[] key)
     {
         using var scope = new JoinScope();
         KeyspaceReader.TryGet(read, key, out KeyRecord record);
-        ArgumentOutOfRangeException.ThrowIfZero(record.Value.Length);
+        Use(record.Value);
     }
 
     private static TimeSpan Time(LoneKeyspace keyspace, Action<ReadTransaction> read)
