@@ -85,7 +85,7 @@ const string Usage = """
       journal   persistent actors on HarmonyDB against Akka.Persistence.Sql on PostgreSQL (Debian's postgresql)
                 --seconds N (3) per measurement  --rounds N (9)  --events N (100000) for recovery and bytes
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
-                --peer postgres|none (postgres)  --warm-up N (75) seconds at most  --dir DIR (temporary)  --check
+                --peer postgres|none (postgres)  --warm-up N (180) seconds at most  --dir DIR (temporary)  --check
       sizes     space and speed for values from 100 bytes to 100 KB, against the same peer (30 GiB of disk)
                 --only event-space,key-space,reads,persist,recover,compression  --of SHAPE,... such as 2000,mix,json
                 --rounds N (5)  --warm-up N (75)  --peer postgres|none (postgres)  --dir DIR (temporary)  --check
@@ -99,8 +99,8 @@ const string Usage = """
       projections
                 a read model on HarmonyDB against Marten's async daemon on PostgreSQL (Debian's postgresql, and NuGet)
                 --events N (1000000)  --seconds N (3) per round of latency  --rounds N (9) of latency and takeovers
-                --only FIGURE,... such as catchup,p99,takeover,idle,scale
-                --peer marten|none (marten)  --warm-up N (40) seconds for latency  --dir DIR (temporary)  --check
+                --only FIGURE,... such as catchup,p99,takeover,idle,scale  --rate N (100) events/s of the light load
+                --peer marten|none (marten)  --warm-up N (180) seconds at most  --dir DIR (temporary)  --check
       archive   what continuous backup costs and loses, and a restore against PostgreSQL's (postgresql 15+ and zstd)
                 --events N (5000000) and --log-percent N (20) of them after the base, for memory and restore
                 --in-flight N (1000) actors  --seconds N (5), --rounds N (5) and --warm-up N (30) of write-rate
@@ -133,7 +133,7 @@ try
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation or Resume))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib",
-        "--entries", "--peer", "--log-percent", "--round-trip-ms", "--flush-ms",
+        "--entries", "--peer", "--log-percent", "--round-trip-ms", "--flush-ms", "--rate",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
         "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon");
     using var network = new Network(arguments);

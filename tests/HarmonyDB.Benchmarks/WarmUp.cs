@@ -7,8 +7,13 @@ internal static class WarmUp
 {
     private const double QuietPercent = 3;
 
+    private static readonly TimeSpan HalfMinute = TimeSpan.FromSeconds(30);
+
     // The compiler works in bursts, so one quiet round proves nothing.
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long new processes are measured before their warm-up, given its limit.</summary>
+    public static TimeSpan FirstPeriod(TimeSpan limit) => limit < HalfMinute ? limit : HalfMinute;
 
     /// <summary>Runs at least one round, and begins none after the limit. Prints the compilers' last share.</summary>
     /// <param name="load">Takes the round's number. It may move to the next host in each round.</param>

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime;
 using Akka.Actor;
 using Akka.Persistence.Query;
 using Akka.Streams;
@@ -25,7 +24,7 @@ internal sealed class ActorLoads(ActorSystem system)
         ["random", var actors, var inFlight, var ms] =>
             [await RandomRateAsync((int)Number(actors), (int)Number(inFlight), Number(ms))],
         ["shape", var shape] => [EventShape.Of(_shape = shape).MeanBytes],
-        ["compiling"] => [JitInfo.GetCompilationTime().TotalSeconds],
+        [JitTime.Command] => JitTime.OfThisProcess(),
         ["recover", var events] => [await RecoveryRateAsync(Number(events))],
         ["fill", var actors, var each, var atOnce, var tag] =>
             [await FillAsync((int)Number(actors), new(Number(each), (int)Number(atOnce)), tag)],

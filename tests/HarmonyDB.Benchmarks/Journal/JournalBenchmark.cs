@@ -29,7 +29,7 @@ internal sealed class JournalBenchmark(
     ];
 
     private readonly int _milliseconds = 1000 * arguments.Number("--seconds", 3, 1, 3600);
-    private readonly RateComparison _comparison = new(arguments, "events/s");
+    private readonly RateComparison _comparison = new(arguments, "events/s", defaultWarmUp: 180);
     private readonly int _events = arguments.Number("--events", 100_000, 100, 100_000_000);
     private readonly int _scaleEvents = arguments.Number("--scale-events", 10_000_000, 10_000, 1_000_000_000);
     private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
@@ -73,6 +73,17 @@ internal sealed class JournalBenchmark(
         using var cluster = new JournalCluster(_directory, network, cancellationToken);
         await cluster.StartAsync(3);
         (string, LoadHost[]?)[] peers = [("", replicated?.Hosts), ("-lone", lone?.Hosts)];
+        if (Wants("journal-replicated-1000"))
+        {
+            double first = WarmUp.FirstPeriod(_comparison.MaxWarmUp).TotalMilliseconds;
+            await _comparison.RunColdAsync(
+                _figures,
+                "journal-replicated-1000-first",
+                (hosts, round) => RateComparison.SpreadAsync(hosts, round, share => $"rate {share(1000)} {first}"),
+                cluster.Hosts,
+                replicated?.Hosts);
+        }
+
         await CompareAsync("journal-replicated-1000", Rate(1000), cluster, peers);
         await CompareAsync("journal-replicated-100", Rate(100), cluster, peers);
         await CompareAsync("journal-replicated-1", Rate(1), cluster, peers);
@@ -122,23 +133,31 @@ internal sealed class JournalBenchmark(
     private Task CompareAsync(string figure, RateLoad load, JournalCluster cluster, (string, LoadHost[]?)[] peers) =>
         Wants(figure) ? _comparison.RunAsync(_figures, figure, load, cluster.Hosts, peers) : Task.CompletedTask;
 
-    // In each round another node subscribes, and the writer is on the node before it. Each node has a round of warm-up.
+    // In each round another node subscribes, and the writer is on the node before it.
     private async Task MeasureLatencyAsync(LoadHost[] hosts)
     {
-        List<double[]> rounds = [];
-        for (int round = 0; round < hosts.Length + _comparison.Rounds && Wants("journal-tag-p99-ms"); round++)
+        if (!Wants("journal-tag-p99-ms"))
         {
-            string events = $"{_milliseconds / 5} latency-{round}";
-            Task<double[]> received = hosts[(round + 1) % 3]($"subscribe {events}");
-            await hosts[round % 3]($"pace {events}");
-            rounds.Add(await received);
+            return;
         }
 
-        if (rounds is [_, _, _, .. var counted])
+        List<double[]> rounds = [];
+        await WarmUp.RunAsync("journal-tag", hosts, _comparison.MaxWarmUp, _ => AddRoundsAsync(1));
+        JitTime jit = await JitTime.DuringAsync(hosts, () => AddRoundsAsync(_comparison.Rounds));
+        List<double[]> counted = rounds[^_comparison.Rounds..];
+        _figures.Add("journal-tag-p50-ms", Quantile.Median(counted.Select(Quantile.Median)), "ms");
+        _figures.Add("journal-tag-p99-ms", Quantile.Median(counted.Select(round => Quantile.Of(round, 0.99))), "ms");
+        _figures.Add("journal-tag-jit", jit.Percent, "%");
+
+        async Task AddRoundsAsync(int count)
         {
-            _figures.Add("journal-tag-p50-ms", Quantile.Median(counted.Select(Quantile.Median)), "ms");
-            _figures.Add(
-                "journal-tag-p99-ms", Quantile.Median(counted.Select(round => Quantile.Of(round, 0.99))), "ms");
+            foreach (int round in Enumerable.Range(rounds.Count, count))
+            {
+                string events = $"{_milliseconds / 5} latency-{round}";
+                Task<double[]> received = hosts[(round + 1) % 3]($"subscribe {events}");
+                await hosts[round % 3]($"pace {events}");
+                rounds.Add(await received);
+            }
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using HarmonyDB.Testing;
 
@@ -10,10 +9,7 @@ internal delegate Task<double> RateLoad(LoadHost[] hosts, int round);
 /// <summary>Warms up HarmonyDB and its peers, and compares their rates in interleaved rounds.</summary>
 internal sealed class RateComparison(Arguments arguments, string unit, int defaultRounds = 9, int defaultWarmUp = 75)
 {
-    // A warm-up ends when the JIT compilers, which share the CPUs, are busy for less than this share of a round.
-    private const double MaxCompilingShare = 0.05;
-
-    private readonly TimeSpan _maxWarmUp = TimeSpan.FromSeconds(arguments.Number("--warm-up", defaultWarmUp, 1, 3600));
+    public TimeSpan MaxWarmUp { get; } = TimeSpan.FromSeconds(arguments.Number("--warm-up", defaultWarmUp, 1, 3600));
 
     public int Rounds { get; } = arguments.Number("--rounds", defaultRounds, 1, 1_000);
 
@@ -29,49 +25,60 @@ internal sealed class RateComparison(Arguments arguments, string unit, int defau
     public async Task RunAsync(
         Figures figures, string figure, RateLoad load, LoadHost[] ours, (string Suffix, LoadHost[]? Hosts)[] peers)
     {
-        peers = [.. peers.Where(peer => peer.Hosts is not null)];
-        LoadHost[][] sides = [ours, .. peers.Select(peer => peer.Hosts!)];
-        foreach (LoadHost[] hosts in sides)
+        Side[] sides = SidesOf(figure, ours, peers);
+        foreach (Side side in sides)
         {
-            await WarmUpAsync(load, hosts);
+            await WarmUpAsync(side.Name, load, side.Hosts);
         }
 
-        double[][] rounds = new double[Rounds][];
-        for (int round = 0; round < Rounds; round++)
+        await CompareAsync(figures, load, sides, Rounds);
+    }
+
+    /// <summary>The same in one round, without a warm-up.</summary>
+    public Task RunColdAsync(Figures figures, string figure, RateLoad load, LoadHost[] ours, LoadHost[]? peer) =>
+        CompareAsync(figures, load, SidesOf(figure, ours, [("", peer)]), rounds: 1);
+
+    /// <summary>Runs a load until its code is compiled.</summary>
+    public Task WarmUpAsync(string name, RateLoad load, LoadHost[] hosts) =>
+        WarmUp.RunAsync(name, hosts, MaxWarmUp, round => load(hosts, round));
+
+    private static Side[] SidesOf(string figure, LoadHost[] ours, (string Suffix, LoadHost[]? Hosts)[] peers) =>
+    [
+        new(figure, figure, ours),
+        .. peers.Where(peer => peer.Hosts is not null)
+            .Select(peer => new Side(figure + peer.Suffix, $"{figure}{peer.Suffix}-peer", peer.Hosts!)),
+    ];
+
+    private async Task CompareAsync(Figures figures, RateLoad load, Side[] sides, int rounds)
+    {
+        for (int round = 0; round < rounds; round++)
         {
-            double[] rates = rounds[round] = new double[sides.Length];
-            for (int turn = 0; turn < sides.Length; turn++)
+            foreach (Side side in round % 2 == 0 ? sides : sides.Reverse())
             {
-                int i = round % 2 == 0 ? turn : sides.Length - 1 - turn;
-                rates[i] = await load(sides[i], round);
+                side.Jit +=
+                    await JitTime.DuringAsync(side.Hosts, async () => side.Rates.Add(await load(side.Hosts, round)));
             }
 
-            Console.WriteLine($"{figure}, round {round + 1}, {unit} of HarmonyDB and the peers: "
-                + string.Join("  ", rates.Select(rate => rate.ToString("N0", CultureInfo.InvariantCulture))));
+            Console.WriteLine($"{sides[0].Name}, round {round + 1}, {unit} of HarmonyDB and the peers: "
+                + string.Join("  ", sides.Select(side => side.Rates[^1].ToString("N0", CultureInfo.InvariantCulture))));
         }
 
-        figures.Add($"{figure}-rate", Quantile.Median(rounds.Select(rates => rates[0])), unit);
-        for (int i = 1; i < sides.Length; i++)
+        foreach (Side side in sides)
         {
-            string name = figure + peers[i - 1].Suffix;
-            figures.Add($"{name}-peer-rate", Quantile.Median(rounds.Select(rates => rates[i])), unit);
-            figures.Add(name, Quantile.Median(rounds.Select(rates => rates[0] / rates[i])), "x");
+            figures.Add($"{side.Name}-rate", Quantile.Median(side.Rates), unit);
+            figures.Add($"{side.Name}-jit", side.Jit.Percent, "%");
+        }
+
+        foreach (Side peer in sides[1..])
+        {
+            figures.Add(peer.Figure, Quantile.Median(sides[0].Rates.Zip(peer.Rates, (own, other) => own / other)), "x");
         }
     }
 
-    /// <summary>Runs a load until its code is compiled. A load may move, so each host needs a quiet round.</summary>
-    public async Task WarmUpAsync(RateLoad load, LoadHost[] hosts)
+    private sealed record Side(string Figure, string Name, LoadHost[] Hosts)
     {
-        var clock = Stopwatch.StartNew();
-        for (int round = 0, quiet = 0; quiet < hosts.Length && clock.Elapsed < _maxWarmUp; round++)
-        {
-            (double before, TimeSpan started) = (await CompilingSecondsAsync(), clock.Elapsed);
-            await load(hosts, round);
-            double seconds = (clock.Elapsed - started).TotalSeconds;
-            quiet += await CompilingSecondsAsync() - before < seconds * MaxCompilingShare ? 1 : 0;
-        }
+        public List<double> Rates { get; } = [];
 
-        async Task<double> CompilingSecondsAsync() =>
-            (await Task.WhenAll(hosts.Select(host => host("compiling")))).Sum(seconds => seconds[0]);
+        public JitTime Jit { get; set; }
     }
 }

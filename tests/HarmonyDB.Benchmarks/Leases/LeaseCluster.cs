@@ -67,5 +67,8 @@ internal sealed class LeaseCluster(Zones? zones, string transport, bool isOn, Ca
 
     public void Dispose() => Members.Dispose();
 
-    private LoadHost HostOf(int host) => async line => [await Members.MeasureAsync(host, line)];
+    // A query gives only one number.
+    private LoadHost HostOf(int host) => async line => line == JitTime.Command
+        ? [await Members.MeasureAsync(host, line), await Members.MeasureAsync(host, "cpu-seconds")]
+        : [await Members.MeasureAsync(host, line)];
 }

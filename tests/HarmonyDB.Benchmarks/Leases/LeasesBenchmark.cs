@@ -124,7 +124,7 @@ internal sealed class LeasesBenchmark(Arguments arguments, string[] only, Cancel
         if (Wants("leases-local"))
         {
             await StartLoadAsync();
-            await _comparison.WarmUpAsync((_, _) => LocalPercentAsync(), on.Hosts);
+            await _comparison.WarmUpAsync("leases-local", (_, _) => LocalPercentAsync(), on.Hosts);
             await on.SumAsync("rest");
             await on.RunAsync(_ => StartLoadAsync());
             await MedianAsync("leases-local", "%", LocalPercentAsync);
@@ -150,8 +150,8 @@ internal sealed class LeasesBenchmark(Arguments arguments, string[] only, Cancel
 
     private async Task MeasureLinksAsync(Zones zones, LeaseCluster on, LeaseCluster off)
     {
-        await _comparison.WarmUpAsync((_, _) => PutAsync(on, 0, 0), on.Hosts);
-        await _comparison.WarmUpAsync((_, _) => PutAsync(off, 0, 0), off.Hosts);
+        await _comparison.WarmUpAsync("leases-links", (_, _) => PutAsync(on, 0, 0), on.Hosts);
+        await _comparison.WarmUpAsync("leases-links-peer", (_, _) => PutAsync(off, 0, 0), off.Hosts);
         await MedianAsync("leases-links-write", "x", async () => await PutAsync(on, 2, 2) / await PutAsync(off, 2, 2));
         await MedianAsync("leases-links-trips", "trips", async () =>
             Math.Round((await PutAsync(on, 12, 0) - await PutAsync(on, 2, 0)) / 10));

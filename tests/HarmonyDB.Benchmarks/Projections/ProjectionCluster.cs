@@ -21,6 +21,8 @@ internal sealed class ProjectionCluster : IDisposable
 
     public LineProcess[] Nodes { get; }
 
+    public LoadHost[] Hosts => [.. Nodes.Select(node => (LoadHost)node.MeasureAsync)];
+
     /// <summary>The node that a projection's status names as its owner.</summary>
     public int IndexOf(string owner) => _ports.Select(port => $"127.0.0.1:{port}").ToList().IndexOf(owner);
 

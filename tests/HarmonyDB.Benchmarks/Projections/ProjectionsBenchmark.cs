@@ -12,6 +12,7 @@ internal sealed class ProjectionsBenchmark(
     private const string Prefix = "projection-";
     private const int WarmUpEvents = 200_000;
     private const int IdleProjections = 100;
+    private const int FullRate = 1000;
 
     private static readonly ClusterFigure[] All =
     [
@@ -28,7 +29,8 @@ internal sealed class ProjectionsBenchmark(
 
     private readonly int _events = arguments.Number("--events", 1_000_000, WarmUpEvents, 100_000_000);
     private readonly int _seconds = arguments.Number("--seconds", 3, 1, 3600);
-    private readonly int _warmUpSeconds = arguments.Number("--warm-up", 40, 1, 3600);
+    private readonly TimeSpan _maxWarmUp = TimeSpan.FromSeconds(arguments.Number("--warm-up", 180, 1, 3600));
+    private readonly int _lightRate = arguments.Number("--rate", 100, 1, FullRate);
     private readonly int _rounds = arguments.Number("--rounds", 9, 1, 1_000);
     private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
     private readonly Figures _figures = new();
@@ -105,6 +107,9 @@ internal sealed class ProjectionsBenchmark(
         _figures.Add(Prefix + figure, value, unit);
     }
 
+    private Task WarmUpAsync(string figure, LoadHost[] hosts, Func<int, Task> load) =>
+        WarmUp.RunAsync(Prefix + figure, hosts, _maxWarmUp, load);
+
     private async Task WithClusterAsync(int nodes, bool isWanted, Func<ProjectionCluster, Task> measure)
     {
         if (isWanted)
@@ -120,13 +125,13 @@ internal sealed class ProjectionsBenchmark(
         string program = BuildMarten();
         using var postgres = new PostgresServer(_directory, network.Tls);
         using var marten = new LineProcess(cancellationToken, program, postgres.ConnectionString);
-        await marten.AskAsync($"catchup {WarmUpEvents}");
+        await WarmUpAsync("catchup-peer", [marten.MeasureAsync], _ => marten.AskAsync($"catchup {WarmUpEvents}"));
         Add("catchup-peer-rate", (await marten.MeasureAsync($"catchup {_events}"))[0], "events/s");
     }
 
     private async Task<(double Rate, double Memory)> CompareCatchUpAsync(ProjectionCluster cluster, string figure)
     {
-        await CatchUpAsync(cluster, WarmUpEvents);
+        await WarmUpAsync(figure, cluster.Hosts, _ => CatchUpAsync(cluster, WarmUpEvents));
         (double rate, double memory) = await CatchUpAsync(cluster, _events);
         Add($"{figure}-rate", rate, "events/s");
         if (_figures.Find($"{Prefix}catchup-peer-rate") is { } peer)
@@ -153,8 +158,11 @@ internal sealed class ProjectionsBenchmark(
     {
         LineProcess node = cluster.Nodes[0];
         await node.AskAsync($"fill {WarmUpEvents}");
-        await node.AskAsync("copy warm-entries dictionary");
-        await node.AskAsync("copy warm-items queue");
+        await WarmUpAsync("outbox", cluster.Hosts, async round =>
+        {
+            await node.AskAsync($"copy warm-entries-{round} dictionary");
+            await node.AskAsync($"copy warm-items-{round} queue");
+        });
         await node.AskAsync($"fill {_events}");
         double entries = (await node.MeasureAsync("copy entries dictionary"))[0];
         double items = (await node.MeasureAsync("copy items queue"))[0];
@@ -172,29 +180,45 @@ internal sealed class ProjectionsBenchmark(
             postgres is null ? null : new(cancellationToken, BuildMarten(), postgres.ConnectionString);
         await cluster.AskAllAsync("start live end");
         LineProcess writer = cluster.Nodes[(cluster.IndexOf(await cluster.Nodes[0].AskAsync("wait live")) + 1) % 3];
-        List<(string Name, LineProcess Process, string Command, List<double> Times)> sides =
-            [("", writer, "latency live", [])];
+        List<Side> sides = [new("", cluster.Hosts, load => writer.MeasureAsync($"latency live {load}"))];
         if (marten is not null)
         {
-            sides.Add(("peer-", marten, "latency", []));
+            sides.Add(new("peer-", [marten.MeasureAsync], load => marten.MeasureAsync($"latency {load}")));
         }
 
-        // Round 0 is the warm-up.
-        for (int round = 0; round <= _rounds; round++, sides.Reverse())
+        await CompareLatencyAsync(sides, "first-", $"{WarmUp.FirstPeriod(_maxWarmUp).TotalSeconds} {FullRate}", 1);
+        foreach ((string figure, int rate) in new[] { ("", FullRate), ("light-", _lightRate) })
         {
-            foreach ((string name, LineProcess process, string command, List<double> all) in sides)
+            string load = $"{_seconds} {rate}";
+            foreach (Side side in sides)
             {
-                double[] times =
-                    await process.MeasureAsync($"{command} {(round == 0 ? _warmUpSeconds : _seconds)} 1000");
-                Console.WriteLine($"{Prefix}{name}p99-ms, round {round}: {Quantile.Of(times, 0.99):N2} ms");
-                all.AddRange(round == 0 ? [] : times);
+                await WarmUpAsync($"{figure}{side.Name}latency", side.Hosts, _ => side.Latencies(load));
+            }
+
+            await CompareLatencyAsync(sides, figure, load, _rounds);
+        }
+    }
+
+    private async Task CompareLatencyAsync(List<Side> sides, string figure, string load, int rounds)
+    {
+        List<double[]>[] times = [.. sides.Select(_ => new List<double[]>())];
+        var jit = new JitTime[sides.Count];
+        for (int round = 1; round <= rounds; round++)
+        {
+            foreach ((int i, Side side) in round % 2 == 1 ? sides.Index() : sides.Index().Reverse())
+            {
+                jit[i] += await JitTime.DuringAsync(side.Hosts, async () => times[i].Add(await side.Latencies(load)));
+                Console.WriteLine(
+                    $"{Prefix}{figure}{side.Name}p99-ms, round {round}: {Quantile.Of(times[i][^1], 0.99):N2} ms");
             }
         }
 
-        foreach ((string name, _, _, List<double> all) in sides)
+        foreach ((int i, Side side) in sides.Index())
         {
-            Add($"{name}p50-ms", Quantile.Median(all), "ms");
-            Add($"{name}p99-ms", Quantile.Of(all, 0.99), "ms");
+            double[] all = [.. times[i].SelectMany(round => round)];
+            Add($"{figure}{side.Name}p50-ms", Quantile.Median(all), "ms");
+            Add($"{figure}{side.Name}p99-ms", Quantile.Of(all, 0.99), "ms");
+            Add($"{figure}{side.Name}jit", jit[i].Percent, "%");
         }
     }
 
@@ -239,4 +263,7 @@ internal sealed class ProjectionsBenchmark(
         await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
         Add("idle-entries", (await cluster.Nodes[0].MeasureAsync("index"))[0] - before, "entries/min");
     }
+
+    // Latencies takes "SECONDS RATE", and returns each event's milliseconds.
+    private sealed record Side(string Name, LoadHost[] Hosts, LoadHost Latencies);
 }

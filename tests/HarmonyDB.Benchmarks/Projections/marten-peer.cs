@@ -3,9 +3,10 @@
 #:property InvariantGlobalization=true
 
 // The peer of the benchmark "projections": the same events and documents on Marten's async daemon. Its argument is a
-// connection string. It answers the lines "catchup EVENTS", each in a new schema, and "latency SECONDS".
+// connection string. It answers "catchup EVENTS", each in a new schema, "latency SECONDS RATE" and "compiling".
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Runtime;
 using JasperFx.Events;
 using JasperFx.Events.Daemon;
 using JasperFx.Events.Projections;
@@ -15,17 +16,21 @@ using Marten.Services;
 using Npgsql;
 
 const int Accounts = 10_000;
-const int EventsPerSecond = 1000;
+const int LiveAccounts = 1000;
 
 await using var postgres = NpgsqlDataSource.Create($"{args[0]};Command Timeout=1800");
 var commits = new CommitListener();
 DocumentStore? live = null;
 for (int run = 0; await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line; run++)
 {
-    string schema = $"run{run}";
-    int number = int.Parse(line.Split(' ')[1]);
-    bool isCatchUp = line.StartsWith("catchup", StringComparison.Ordinal);
-    Console.WriteLine($"@{await (isCatchUp ? CatchUpAsync(schema, number) : LatencyAsync(schema, number))}");
+    string response = line.Split(' ') switch
+    {
+        ["catchup", var events] => await CatchUpAsync($"run{run}", int.Parse(events)),
+        ["latency", var seconds, var rate] => await LatencyAsync($"run{run}", int.Parse(seconds), int.Parse(rate)),
+        ["compiling"] => $"{JitInfo.GetCompilationTime().TotalSeconds} {Environment.CpuUsage.TotalTime.TotalSeconds}",
+        _ => throw new FormatException($"'{line}' is no command."),
+    };
+    Console.WriteLine($"@{response}");
 }
 
 // The settings that Marten's manual names for speed.
@@ -87,13 +92,13 @@ async Task<string> CatchUpAsync(string schema, int events)
 
 // From the append's start until the daemon has committed the document. Returns each time. The store and its
 // connections stay between rounds, and the first appends fill the daemon's cache.
-async Task<string> LatencyAsync(string schema, int seconds)
+async Task<string> LatencyAsync(string schema, int seconds, int rate)
 {
     commits.Latencies.Clear();
     DocumentStore store = live ??= await OpenAsync(schema, commits);
     using IProjectionDaemon daemon = await store.BuildProjectionDaemonAsync();
     await daemon.StartAllAsync();
-    for (int account = 0; account < EventsPerSecond; account++)
+    for (int account = 0; account < LiveAccounts; account++)
     {
         await AppendAsync(store, $"account-{account}", new Deposited(0, 0));
     }
@@ -104,20 +109,23 @@ async Task<string> LatencyAsync(string schema, int seconds)
     await Task.WhenAll(appends);
     await daemon.WaitForNonStaleData(TimeSpan.FromMinutes(5));
     await daemon.StopAllAsync();
-    return string.Join(' ', commits.Latencies);
+    return commits.Latencies.Count == appends.Count
+        ? string.Join(' ', commits.Latencies)
+        : throw new InvalidOperationException($"Marten reported {commits.Latencies.Count} of {appends.Count} events.");
 
     void Send()
     {
         long started = Stopwatch.GetTimestamp();
-        for (int sent = 0; sent < seconds * EventsPerSecond; sent++)
+        for (int sent = 0; sent < seconds * rate; sent++)
         {
-            while (Stopwatch.GetElapsedTime(started).TotalSeconds * EventsPerSecond < sent)
+            while (Stopwatch.GetElapsedTime(started).TotalSeconds * rate < sent)
             {
                 Thread.Sleep(1);
             }
 
-            string account = $"account-{sent % EventsPerSecond}";
+            string account = $"account-{sent % LiveAccounts}";
             var deposited = new Deposited(1, Stopwatch.GetTimestamp());
+            commits.Sent.GetOrAdd(account, _ => new()).Enqueue(deposited.Sent);
             appends.Add(Task.Run(() => AppendAsync(store, account, deposited)));
         }
     }
@@ -151,6 +159,11 @@ public sealed partial class Balances : SingleStreamProjection<Balance, string>
 
 public sealed class CommitListener : IChangeListener
 {
+    private readonly ConcurrentDictionary<string, long> _totals = [];
+
+    // The times of each account's events that its document does not have yet.
+    public ConcurrentDictionary<string, ConcurrentQueue<long>> Sent { get; } = [];
+
     public ConcurrentQueue<double> Latencies { get; } = [];
 
     public Task BeforeCommitAsync(IDocumentSession session, IChangeSet commit, CancellationToken token) =>
@@ -158,9 +171,16 @@ public sealed class CommitListener : IChangeListener
 
     public Task AfterCommitAsync(IDocumentSession session, IChangeSet commit, CancellationToken token)
     {
-        foreach (Balance balance in commit.Updated.Concat(commit.Inserted).OfType<Balance>().Where(b => b.Sent != 0))
+        foreach (Balance balance in commit.Updated.Concat(commit.Inserted).OfType<Balance>())
         {
-            Latencies.Enqueue(Stopwatch.GetElapsedTime(balance.Sent).TotalMilliseconds);
+            // A daemon that lags turns several events into one change. Each timed event deposits 1.
+            long total = _totals.GetValueOrDefault(balance.Id);
+            for (; total < balance.Total && Sent[balance.Id].TryDequeue(out long sent); total++)
+            {
+                Latencies.Enqueue(Stopwatch.GetElapsedTime(sent).TotalMilliseconds);
+            }
+
+            _totals[balance.Id] = total;
         }
 
         return Task.CompletedTask;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime;
 
 namespace HarmonyDB.Benchmarks.Reads;
 
@@ -27,8 +26,8 @@ internal abstract class ReadLoad
                     () => ReadAsync(Customers[Random.Shared.Next(Customers.Count)].Id).AsTask(),
                     TimeSpan.FromMilliseconds(Number(milliseconds)));
                 return [1000 * calls.MedianMilliseconds()];
-            case ["compiling"]:
-                return [JitInfo.GetCompilationTime().TotalSeconds];
+            case [JitTime.Command]:
+                return JitTime.OfThisProcess();
             default:
                 throw new FormatException($"Unknown command '{line}'.");
         }

@@ -102,7 +102,8 @@ internal sealed class ReadsBenchmark(
         Dictionary<ReadLoad, double> rates = [];
         foreach (ReadLoad peer in peers)
         {
-            await _comparison.WarmUpAsync((hosts, round) => RateAsync(hosts[0], "100", round), [peer.RunAsync]);
+            await _comparison.WarmUpAsync(
+                $"{peer}", (hosts, round) => RateAsync(hosts[0], "100", round), [peer.RunAsync]);
             rates[peer] = await RateAsync(peer.RunAsync, "100", 0);
             Console.WriteLine($"{peer}: {rates[peer]:N0} reads/s");
         }
