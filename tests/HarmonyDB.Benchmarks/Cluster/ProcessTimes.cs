@@ -11,13 +11,29 @@ internal static class ProcessTimes
     private const int SystemTime = 12;
 
     /// <summary>Processor time a process has used, user and system (proc(5), fields 14 and 15 of stat).</summary>
-    public static TimeSpan Used(int processId)
+    public static TimeSpan Used(int processId) => TimeOf(File.ReadAllText($"/proc/{processId}/stat"));
+
+    /// <summary>The same for each of its threads whose name has a prefix.</summary>
+    public static List<(int Thread, TimeSpan Used)> OfThreads(int processId, string prefix)
     {
-        var text = File.ReadAllText($"/proc/{processId}/stat");
-        var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
-        var ticks = long.Parse(fields[UserTime], CultureInfo.InvariantCulture)
-            + long.Parse(fields[SystemTime], CultureInfo.InvariantCulture);
-        return TimeSpan.FromSeconds(ticks / TicksPerSecond);
+        List<(int, TimeSpan)> threads = [];
+        foreach (string thread in Directory.GetDirectories($"/proc/{processId}/task"))
+        {
+            try
+            {
+                string text = File.ReadAllText($"{thread}/stat");
+                if (text.Contains($"({prefix}", StringComparison.Ordinal))
+                {
+                    threads.Add((int.Parse(Path.GetFileName(thread), provider: null), TimeOf(text)));
+                }
+            }
+            catch (IOException)
+            {
+                // The thread has ended since it was listed.
+            }
+        }
+
+        return threads;
     }
 
     /// <summary>Private memory of a process: what is its own and no file's (RssAnon).</summary>
@@ -39,5 +55,13 @@ internal static class ProcessTimes
         {
             throw new InvalidOperationException($"kill {string.Join(' ', arguments)} failed: {output}");
         }
+    }
+
+    private static TimeSpan TimeOf(string text)
+    {
+        var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
+        var ticks = long.Parse(fields[UserTime], CultureInfo.InvariantCulture)
+            + long.Parse(fields[SystemTime], CultureInfo.InvariantCulture);
+        return TimeSpan.FromSeconds(ticks / TicksPerSecond);
     }
 }

@@ -57,7 +57,9 @@ internal sealed class CostCluster : IDisposable
             await MakeFirstLeadAsync();
             string term = await _nodes[0].AskAsync("term");
             double[] before = await CountAsync();
-            double[][] loads = await AskAllAsync($"write {seconds} {count}");
+            double[][] loads = [];
+            JitTime jit =
+                await JitTime.DuringAsync(Hosts, async () => loads = await AskAllAsync($"write {seconds} {count}"));
             double[] after = await CountAsync();
             _prepared = kind.IsBulk ? null : kind;
             if (await _nodes[0].AskAsync("term") == term)
@@ -67,7 +69,8 @@ internal sealed class CostCluster : IDisposable
                     Seconds: loads.Max(load => load[1]),
                     MedianMilliseconds: loads.Max(load => load[2]),
                     P99Milliseconds: loads.Max(load => load[3]),
-                    Counts: [.. after.Zip(before, (end, start) => end - start)]);
+                    Counts: [.. after.Zip(before, (end, start) => end - start)],
+                    Jit: jit);
             }
 
             Console.WriteLine("The leader changed, so a measurement is discarded.");

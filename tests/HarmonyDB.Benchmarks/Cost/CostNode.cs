@@ -57,7 +57,7 @@ internal sealed class CostNode(Arguments arguments, Counters counters)
                 NodeStatus status = await CatchUpAsync();
                 return string.Join(' ', counters.Read(_member == 0 ? status.CommitIndex : 0));
             case [JitTime.Command]:
-                return string.Join(' ', JitTime.OfThisProcess());
+                return Environment.ProcessId;
             default:
                 throw new FormatException($"'{string.Join(' ', command)}' is no command.");
         }

@@ -3,9 +3,7 @@ namespace HarmonyDB.Benchmarks.Cost;
 /// <summary>What all members did in one round. NaN stands for what was not measured.</summary>
 /// <param name="Counts">The growth of each <see cref="Counter"/>.</param>
 internal sealed record CostRound(
-    double Writes, double Seconds, double MedianMilliseconds, double P99Milliseconds, double[] Counts)
+    double Writes, double Seconds, double MedianMilliseconds, double P99Milliseconds, double[] Counts, JitTime Jit)
 {
-    public JitTime Jit => new(Counts[(int)Counter.CompilingSeconds], Counts[(int)Counter.CpuSeconds]);
-
     public double PerWrite(Counter counter) => Counts[(int)counter] / Writes;
 }

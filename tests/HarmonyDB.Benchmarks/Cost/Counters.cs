@@ -12,7 +12,6 @@ internal enum Counter
     Messages,
     LogFlushes,
     StoreFlushes,
-    CompilingSeconds,
     CpuSeconds,
 }
 
@@ -53,7 +52,7 @@ internal sealed class Counters : IDisposable
         ValueOf(_messages),
         Volatile.Read(ref _logFlushes),
         Volatile.Read(ref _storeFlushes),
-        .. JitTime.OfThisProcess(),
+        Environment.CpuUsage.TotalTime.TotalSeconds,
     ];
 
     public void Dispose() => _listener.Dispose();

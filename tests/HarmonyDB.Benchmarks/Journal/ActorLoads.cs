@@ -24,7 +24,7 @@ internal sealed class ActorLoads(ActorSystem system)
         ["random", var actors, var inFlight, var ms] =>
             [await RandomRateAsync((int)Number(actors), (int)Number(inFlight), Number(ms))],
         ["shape", var shape] => [EventShape.Of(_shape = shape).MeanBytes],
-        [JitTime.Command] => JitTime.OfThisProcess(),
+        [JitTime.Command] => [Environment.ProcessId],
         ["recover", var events] => [await RecoveryRateAsync(Number(events))],
         ["fill", var actors, var each, var atOnce, var tag] =>
             [await FillAsync((int)Number(actors), new(Number(each), (int)Number(atOnce)), tag)],

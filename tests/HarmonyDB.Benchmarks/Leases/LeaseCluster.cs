@@ -1,4 +1,3 @@
-using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Links;
 using HarmonyDB.Testing;
 
@@ -67,8 +66,5 @@ internal sealed class LeaseCluster(Zones? zones, string transport, bool isOn, Ca
 
     public void Dispose() => Members.Dispose();
 
-    // A query gives only one number.
-    private LoadHost HostOf(int host) => async line => line == JitTime.Command
-        ? [await Members.MeasureAsync(host, line), await Members.MeasureAsync(host, "cpu-seconds")]
-        : [await Members.MeasureAsync(host, line)];
+    private LoadHost HostOf(int host) => async line => [await Members.MeasureAsync(host, line)];
 }

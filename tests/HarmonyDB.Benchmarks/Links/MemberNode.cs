@@ -123,7 +123,6 @@ internal sealed class MemberNode(IServiceProvider services, string name)
         ["leader-term"] => await LeaderTermAsync(),
         ["pace", var operation, var rate] => _paced.Add(() => CallAsync(operation), int.Parse(rate, provider: null)),
         ["rest"] => await _paced.StopAsync(),
-        ["cpu-seconds"] => Environment.CpuUsage.TotalTime.TotalSeconds,
         ["holds"] => Leases.IsHolder ? 1 : 0,
         ["reads", var verdict] => Leases.CountOf(Enum.Parse<Replication.LeaseVerdict>(verdict)),
         _ => (await Customers.RunAsync(query))[0],

@@ -69,7 +69,7 @@ internal sealed class ProjectionNode(ActorSystem system)
             .Select(entry => entry.Value.Count).SumAsync(),
         ["takeover", var name, var owner] => await TakeOverAsync(name, owner),
         ["latency", var name, var seconds, var rate] => await LatencyAsync(name, Number(seconds), Number(rate)),
-        [JitTime.Command] => string.Join(' ', JitTime.OfThisProcess()),
+        [JitTime.Command] => Environment.ProcessId,
         _ => throw new FormatException($"'{string.Join(' ', command)}' is no command."),
     };
 

@@ -3,10 +3,9 @@
 #:property InvariantGlobalization=true
 
 // The peer of the benchmark "projections": the same events and documents on Marten's async daemon. Its argument is a
-// connection string. It answers "catchup EVENTS", each in a new schema, "latency SECONDS RATE" and "compiling".
+// connection string. It answers "catchup EVENTS", each in a new schema, "latency SECONDS RATE" and "process-id".
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Runtime;
 using JasperFx.Events;
 using JasperFx.Events.Daemon;
 using JasperFx.Events.Projections;
@@ -27,7 +26,7 @@ for (int run = 0; await Task.Factory.StartNew(Console.ReadLine, TaskCreationOpti
     {
         ["catchup", var events] => await CatchUpAsync($"run{run}", int.Parse(events)),
         ["latency", var seconds, var rate] => await LatencyAsync($"run{run}", int.Parse(seconds), int.Parse(rate)),
-        ["compiling"] => $"{JitInfo.GetCompilationTime().TotalSeconds} {Environment.CpuUsage.TotalTime.TotalSeconds}",
+        ["process-id"] => $"{Environment.ProcessId}",
         _ => throw new FormatException($"'{line}' is no command."),
     };
     Console.WriteLine($"@{response}");

@@ -27,7 +27,7 @@ internal abstract class ReadLoad
                     TimeSpan.FromMilliseconds(Number(milliseconds)));
                 return [1000 * calls.MedianMilliseconds()];
             case [JitTime.Command]:
-                return JitTime.OfThisProcess();
+                return [Environment.ProcessId];
             default:
                 throw new FormatException($"Unknown command '{line}'.");
         }
