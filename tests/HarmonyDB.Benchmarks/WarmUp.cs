@@ -9,7 +9,8 @@ internal static class WarmUp
 
     private static readonly TimeSpan HalfMinute = TimeSpan.FromSeconds(30);
 
-    // The compiler works in bursts, so one quiet round proves nothing.
+    // The compiler works in bursts, and waits while new code is still being called. So it must be quiet for this long,
+    // and the first such period does not count.
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
 
     /// <summary>How long new processes are measured before their warm-up, given its limit.</summary>
@@ -29,7 +30,7 @@ internal static class WarmUp
             int first = Math.Min(
                 rounds.Count - hosts.Length, rounds.FindLastIndex(round => clock.Elapsed - round.Started >= QuietTime));
             percent = rounds.Skip(first).Aggregate(default(JitTime), (sum, round) => sum + round.Used).Percent;
-            isQuiet = first >= 0 && percent < QuietPercent;
+            isQuiet = first >= 0 && rounds[first].Started >= QuietTime && percent < QuietPercent;
         }
         while (!isQuiet && clock.Elapsed < limit);
 

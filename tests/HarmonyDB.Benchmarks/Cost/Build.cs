@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Reflection.PortableExecutable;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cost;
 
@@ -66,13 +67,11 @@ internal sealed record Build(string Name, string Program, string[] Wrapper)
         string[] own = Directory.GetFiles(AppContext.BaseDirectory);
         foreach (string file in Libraries.Select(library => Find(build, library)).UnionBy(own, Path.GetFileName))
         {
-            // Otherwise the kernel writes it back during a measurement.
-            using FileStream source = File.OpenRead(file);
-            using FileStream copy = File.Create(Path.Combine(target, Path.GetFileName(file)));
-            source.CopyTo(copy);
-            copy.Flush(flushToDisk: true);
+            File.Copy(file, Path.Combine(target, Path.GetFileName(file)));
         }
 
+        // Otherwise the kernel writes them back during a measurement.
+        SystemCommand.Run("sync", Directory.GetFiles(target));
         return Path.Combine(target, Path.GetFileName(This.Program));
     }
 }

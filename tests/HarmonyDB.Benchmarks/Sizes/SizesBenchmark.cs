@@ -50,6 +50,11 @@ internal sealed class SizesBenchmark(
 
         foreach (string shape in Shapes("sizes-reads", "100,1000,2000,5000,12300,16000,100000"))
         {
+            await WarmUp.RunAsync(
+                $"sizes-reads {shape}",
+                [_ => Task.FromResult<double[]>([Environment.ProcessId])],
+                _comparison.MaxWarmUp,
+                _ => Task.Run(() => KeyReads.Measure(EventShape.Of(shape), CountOf(shape), rounds: 1).ToList()));
             var reads = KeyReads.Measure(EventShape.Of(shape), CountOf(shape), _comparison.Rounds).ToList();
             _values.AddRange(reads.Select(read => ("sizes-reads", read.Ratio)));
             Console.WriteLine(
