@@ -6,13 +6,13 @@ namespace HarmonyDB.Benchmarks.Summary;
 internal sealed record SummaryRun(string Name, string Command)
 {
     private const string Rounds = "--seconds 1 --rounds 5";
-    private const string Journal = $"journal {Rounds} --warm-up 40 --only replicated-1,replicated-100";
+    private const string Journal = $"journal {Rounds} --only replicated-1,replicated-100";
     private const string Reads = $"reads {Rounds} --warm-up 20 --only follower-1,follower-100";
     private const string Clients = $"clients {Rounds} --only get-1-p50,put-1-p50,put-16-rate";
 
     public static IReadOnlyList<SummaryRun> All { get; } =
     [
-        new("store", "store --only get-1t,get-paths,get-text,getmany,scan,load-wm,commit-1"),
+        new("store", "store --only get-1t,get-reverify,get-paths,get-text,getmany,scan,load-wm,commit-1"),
         new("journal", $"{Journal},replicated-1000,recovery,1n-1"),
         new("journal-dotnetty", $"{Journal},1n-1 --transport dotnetty"),
         new("journal-tls", $"{Journal} --tls on"),
@@ -28,9 +28,10 @@ internal sealed record SummaryRun(string Name, string Command)
         new("collections", "collections --only update,queue,counter"),
         new("bulk", "collections --rounds 3 --only bulk"),
         new("projections", "projections --rounds 5 --only catchup-3n,p99"),
+        new("cost", "cost --only put-leader-1,put-leader-16,txn-1,bulk-3n,event-1-leader,event-1000,projected-leader"),
         new("adapters", "adapters --rounds 3 --warm-up 15 --only sql-rate,cache"),
         new("space", "sizes --only event-space,key-space --of 100,1000,4200,16400,100000,json"),
-        new("sizes", "sizes --warm-up 20 --only sizes-persist,reads,compression --of 2000"),
+        new("sizes", "sizes --warm-up 180 --only sizes-persist,reads,compression --of 2000"),
         new("memory", "memory"),
         new("guest", "guest"),
     ];
