@@ -1,4 +1,3 @@
-using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Links;
 using HarmonyDB.Testing;
 
