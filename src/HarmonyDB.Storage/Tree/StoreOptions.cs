@@ -43,6 +43,9 @@ public sealed class StoreOptions
     /// </summary>
     internal bool ChecksOnDispose { get; init; }
 
+    /// <summary>For tests: if false, every put descends, and every full leaf is rebuilt.</summary>
+    internal bool UsesFastPaths { get; init; } = true;
+
     /// <summary>
     /// Longest the file may become, in bytes; no limit unless set. A commit that would make it longer fails with
     /// <see cref="StoreSizeLimitException"/>. A file that is longer already is not truncated. A store of fewer than 40

@@ -12,12 +12,14 @@ public sealed partial class TreeWriter
     private readonly UncommittedPages _pages;
     private TreeWriterMemory? _memory;
 
-    /// <summary>
-    /// The <see cref="Version"/> at which <see cref="Path"/> led to the position after the last entry; -1 if it does
-    /// not.
-    /// </summary>
-    private long _endVersion = -1;
+    /// <summary>The <see cref="Version"/> at which <see cref="Path"/> led to the entry inserted last.</summary>
+    private long _insertedVersion = -1;
+
+    /// <summary>Whether the key that was sought last was above all keys of the tree.</summary>
     private bool _isAtEnd;
+
+    /// <summary>How many keys in a row belonged directly after the one that was inserted before them.</summary>
+    private long _runLength;
 
     /// <summary>
     /// The <see cref="Version"/> at which <see cref="Path"/> led to the key at the start of <see cref="Input"/>, of so
@@ -117,7 +119,7 @@ public sealed partial class TreeWriter
 
             key = Memory.CopyKey(key);
             Prepare();
-            _isSoughtFound = DescendWritable(key);
+            _isSoughtFound = Seek(key);
             NoteChange();
             _soughtVersion = Version;
             _soughtBytes = key.Length;
@@ -138,8 +140,8 @@ public sealed partial class TreeWriter
 
     /// <summary>Writes a value, replacing the one that exists. Key and value are copied.</summary>
     /// <remarks>
-    /// Keys that come in ascending order, each after the tree's last key, are detected: they fill their pages, and need
-    /// no descent.
+    /// Keys that come in ascending order, with no key of the tree between them, are detected and need no descent. They
+    /// fill their pages: at the end of the tree always, and elsewhere once the transaction has put a page of them.
     /// </remarks>
     /// <param name="key">From 1 to <see cref="KeyBytesMaximum"/> bytes.</param>
     /// <param name="value">From 0 to <see cref="StoreLimits.ValueBytesMaximum"/> bytes.</param>
@@ -308,7 +310,7 @@ public sealed partial class TreeWriter
             return true;
         }
 
-        if (_endVersion == Version)
+        if (_insertedVersion == Version && _isAtEnd)
         {
             return IsBehindLast(_pages.Edit(Path.PageId(Path.Depth - 1)).Node, key);
         }
@@ -325,29 +327,19 @@ public sealed partial class TreeWriter
     private bool IsBehindLast(NodePage leaf, ReadOnlySpan<byte> key) =>
         _pages.LowerBound(leaf, key, Math.Max(0, leaf.Count - 1), out _) == leaf.Count;
 
-    /// <summary>
-    /// Whether the path, left at the end of the tree by the change before this one, is also the path of a key.
-    /// </summary>
-    private bool TryStayAtEnd(ReadOnlySpan<byte> key)
+    /// <summary>Leads the path to the slot of a key, without a descent if the key continues a run.</summary>
+    /// <returns>Whether the key exists.</returns>
+    private bool Seek(ReadOnlySpan<byte> key)
     {
-        if (_endVersion != Version)
-        {
-            return false;
-        }
-
-        int last = Path.Depth - 1;
-        NodePage leaf = _pages.Edit(Path.PageId(last)).Node;
-        if (!IsBehindLast(leaf, key))
-        {
-            return false;
-        }
-
-        Path.SetIndex(last, leaf.Count);
-        _isAtEnd = true;
-        return true;
+        // Comparing a long key reads other pages, which pays only where a run is likely.
+        bool continuesRun = _insertedVersion == Version
+            && (_isAtEnd || key.Length <= _pages.MaxInlineKeyBytes)
+            && Path.TryAdvance(_pages, key);
+        _runLength = continuesRun ? _runLength + 1 : 0;
+        return !continuesRun && DescendWritable(key);
     }
 
-    private void PutCopied(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    private unsafe void PutCopied(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         bool isSoughtKey = _soughtVersion == Version && key.SequenceEqual(Input.AsSpan(0, _soughtBytes));
 
@@ -376,18 +368,18 @@ public sealed partial class TreeWriter
         }
 
         bool isSought = isSoughtKey && _soughtVersion == Version;
-        bool found = isSought ? _isSoughtFound : !TryStayAtEnd(key) && DescendWritable(key);
+        bool found = isSought ? _isSoughtFound : Seek(key);
         NoteChange();
-        ulong leafId = Path.PageId(Path.Depth - 1);
+        NodeEditor leaf = _pages.Edit(Path.PageId(Path.Depth - 1));
         int index = Path.Index(Path.Depth - 1);
+        ReadOnlySpan<byte> storedKey = key;
         if (key.Length > _pages.MaxInlineKeyBytes)
         {
-            key = found ? _pages.Edit(leafId).Node.StoredKeyToArray(index) : _pages.WriteLongKey(key);
+            storedKey = found ? leaf.Node.StoredKeyToArray(index) : _pages.WriteLongKey(key);
         }
 
         if (found)
         {
-            NodeEditor leaf = _pages.Edit(leafId);
             _pages.FreeValue(leaf.Node, index);
             if (leaf.TryOverwrite(index, header, payload))
             {
@@ -397,13 +389,21 @@ public sealed partial class TreeWriter
             leaf.Remove(index);
         }
 
-        Root = NodeSplitter.Insert(_pages, Path, key, header, payload);
-        EntryCount += found ? 0 : 1;
-        if (_isAtEnd && _pages.Edit(leafId).Node.Count == index + 1)
+        bool isOnEntry = leaf.TryInsert(index, storedKey, header, payload, _pages.LeftScratch);
+        if (!isOnEntry)
         {
-            // No split: the path still ends in the last leaf.
-            _endVersion = Version;
+            Root = NodeSplitter.Insert(_pages, Path, storedKey, header, payload, _runLength);
+            if (_runLength > 0)
+            {
+                // The entry may be in another leaf now, and the run continues there.
+                bool wasAtEnd = _isAtEnd;
+                isOnEntry = DescendWritable(key);
+                _isAtEnd = wasAtEnd;
+            }
         }
+
+        EntryCount += found ? 0 : 1;
+        _insertedVersion = isOnEntry && !found && _pages.UsesFastPaths ? Version : -1;
     }
 
     private void Prepare()

@@ -24,13 +24,26 @@ internal static unsafe class NodeBalancer
         {
             NodeEntry added = NodeEntry.Of(keyPointer, key.Length, fixedPart, payloadPointer, payload.Length);
             int parentIndex = path.Index(depth - 1);
-            return TryInsert(pages, path, parentIndex, path.Index(depth), added)
-                || TryInsert(pages, path, parentIndex - 1, path.Index(depth), added);
+            return TryInsert(pages, path, parentIndex, added, fillsLeft: false)
+                || TryInsert(pages, path, parentIndex - 1, added, fillsLeft: false);
+        }
+    }
+
+    /// <summary>The same for an ascending run: fills the left neighbour, to which the run will not return.</summary>
+    /// <returns>False if nothing was changed.</returns>
+    internal static bool TryFillLeft(
+        UncommittedPages pages, TreePath path, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload)
+    {
+        fixed (byte* keyPointer = key, payloadPointer = payload)
+        {
+            NodeEntry added = NodeEntry.Of(keyPointer, key.Length, fixedPart, payloadPointer, payload.Length);
+            return path.Depth > 1 && TryInsert(pages, path, path.Index(path.Depth - 2) - 1, added, fillsLeft: true);
         }
     }
 
     /// <summary>Spreads the two leaves that begin at an index of the parent, and the entry, over both.</summary>
-    private static bool TryInsert(UncommittedPages pages, TreePath path, int leftIndex, int slot, in NodeEntry added)
+    private static bool TryInsert(
+        UncommittedPages pages, TreePath path, int leftIndex, in NodeEntry added, bool fillsLeft)
     {
         int depth = path.Depth - 1;
         NodeEditor parent = pages.Edit(path.PageId(depth - 1));
@@ -50,9 +63,10 @@ internal static unsafe class NodeBalancer
             return false;
         }
 
-        Collect(pages, left, right, isFullLeft ? slot : left.Count + slot, added);
+        int addedIndex = path.Index(depth) + (isFullLeft ? 0 : left.Count);
+        Collect(pages, left, right, addedIndex, added);
         NodeEntries entries = pages.Entries;
-        int cut = entries.FindBalance();
+        int cut = fillsLeft && entries.TryCutAfter(addedIndex, out int after) ? after : entries.FindBalance();
         if (!entries.Fits(0, cut) || !entries.Fits(cut, entries.Count))
         {
             return false;

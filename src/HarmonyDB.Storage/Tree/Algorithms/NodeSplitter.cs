@@ -5,10 +5,27 @@ namespace HarmonyDB.Storage.Tree;
 /// </summary>
 internal static unsafe class NodeSplitter
 {
+    /// <summary>
+    /// The length, in leaves, from which a run moves the entries after it to a leaf of their own. That may waste most
+    /// of a page, which the run must have saved first.
+    /// </summary>
+    private const int LongRunLeaves = 8;
+
     /// <summary>Inserts at the end of a path whose pages are all writable.</summary>
+    /// <param name="pages">The pages.</param>
+    /// <param name="path">The path, which is invalid afterwards.</param>
+    /// <param name="key">The key, or the stub of a long one.</param>
+    /// <param name="fixedPart">The value header.</param>
+    /// <param name="payload">The value, or the length and the reference of an overflow run.</param>
+    /// <param name="runLength">How many entries directly before this one were just inserted in ascending order.</param>
     /// <returns>The root: the same, or a new one above it.</returns>
     internal static ulong Insert(
-        UncommittedPages pages, TreePath path, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload)
+        UncommittedPages pages,
+        TreePath path,
+        ReadOnlySpan<byte> key,
+        ulong fixedPart,
+        ReadOnlySpan<byte> payload,
+        long runLength)
     {
         int depth = path.Depth - 1;
         int index = path.Index(depth);
@@ -21,13 +38,21 @@ internal static unsafe class NodeSplitter
                 return path.PageId(0);
             }
 
-            bool isLast = index == editor.Node.Count && IsRightmost(pages, path, depth);
-            if (!isLast && editor.Node.IsLeaf && NodeBalancer.TryInsert(pages, path, key, fixedPart, payload))
+            NodePage node = editor.Node;
+            bool isLast = index == node.Count;
+            bool isAppend = isLast && IsRightmost(pages, path, depth);
+            long runLeaves = node.IsLeaf ? runLength * node.UsedBytes / Math.Max(1, node.Count) / node.SizeBytes : 0;
+            bool cutsAtEntry = isAppend || runLeaves >= (isLast ? 1 : LongRunLeaves);
+            if ((runLeaves > 0 && !isAppend && NodeBalancer.TryFillLeft(pages, path, key, fixedPart, payload))
+                || (node.IsLeaf && !cutsAtEntry && NodeBalancer.TryInsert(pages, path, key, fixedPart, payload)))
             {
                 return path.PageId(0);
             }
 
-            if (Split(pages, editor, index, isLast, key, fixedPart, payload, out ulong right) is not { } separator)
+            byte[]? separator = cutsAtEntry && isLast && IsComplete(pages, node, key)
+                ? StartLeaf(pages, node, key, fixedPart, payload, out ulong right)
+                : Split(pages, editor, index, cutsAtEntry, key, fixedPart, payload, out right);
+            if (separator is null)
             {
                 return path.PageId(0);
             }
@@ -45,12 +70,40 @@ internal static unsafe class NodeSplitter
         }
     }
 
+    /// <summary>Whether a leaf that had no room for a short key would have none after a rebuild either.</summary>
+    private static bool IsComplete(UncommittedPages pages, NodePage node, ReadOnlySpan<byte> key) =>
+        pages.UsesFastPaths
+        && node.IsLeaf
+        && key.Length <= pages.MaxInlineKeyBytes
+        && key.StartsWith(node.Prefix)
+        && KeyHead.Byte(node.Heads[0], 0) != KeyHead.Byte(node.Heads[node.Count - 1], 0);
+
+    /// <summary>Puts the entry into a new leaf with the prefix of the full one, which stays as it is.</summary>
+    /// <returns>The separator for the parent.</returns>
+    private static byte[] StartLeaf(
+        UncommittedPages pages,
+        NodePage full,
+        ReadOnlySpan<byte> key,
+        ulong fixedPart,
+        ReadOnlySpan<byte> payload,
+        out ulong right)
+    {
+        right = pages.AllocateNode(level: 0);
+        NodeEditor leaf = pages.Edit(right);
+        leaf.SetPrefix(full.Prefix);
+        leaf.Insert(0, key, fixedPart, payload, pages.LeftScratch);
+
+        var lastKey = new Span<byte>(pages.LeftScratch, full.KeyBytes(full.Count - 1));
+        full.CopyKey(full.Count - 1, lastKey);
+        return key[..(key.CommonPrefixLength(lastKey) + 1)].ToArray();
+    }
+
     /// <returns>The separator for the parent, or null if the rebuilt node holds the entry.</returns>
     private static byte[]? Split(
         UncommittedPages pages,
         NodeEditor editor,
         int index,
-        bool isLast,
+        bool cutsAtEntry,
         ReadOnlySpan<byte> key,
         ulong fixedPart,
         ReadOnlySpan<byte> payload,
@@ -85,14 +138,7 @@ internal static unsafe class NodeSplitter
                 return null;
             }
 
-            // Ascending inserts leave full pages instead of half full ones.
-            int cut = isLast ? entries.Count - 1 : entries.FindSplit();
-            while (isLast && !entries.Fits(0, cut))
-            {
-                // With keys as short as their heads, a page can hold more without a common prefix than with one, but it
-                // is written with one.
-                cut--;
-            }
+            int cut = cutsAtEntry && entries.TryCutAfter(index, out int after) ? after : entries.FindSplit();
 
             // A branch moves its middle key up, with its run if it has one.
             byte[] separator = level > 0 ? entries[cut].KeyToArray() : StoreKey(pages, ShortestSeparator(pages, cut));

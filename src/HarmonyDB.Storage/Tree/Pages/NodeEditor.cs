@@ -62,7 +62,25 @@ internal readonly unsafe struct NodeEditor
         CellsStart = _sizeBytes;
     }
 
+    /// <summary>Sets the prefix of a page that was just initialized.</summary>
+    internal void SetPrefix(ReadOnlySpan<byte> prefix)
+    {
+        Debug.Assert(Node.Count == 0, "The prefix would overwrite slots.");
+        prefix.CopyTo(new Span<byte>(Node.PrefixPointer, prefix.Length));
+        *(ushort*)(_page + PageHeader.PrefixBytesOffset) = (ushort)prefix.Length;
+    }
+
     internal void SetChild(int index, ulong child) => Unsafe.WriteUnaligned(Node.Children + index, child);
+
+    /// <summary>Inserts an entry that is known to fit.</summary>
+    /// <inheritdoc cref="TryInsert" path="/param"/>
+    internal void Insert(int index, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload, byte* scratch)
+    {
+        if (!TryInsert(index, key, fixedPart, payload, scratch))
+        {
+            throw new InvalidOperationException("An entry does not fit into the page that was chosen for it.");
+        }
+    }
 
     /// <summary>
     /// Inserts an entry if it shares the page's prefix and the page has room, compacting it if that is what it takes.

@@ -78,6 +78,26 @@ internal sealed unsafe class NodeEntries
     }
 
     /// <summary>
+    /// Finds the cut that gives the left half as many entries as fit, up to one at an index. Ascending inserts after
+    /// that entry then leave full pages instead of half full ones.
+    /// </summary>
+    /// <returns>Whether the right half fits too.</returns>
+    internal bool TryCutAfter(int index, out int cut)
+    {
+        // Even entries that were in one page may not fit. With keys as short as their heads, a page can hold more
+        // without a common prefix than with one, but it is written with one.
+        int high = Math.Min(index + 1, Count - 1);
+        cut = Fits(0, high) ? high : 1;
+        while (high - cut > 1)
+        {
+            int middle = (cut + high) / 2;
+            (cut, high) = Fits(0, middle) ? (middle, high) : (cut, middle);
+        }
+
+        return Fits(cut, Count);
+    }
+
+    /// <summary>
     /// The index at which to cut so that the larger half is as small as it can be, whether it fits or not.
     /// </summary>
     internal int FindBalance()

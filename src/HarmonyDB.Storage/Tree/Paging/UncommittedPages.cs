@@ -68,12 +68,16 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         _makeRoom = makeRoom;
         PageSizeBytes = file.PageSizeBytes;
         Transaction = txId;
+        UsesFastPaths = options.UsesFastPaths;
         LeftScratch = memory.LeftScratch;
         RightScratch = memory.RightScratch;
         AttachMapping();
     }
 
     internal ulong Transaction { get; }
+
+    /// <inheritdoc cref="StoreOptions.UsesFastPaths"/>
+    internal bool UsesFastPaths { get; }
 
     /// <summary>The working memory for changing nodes.</summary>
     internal NodeEntries Entries => _memory.Entries;
