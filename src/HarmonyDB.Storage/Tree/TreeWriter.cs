@@ -436,6 +436,12 @@ public sealed partial class TreeWriter
             _isAtEnd &= index == editor.Node.Count - 1;
             ulong child = editor.Node.Child(index);
             _pages.Prefetch(child);
+            if (level == 1)
+            {
+                // Neither the leaf nor the memory for its copy is likely to be in the cache: wait for both at once.
+                _pages.PrefetchCopyTarget();
+            }
+
             NodeEditor writable = _pages.EditWritable(child, level - 1);
             Path.Push(pageId, index);
             pageId = writable.Node.Id;

@@ -107,6 +107,37 @@ public sealed class StoreFastPathTests
         }
     }
 
+    [Theory]
+    [InlineData(0, 20_000)]
+    [InlineData(1400, 600)]
+    public void FastPaths_RandomInserts_GiveTheSameEntriesInNoMoreBytes(int middleBytes, int count)
+    {
+        // Long keys that begin with the same byte differ only beyond their stubs.
+        using SimulatedDisk disk = StoreFixture.CreateDisk();
+        using Store fast = Open(disk, usesFastPaths: true), general = Open(disk, usesFastPaths: false);
+        var random = new Random(8);
+        for (int round = 0; round < 10; round++)
+        {
+            var entries = new (byte[] Key, byte[] Value)[count / 10];
+            for (int i = 0; i < entries.Length; i++)
+            {
+                entries[i] = (new byte[middleBytes + 12], new byte[random.Next(200)]);
+                random.NextBytes(entries[i].Key);
+                random.NextBytes(entries[i].Value);
+                entries[i].Key.AsSpan(1, middleBytes).Clear();
+            }
+
+            Durability durability = round % 3 == 0 ? Durability.Flushed : Durability.Deferred;
+            StoreFixture.Put(fast, durability, entries);
+            StoreFixture.Put(general, durability, entries);
+        }
+
+        using ReadTransaction actual = fast.BeginRead(), expected = general.BeginRead();
+        AssertSame(expected, actual);
+        StoreFixture.AssertHealthy(fast);
+        Assert.InRange(fast.Check().Trees[0].LeafUsedBytes, 1, general.Check().Trees[0].LeafUsedBytes * 1.001);
+    }
+
     private static Store Open(
         Disk disk, bool usesFastPaths, int pageBytes = 4096, long maxDirtyBytes = long.MaxValue) => Store.Open(
             usesFastPaths ? "/data/fast.hdb" : "/data/general.hdb",

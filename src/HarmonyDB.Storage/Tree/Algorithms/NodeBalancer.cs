@@ -63,6 +63,16 @@ internal static unsafe class NodeBalancer
             return false;
         }
 
+        var shift = new LeafShift(pages, pages.Edit(path.PageId(depth)), path.Index(depth), added, isFullLeft);
+        if (!fillsLeft
+            && shift.TryPlan(isFullLeft ? right : left, out ReadOnlySpan<byte> between)
+            && parent.CanReplaceKey(leftIndex + 1, between))
+        {
+            shift.Apply(EditChild(pages, parent, isFullLeft ? leftIndex + 1 : leftIndex));
+            ReplaceKey(pages, parent, leftIndex + 1, between);
+            return true;
+        }
+
         int addedIndex = path.Index(depth) + (isFullLeft ? 0 : left.Count);
         Collect(pages, left, right, addedIndex, added);
         NodeEntries entries = pages.Entries;
@@ -74,22 +84,31 @@ internal static unsafe class NodeBalancer
 
         // A long separator takes pages of its own: that is left to a split.
         ReadOnlySpan<byte> separator = NodeSplitter.ShortestSeparator(pages, cut);
-        return separator.Length <= pages.MaxInlineKeyBytes
-            && parent.CanReplaceKey(leftIndex + 1, separator)
-            && Write(pages, parent, leftIndex, cut, separator);
+        if (separator.Length > pages.MaxInlineKeyBytes || !parent.CanReplaceKey(leftIndex + 1, separator))
+        {
+            return false;
+        }
+
+        left = EditChild(pages, parent, leftIndex).Node;
+        right = EditChild(pages, parent, leftIndex + 1).Node;
+        entries.Write(0, cut, left.Pointer, left.Id, pages.Transaction);
+        entries.Write(cut, entries.Count, right.Pointer, right.Id, pages.Transaction);
+        ReplaceKey(pages, parent, leftIndex + 1, separator);
+        return true;
     }
 
-    private static bool Write(
-        UncommittedPages pages, NodeEditor parent, int leftIndex, int cut, ReadOnlySpan<byte> separator)
+    private static NodeEditor EditChild(UncommittedPages pages, NodeEditor parent, int index)
     {
-        ulong leftId = pages.MakeWritable(parent.Node.Child(leftIndex), 0);
-        ulong rightId = pages.MakeWritable(parent.Node.Child(leftIndex + 1), 0);
-        NodeEntries entries = pages.Entries;
-        entries.Write(0, cut, pages.Edit(leftId).Node.Pointer, leftId, pages.Transaction);
-        entries.Write(cut, entries.Count, pages.Edit(rightId).Node.Pointer, rightId, pages.Transaction);
-        parent.SetChild(leftIndex, leftId);
-        pages.RemoveSlot(parent, leftIndex + 1);
-        return parent.TryInsert(leftIndex + 1, separator, rightId, default, pages.LeftScratch);
+        NodeEditor leaf = pages.EditWritable(parent.Node.Child(index), 0);
+        parent.SetChild(index, leaf.Node.Id);
+        return leaf;
+    }
+
+    private static void ReplaceKey(UncommittedPages pages, NodeEditor parent, int index, ReadOnlySpan<byte> separator)
+    {
+        ulong child = parent.Node.Child(index);
+        pages.RemoveSlot(parent, index);
+        parent.Insert(index, separator, child, default, pages.LeftScratch);
     }
 
     /// <summary>Lists the entries of both, from copies, and the new one in its place.</summary>

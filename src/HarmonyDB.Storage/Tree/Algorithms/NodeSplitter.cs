@@ -88,14 +88,18 @@ internal static unsafe class NodeSplitter
         ReadOnlySpan<byte> payload,
         out ulong right)
     {
-        right = pages.AllocateNode(level: 0);
-        NodeEditor leaf = pages.Edit(right);
-        leaf.SetPrefix(full.Prefix);
-        leaf.Insert(0, key, fixedPart, payload, pages.LeftScratch);
-
+        AllocateLeaf(pages, full.Prefix, out right).Insert(0, key, fixedPart, payload, pages.LeftScratch);
         var lastKey = new Span<byte>(pages.LeftScratch, full.KeyBytes(full.Count - 1));
         full.CopyKey(full.Count - 1, lastKey);
         return key[..(key.CommonPrefixLength(lastKey) + 1)].ToArray();
+    }
+
+    private static NodeEditor AllocateLeaf(UncommittedPages pages, ReadOnlySpan<byte> prefix, out ulong pageId)
+    {
+        pageId = pages.AllocateNode(level: 0);
+        NodeEditor leaf = pages.Edit(pageId);
+        leaf.SetPrefix(prefix);
+        return leaf;
     }
 
     /// <returns>The separator for the parent, or null if the rebuilt node holds the entry.</returns>
@@ -111,13 +115,20 @@ internal static unsafe class NodeSplitter
     {
         NodePage node = editor.Node;
         int level = node.Level;
-        NodeEntries entries = pages.Entries;
-        Buffer.MemoryCopy(node.Pointer, pages.LeftScratch, pages.PageSizeBytes, pages.PageSizeBytes);
-        var before = new NodePage(pages.LeftScratch, pages.PageSizeBytes);
         fixed (byte* keyPointer = key, payloadPointer = payload)
         {
-            entries.Clear(level);
             NodeEntry added = NodeEntry.Of(keyPointer, key.Length, fixedPart, payloadPointer, payload.Length);
+            var shift = new LeafShift(pages, editor, index, added, isToRight: true);
+            if (node.IsLeaf && !cutsAtEntry && shift.TryPlan(neighbour: null, out ReadOnlySpan<byte> between))
+            {
+                shift.Apply(AllocateLeaf(pages, node.Prefix, out right));
+                return between.ToArray();
+            }
+
+            Buffer.MemoryCopy(node.Pointer, pages.LeftScratch, pages.PageSizeBytes, pages.PageSizeBytes);
+            var before = new NodePage(pages.LeftScratch, pages.PageSizeBytes);
+            NodeEntries entries = pages.Entries;
+            entries.Clear(level);
             for (int i = 0; i <= before.Count; i++)
             {
                 if (i == index)

@@ -233,6 +233,75 @@ internal readonly unsafe struct NodeEditor
         }
     }
 
+    /// <summary>Moves entries of a leaf to one that has the same prefix and room for them.</summary>
+    /// <param name="from">The first slot to move.</param>
+    /// <param name="count">The number of slots.</param>
+    /// <param name="target">The other leaf.</param>
+    /// <param name="index">The slot that the first entry gets there.</param>
+    /// <param name="scratch">A page of working memory.</param>
+    internal void MoveEntries(int from, int count, NodeEditor target, int index, byte* scratch)
+    {
+        NodePage node = Node;
+        NodePage other = target.Node;
+        uint* heads = node.Heads;
+        ushort* offsets = node.Offsets;
+        int cellsBytes = 0;
+        for (int i = from; i < from + count; i++)
+        {
+            cellsBytes += NodePage.LeafCellBytesAt(_page + offsets[i]);
+        }
+
+        if (other.DeadBytes > 0)
+        {
+            target.EraseResidue(scratch);
+        }
+
+        if (other.FreeBytes < cellsBytes + (count * NodePage.LeafSlotBytes) || !other.Prefix.SequenceEqual(node.Prefix))
+        {
+            throw new InvalidOperationException("Entries do not fit into the page that was chosen for them.");
+        }
+
+        target.OpenLeafSlots(index, count);
+        Move(heads + from, other.Heads + index, count * KeyHead.SizeBytes);
+        ushort* opened = other.Offsets + index;
+        int cells = other.CellsStart;
+        for (int i = 0; i < count; i++)
+        {
+            byte* cell = _page + offsets[from + i];
+            int bytes = NodePage.LeafCellBytesAt(cell);
+            cells -= bytes;
+            Move(cell, other.Pointer + cells, bytes);
+            opened[i] = (ushort)cells;
+        }
+
+        target.CellsStart = cells;
+        CloseLeafSlots(from, count);
+        AddDeadBytes(cellsBytes);
+        EraseResidue(scratch);
+    }
+
+    private void OpenLeafSlots(int index, int count)
+    {
+        NodePage node = Node;
+        ushort* before = node.Offsets;
+        int following = node.Count - index;
+        Count = (ushort)(node.Count + count);
+        Move(before + index, node.Offsets + index + count, following * sizeof(ushort));
+        Move(before, node.Offsets, index * sizeof(ushort));
+        Move(node.Heads + index, node.Heads + index + count, following * KeyHead.SizeBytes);
+    }
+
+    private void CloseLeafSlots(int index, int count)
+    {
+        NodePage node = Node;
+        ushort* before = node.Offsets;
+        int following = node.Count - index - count;
+        Count = (ushort)(node.Count - count);
+        Move(node.Heads + index + count, node.Heads + index, following * KeyHead.SizeBytes);
+        Move(before, node.Offsets, index * sizeof(ushort));
+        Move(before + index + count, node.Offsets + index, following * sizeof(ushort));
+    }
+
     /// <summary>
     /// Resizes a value in place by moving its own key and all cells before it, so that it ends where it did. Removing
     /// and reinserting the entry would leave a gap of its size, and a few of those force a compaction of the page.

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
 
@@ -65,16 +66,21 @@ internal readonly unsafe struct NodePage
     /// <summary>Bytes of slots, live cells and prefix.</summary>
     internal int UsedBytes => _sizeBytes - PageHeader.SizeBytes - FreeBytes - DeadBytes;
 
-    /// <summary>
-    /// Copies the page, without reading what is in the gap between slots and cells: it becomes zeros.
-    /// </summary>
+    /// <summary>Copies the page, except for the gap between slots and cells: it becomes zeros.</summary>
     internal void CopyTo(byte* target)
     {
+        byte* source = _page;
         int cellsStart = CellsStart;
         int gapStart = cellsStart - FreeBytes;
-        Buffer.MemoryCopy(_page, target, gapStart, gapStart);
+        Buffer.MemoryCopy(source, target, gapStart, gapStart);
+
+        // Faster than the runtime's copy, which calls native code for this many bytes.
+        for (nint at = cellsStart & -Vector<byte>.Count, end = _sizeBytes; at < end; at += Vector<byte>.Count)
+        {
+            Vector.Load(source + at).Store(target + at);
+        }
+
         new Span<byte>(target + gapStart, cellsStart - gapStart).Clear();
-        Buffer.MemoryCopy(_page + cellsStart, target + cellsStart, _sizeBytes - cellsStart, _sizeBytes - cellsStart);
     }
 
     internal int SlotsStart => PageHeader.SizeBytes + PaddedPrefixBytes(PrefixBytes);
@@ -217,7 +223,13 @@ internal readonly unsafe struct NodePage
         (valueHeader & OverflowFlag) != 0 ? sizeof(uint) + OverflowReference.SizeBytes : (int)valueHeader;
 
     internal int CellBytes(int index) =>
-        CellBytesOf(Level, SuffixBytes(index), IsLeaf ? PayloadBytes(ValueHeader(index)) : 0);
+        IsLeaf ? LeafCellBytesAt(_page + Offsets[index]) : CellBytesOf(Level, SuffixBytes(index), 0);
+
+    internal static int LeafCellBytesAt(byte* cell)
+    {
+        int length = *(ushort*)(cell + sizeof(ushort));
+        return CellBytesOf(0, *(ushort*)cell, length < OverflowMark ? length : PayloadBytes(OverflowFlag));
+    }
 
     /// <summary>
     /// The first slot, from <paramref name="from"/> on, whose key is not below <paramref name="key"/>.

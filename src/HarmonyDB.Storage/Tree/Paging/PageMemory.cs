@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Tree;
@@ -44,6 +45,9 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
 
     private long _pageCount;
 
+    /// <summary>What <see cref="Rent"/> is likely to return next, or 0. Only a hint, so it needs no lock.</summary>
+    private nint _next;
+
     /// <summary>Whether the OS does not support returning memory.</summary>
     private bool _keepsAll;
 
@@ -71,7 +75,23 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
 
             nint page = _free[^1];
             _free.RemoveAt(_free.Count - 1);
+            _next = _free.Count > 0 ? _free[^1] : 0;
             return (byte*)page;
+        }
+    }
+
+    /// <summary>Begins to fetch the start of the next page's memory into the CPU's cache, once.</summary>
+    internal void PrefetchNext()
+    {
+        const int LineBytes = 64;
+        byte* next = (byte*)_next;
+        if (Sse.IsSupported && next != null)
+        {
+            _next = 0;
+            for (int at = 0; at < StoreLimits.PageBytesMinimum; at += LineBytes)
+            {
+                Sse.Prefetch1(next + at);
+            }
         }
     }
 

@@ -124,6 +124,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <summary>Begins to fetch a node that is about to be descended to.</summary>
     internal void Prefetch(ulong pageId) => _pages.Prefetch(pageId);
 
+    /// <summary>Begins to fetch the memory that the next page is copied to.</summary>
+    internal void PrefetchCopyTarget() => _file.Memory.PrefetchNext();
+
     /// <summary>
     /// Reserves as many pages as one operation on a tree can need, so that the operation never extends the file or
     /// replaces the mapping. Page addresses stay valid until it is over.
