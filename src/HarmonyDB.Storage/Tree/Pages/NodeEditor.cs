@@ -62,7 +62,25 @@ internal readonly unsafe struct NodeEditor
         CellsStart = _sizeBytes;
     }
 
+    /// <summary>Sets the prefix of a page that was just initialized.</summary>
+    internal void SetPrefix(ReadOnlySpan<byte> prefix)
+    {
+        Debug.Assert(Node.Count == 0, "The prefix would overwrite slots.");
+        prefix.CopyTo(new Span<byte>(Node.PrefixPointer, prefix.Length));
+        *(ushort*)(_page + PageHeader.PrefixBytesOffset) = (ushort)prefix.Length;
+    }
+
     internal void SetChild(int index, ulong child) => Unsafe.WriteUnaligned(Node.Children + index, child);
+
+    /// <summary>Inserts an entry that is known to fit.</summary>
+    /// <inheritdoc cref="TryInsert" path="/param"/>
+    internal void Insert(int index, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload, byte* scratch)
+    {
+        if (!TryInsert(index, key, fixedPart, payload, scratch))
+        {
+            throw new InvalidOperationException("An entry does not fit into the page that was chosen for it.");
+        }
+    }
 
     /// <summary>
     /// Inserts an entry if it shares the page's prefix and the page has room, compacting it if that is what it takes.
@@ -213,6 +231,75 @@ internal readonly unsafe struct NodeEditor
         {
             DropFirstKey();
         }
+    }
+
+    /// <summary>Moves entries of a leaf to one that has the same prefix and room for them.</summary>
+    /// <param name="from">The first slot to move.</param>
+    /// <param name="count">The number of slots.</param>
+    /// <param name="target">The other leaf.</param>
+    /// <param name="index">The slot that the first entry gets there.</param>
+    /// <param name="scratch">A page of working memory.</param>
+    internal void MoveEntries(int from, int count, NodeEditor target, int index, byte* scratch)
+    {
+        NodePage node = Node;
+        NodePage other = target.Node;
+        uint* heads = node.Heads;
+        ushort* offsets = node.Offsets;
+        int cellsBytes = 0;
+        for (int i = from; i < from + count; i++)
+        {
+            cellsBytes += NodePage.LeafCellBytesAt(_page + offsets[i]);
+        }
+
+        if (other.DeadBytes > 0)
+        {
+            target.EraseResidue(scratch);
+        }
+
+        if (other.FreeBytes < cellsBytes + (count * NodePage.LeafSlotBytes) || !other.Prefix.SequenceEqual(node.Prefix))
+        {
+            throw new InvalidOperationException("Entries do not fit into the page that was chosen for them.");
+        }
+
+        target.OpenLeafSlots(index, count);
+        Move(heads + from, other.Heads + index, count * KeyHead.SizeBytes);
+        ushort* opened = other.Offsets + index;
+        int cells = other.CellsStart;
+        for (int i = 0; i < count; i++)
+        {
+            byte* cell = _page + offsets[from + i];
+            int bytes = NodePage.LeafCellBytesAt(cell);
+            cells -= bytes;
+            Move(cell, other.Pointer + cells, bytes);
+            opened[i] = (ushort)cells;
+        }
+
+        target.CellsStart = cells;
+        CloseLeafSlots(from, count);
+        AddDeadBytes(cellsBytes);
+        EraseResidue(scratch);
+    }
+
+    private void OpenLeafSlots(int index, int count)
+    {
+        NodePage node = Node;
+        ushort* before = node.Offsets;
+        int following = node.Count - index;
+        Count = (ushort)(node.Count + count);
+        Move(before + index, node.Offsets + index + count, following * sizeof(ushort));
+        Move(before, node.Offsets, index * sizeof(ushort));
+        Move(node.Heads + index, node.Heads + index + count, following * KeyHead.SizeBytes);
+    }
+
+    private void CloseLeafSlots(int index, int count)
+    {
+        NodePage node = Node;
+        ushort* before = node.Offsets;
+        int following = node.Count - index - count;
+        Count = (ushort)(node.Count - count);
+        Move(node.Heads + index + count, node.Heads + index, following * KeyHead.SizeBytes);
+        Move(before, node.Offsets, index * sizeof(ushort));
+        Move(before + index + count, node.Offsets + index, following * sizeof(ushort));
     }
 
     /// <summary>

@@ -71,6 +71,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         _makeRoom = makeRoom;
         PageSizeBytes = file.PageSizeBytes;
         Transaction = txId;
+        UsesFastPaths = options.UsesFastPaths;
         LeftScratch = memory.LeftScratch;
         RightScratch = memory.RightScratch;
         AttachMapping();
@@ -80,6 +81,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     internal static long CopiedPages => Volatile.Read(ref _copiedPages);
 
     internal ulong Transaction { get; }
+
+    /// <inheritdoc cref="StoreOptions.UsesFastPaths"/>
+    internal bool UsesFastPaths { get; }
 
     /// <summary>The working memory for changing nodes.</summary>
     internal NodeEntries Entries => _memory.Entries;
@@ -125,6 +129,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     /// <summary>Begins to fetch a node that is about to be descended to.</summary>
     internal void Prefetch(ulong pageId) => _pages.Prefetch(pageId);
+
+    /// <summary>Begins to fetch the memory that the next page is copied to.</summary>
+    internal void PrefetchCopyTarget() => _file.Memory.PrefetchNext();
 
     /// <summary>
     /// Reserves as many pages as one operation on a tree can need, so that the operation never extends the file or
