@@ -100,9 +100,9 @@ internal sealed class ApplyBatch : IDisposable
             return true;
         }
 
-        if (_commands.TryApplyPuts(index, payload.Span) is { } puts)
+        if (_commands.TryApplyInPlace(index, payload.Span) is { } plain)
         {
-            results = End(index, puts);
+            results = End(index, plain);
             return true;
         }
 
@@ -132,7 +132,7 @@ internal sealed class ApplyBatch : IDisposable
     /// </exception>
     public IReadOnlyList<CommandResult> Apply(ulong index, ReadOnlyMemory<byte> payload) => !TryBegin(index)
         ? []
-        : End(index, _commands.TryApplyPuts(index, payload.Span)
+        : End(index, _commands.TryApplyInPlace(index, payload.Span)
             ?? _commands.Apply(index, Decode(index, payload)));
 
     /// <summary>Stores an entry's configuration, so that the store names the members at its applied index.</summary>

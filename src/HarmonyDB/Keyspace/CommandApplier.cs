@@ -22,6 +22,7 @@ internal sealed class CommandApplier(
     private const int SweptPerStep = 2048;
 
     private long _revisionBeforeEntry;
+    private long _roomOfEntry;
     private bool _checksHash;
 
     /// <summary>The state hashes of this node and of others that the entries so far have reported, in order.</summary>
@@ -45,11 +46,15 @@ internal sealed class CommandApplier(
     public EventStreamWriter Streams =>
         writer.Streams ??= new(transaction, stateMachine.ChangeDeferredIndex(), writer.Reads, writer.Packing);
 
-    /// <summary>Applies an entry that has only plain puts as <see cref="Apply"/> would, without decoding it.</summary>
+    private long RoomOfResult => AreResultsAwaited ? Math.Max(_roomOfEntry, KeyspaceLayout.SmallAnswerBytes) : 0;
+
+    /// <summary>Applies an entry of plain commands as <see cref="Apply"/> would, without decoding it.</summary>
     /// <returns>The results; null if it is another kind of entry, and nothing was done.</returns>
-    public CommandResult[]? TryApplyPuts(ulong index, ReadOnlySpan<byte> entry)
+    public CommandResult[]? TryApplyInPlace(ulong index, ReadOnlySpan<byte> entry)
     {
-        var count = alarms.Alarms.All.Count == 0 ? PutFastPath.Count(entry) : 0;
+        var count = alarms.Alarms.All.Count == 0
+            ? PlainCommands.Count(entry, writer.ClusterVersion, auth.State.IsEnabled)
+            : 0;
         if (count == 0)
         {
             return null;
@@ -57,9 +62,12 @@ internal sealed class CommandApplier(
 
         var responses = AreResultsAwaited ? new CommandResult[count] : [];
         var unawaited = new CommandResult();
-        for (var i = 0; PutFastPath.TryTake(ref entry, out var put); i++)
+        BeginEntry();
+        for (var i = 0; PlainCommands.TryTake(ref entry, out var command); i++)
         {
-            var response = ApplyPut(put, index, AreResultsAwaited ? new CommandResult() : unawaited);
+            var response = command.Txn.IsEmpty
+                ? ApplyPut(command, index, AreResultsAwaited ? new CommandResult() : unawaited)
+                : ApplyTxn(command, index);
             if (AreResultsAwaited)
             {
                 responses[i] = response;
@@ -74,26 +82,14 @@ internal sealed class CommandApplier(
     /// <returns>Their results, in order.</returns>
     public CommandResult[] Apply(ulong index, IReadOnlyList<Command> commands)
     {
-        _revisionBeforeEntry = writer.Revision;
+        BeginEntry();
         var results = new CommandResult[commands.Count];
-        var room = AreResultsAwaited ? KeyspaceLayout.MaxResultBytes : 0;
         for (var i = 0; i < results.Length; i++)
         {
-            // A session stores its results, so they must not depend on AreResultsAwaited or on other commands.
-            var own = AreResultsAwaited ? Math.Max(room, KeyspaceLayout.SmallAnswerBytes) : 0;
-            writer.Answer.Begin(commands[i].Session is null || SkipsReads ? own : KeyspaceLayout.MaxResultBytes);
-            var result = commands[i].Session is { } request
+            BeginResult(isOfSession: commands[i].Session is not null);
+            results[i] = EndResult(commands[i].Session is { } request
                 ? ApplyOnce(commands[i], SessionSequence.Of(request), index)
-                : ApplyCommand(commands[i], index);
-            var bytes = writer.Answer.Bytes;
-            if (bytes > own)
-            {
-                (result, bytes) = (ResultBudget.LeaveOut(result), 0);
-            }
-
-            results[i] = result;
-            room -= bytes;
-            AnswerBytes += bytes;
+                : ApplyCommand(commands[i], index));
         }
 
         EndEntry(index, results.Length);
@@ -101,7 +97,7 @@ internal sealed class CommandApplier(
     }
 
     // Returns the stored result if the request is a repeat, and otherwise fills in the given one.
-    private CommandResult ApplyPut(in PlainPut put, ulong index, CommandResult result)
+    private CommandResult ApplyPut(in PlainCommand put, ulong index, CommandResult result)
     {
         var isOfSession = put.Session.Id != 0;
         if (isOfSession && Recall(put.Session, index) is { } first)
@@ -131,6 +127,44 @@ internal sealed class CommandApplier(
         return result;
     }
 
+    private CommandResult ApplyTxn(in PlainCommand command, ulong index)
+    {
+        var isOfSession = command.Session.Id != 0;
+        BeginResult(isOfSession);
+        if (isOfSession && Recall(command.Session, index) is { } first)
+        {
+            return EndResult(Counted(first));
+        }
+
+        var result = EndCommand(PlainTxn.Apply(command.Txn, writer));
+        if (isOfSession)
+        {
+            writer.Sessions.Keep(command.Session, result);
+        }
+
+        return EndResult(result);
+    }
+
+    // A session stores its results, so they must not depend on AreResultsAwaited or on other commands.
+    private void BeginResult(bool isOfSession) =>
+        writer.Answer.Begin(isOfSession && !SkipsReads ? KeyspaceLayout.MaxResultBytes : RoomOfResult);
+
+    private CommandResult EndResult(CommandResult result)
+    {
+        var bytes = writer.Answer.Bytes;
+        if (bytes > RoomOfResult)
+        {
+            return ResultBudget.LeaveOut(result);
+        }
+
+        _roomOfEntry -= bytes;
+        AnswerBytes += bytes;
+        return result;
+    }
+
+    private void BeginEntry() =>
+        (_revisionBeforeEntry, _roomOfEntry) = (writer.Revision, KeyspaceLayout.MaxResultBytes);
+
     private void EndEntry(ulong index, int commandCount)
     {
         writer.Sessions.EndEntry(index);
@@ -150,17 +184,22 @@ internal sealed class CommandApplier(
     {
         if (Recall(request, index) is { } response)
         {
-            if (response.Previous.Count > 0 || response.Txn is not null)
-            {
-                writer.Answer.TryTake(response.CalculateSize());
-            }
-
-            return response;
+            return Counted(response);
         }
 
         var result = ApplyCommand(command, index);
         writer.Sessions.Keep(request, result);
         return result;
+    }
+
+    private CommandResult Counted(CommandResult recalled)
+    {
+        if (recalled.Previous.Count > 0 || recalled.Txn is not null)
+        {
+            writer.Answer.TryTake(recalled.CalculateSize());
+        }
+
+        return recalled;
     }
 
     private CommandResult? Recall(SessionSequence request, ulong index)
@@ -239,6 +278,11 @@ internal sealed class CommandApplier(
                 break;
         }
 
+        return EndCommand(result);
+    }
+
+    private CommandResult EndCommand(CommandResult result)
+    {
         writer.EndCommand();
         result.Revision = writer.Revision;
         return writer.Answer.Fit(result);

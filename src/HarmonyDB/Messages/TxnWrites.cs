@@ -41,9 +41,38 @@ internal sealed class TxnWrites
             return false;
         }
 
+        ReadOnlySpan<byte> lastKey = [];
+        if (WritesAscendingKeys(txn, ref lastKey))
+        {
+            return false;
+        }
+
         var writes = new TxnWrites(clusterVersion);
         writes.Collect(txn, around: null);
         return writes.AnyTwice();
+    }
+
+    // As the commits of collections do.
+    private static bool WritesAscendingKeys(TxnCommand txn, ref ReadOnlySpan<byte> lastKey)
+    {
+        foreach (var operation in new TxnOperations(txn))
+        {
+            if ((operation.Put?.Key ?? operation.DeleteRange?.Key) is { } key)
+            {
+                if (key.Span.SequenceCompareTo(lastKey) <= 0 || operation.DeleteRange is { RangeEnd.IsEmpty: false })
+                {
+                    return false;
+                }
+
+                lastKey = key.Span;
+            }
+            else if (operation.Txn is { } inner && !WritesAscendingKeys(inner, ref lastKey))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private void Collect(TxnCommand txn, Branch? around)

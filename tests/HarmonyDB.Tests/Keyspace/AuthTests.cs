@@ -74,7 +74,7 @@ public sealed class AuthTests : IDisposable
         var batch =
             new CommandBatch { Commands = { callers.Select(caller => new Command { Put = put, Caller = caller }) } };
 
-        Assert.Equal(3, PutFastPath.Count(batch.ToByteArray()));
+        Assert.Equal(3, PlainCommands.Count(batch.ToByteArray()));
         Assert.All(batch.Commands, command => Assert.Equal(ClusterVersion.V2, ClusterVersion.RequiredBy(command)));
     }
 

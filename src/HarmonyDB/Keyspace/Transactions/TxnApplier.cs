@@ -24,6 +24,9 @@ internal sealed class TxnApplier
         _share = share;
     }
 
+    /// <summary>The result of every put that returns no previous version. It is shared, so never change it.</summary>
+    public static OperationCommandResult PlainPutResult { get; } = new() { Put = new() };
+
     /// <summary>Executes a transaction.</summary>
     /// <param name="txn">A transaction without anything that <see cref="TxnRules"/> finds wrong.</param>
     /// <param name="writer">Where it writes.</param>
@@ -62,7 +65,7 @@ internal sealed class TxnApplier
     {
         for (var i = 0; i < txn.Compares.Count; i++)
         {
-            if (!Holds(txn.Compares[i], _before))
+            if (!KeyComparison.Of(txn.Compares[i]).Holds(_before))
             {
                 (_failed ??= new(ReferenceEqualityComparer.Instance)).Add(txn);
                 break;
@@ -77,54 +80,6 @@ internal sealed class TxnApplier
                 Decide(inner);
             }
         }
-    }
-
-    private static bool Holds(CompareCommand compare, in KeyspaceView keyspace)
-    {
-        var view = keyspace with { OmitsValues = compare.Target != CompareCommand.Types.Target.Value };
-        using var scope = new JoinScope();
-        if (compare.RangeEnd.IsEmpty)
-        {
-            return view.TryGet(compare.Key.Span, view.State.Revision, out var record)
-                ? Holds(compare, record)
-                : HoldsWithoutKey(compare);
-        }
-
-        var range = RangeBounds.Of(compare.Key.Span, compare.RangeEnd.Span);
-        var scan = new KeyScan(view, range, view.State.Revision);
-        var any = false;
-        var holds = true;
-        for (; holds && scan.Next(); scope.Clear())
-        {
-            any = true;
-            holds = Holds(compare, scan.Record);
-        }
-
-        scan.Dispose();
-        return any ? holds : HoldsWithoutKey(compare);
-    }
-
-    // A key that does not exist has version, revisions and lease 0, but no value to compare.
-    private static bool HoldsWithoutKey(CompareCommand compare) =>
-        compare.Target != CompareCommand.Types.Target.Value && Holds(compare, default(KeyRecord));
-
-    private static bool Holds(CompareCommand compare, KeyRecord record)
-    {
-        var order = compare.Target switch
-        {
-            CompareCommand.Types.Target.Version => record.Version.CompareTo(compare.Number),
-            CompareCommand.Types.Target.Create => record.CreateRevision.CompareTo(compare.Number),
-            CompareCommand.Types.Target.Mod => record.ModRevision.CompareTo(compare.Number),
-            CompareCommand.Types.Target.Lease => record.Lease.CompareTo(compare.Number),
-            _ => record.Value.SequenceCompareTo(compare.Value.Span),
-        };
-        return compare.Result switch
-        {
-            CompareCommand.Types.Result.Equal => order == 0,
-            CompareCommand.Types.Result.Greater => order > 0,
-            CompareCommand.Types.Result.Less => order < 0,
-            _ => order != 0,
-        };
     }
 
     private CommandRefusal Refusal(TxnCommand txn)
@@ -174,7 +129,7 @@ internal sealed class TxnApplier
             case OperationCommand.OperationOneofCase.Put:
                 var previous = operation.Put.PreviousKeyValue ? new RepeatedField<StoredKeyValue>() : null;
                 Writer.Put(operation.Put, previous);
-                return new OperationCommandResult { Put = new() { Previous = previous?.FirstOrDefault() } };
+                return previous is [var replaced] ? new() { Put = new() { Previous = replaced } } : PlainPutResult;
             case OperationCommand.OperationOneofCase.DeleteRange:
                 var delete = operation.DeleteRange;
                 var deleted = new DeleteRangeOperationResult();

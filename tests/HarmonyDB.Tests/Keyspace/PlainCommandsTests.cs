@@ -5,7 +5,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Keyspace;
 
-public sealed class PutFastPathTests : IDisposable
+public sealed class PlainCommandsTests : IDisposable
 {
     private const int Seed = 1;
 
@@ -43,9 +43,9 @@ public sealed class PutFastPathTests : IDisposable
     {
         Command other = OtherCommands[what];
         Assert.True(
-            PutFastPath.Count(new CommandBatch { Commands = { other, Put(_ => { }) } }.ToByteArray()) == 0, what);
+            PlainCommands.Count(new CommandBatch { Commands = { other, Put(_ => { }) } }.ToByteArray()) == 0, what);
         Assert.True(
-            PutFastPath.Count(new CommandBatch { Commands = { Put(_ => { }), other } }.ToByteArray()) == 0, what);
+            PlainCommands.Count(new CommandBatch { Commands = { Put(_ => { }), other } }.ToByteArray()) == 0, what);
     }
 
     [Fact]
@@ -53,10 +53,10 @@ public sealed class PutFastPathTests : IDisposable
     {
         byte[] entry = new CommandBatch { Commands = { Put(p => p.Value = ByteString.CopyFrom(new byte[200])) } }
             .ToByteArray();
-        Assert.Equal(1, PutFastPath.Count(entry));
+        Assert.Equal(1, PlainCommands.Count(entry));
         Assert.All(
-            Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PutFastPath.Count(entry.AsSpan(0, length))));
-        Assert.Equal(0, PutFastPath.Count([.. entry, 0x78, 1]));
+            Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PlainCommands.Count(entry.AsSpan(0, length))));
+        Assert.Equal(0, PlainCommands.Count([.. entry, 0x78, 1]));
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class PutFastPathTests : IDisposable
             // A put that requests the previous value skips the fast path, and makes the same change.
             CommandBatch decoded = plain.Clone();
             decoded.Commands[0].Put.PreviousKeyValue = true;
-            Assert.Equal(plain.Commands.Count, PutFastPath.Count(plain.ToByteArray()));
+            Assert.Equal(plain.Commands.Count, PlainCommands.Count(plain.ToByteArray()));
             Assert.Equal(
                 _decoded.Apply([decoded]).Select(r => r.Revision), _plain.Apply([plain]).Select(r => r.Revision));
             Assert.True(
@@ -95,10 +95,10 @@ public sealed class PutFastPathTests : IDisposable
         byte[] entry = new CommandBatch { Commands = { OfSession(id, sequence, answeredThrough) } }.ToByteArray();
         ReadOnlySpan<byte> rest = entry;
 
-        Assert.True(PutFastPath.TryTake(ref rest, out PlainPut put));
+        Assert.True(PlainCommands.TryTake(ref rest, out PlainCommand put));
         Assert.Equal(new SessionSequence(id, sequence, answeredThrough), put.Session);
         Assert.All(
-            Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PutFastPath.Count(entry.AsSpan(0, length))));
+            Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PlainCommands.Count(entry.AsSpan(0, length))));
     }
 
     [Theory]
@@ -110,7 +110,7 @@ public sealed class PutFastPathTests : IDisposable
     public void Session_EncodedAsProtobufWouldNot_IsNotTaken(int count, byte[] session)
     {
         byte[] command = [.. Put(_ => { }).ToByteArray(), 0x42, (byte)session.Length, .. session];
-        Assert.Equal(count, PutFastPath.Count([0x0A, (byte)command.Length, .. command]));
+        Assert.Equal(count, PlainCommands.Count([0x0A, (byte)command.Length, .. command]));
     }
 
     [Theory]
@@ -136,7 +136,7 @@ public sealed class PutFastPathTests : IDisposable
 
             // To delete what is not there changes nothing, and is no plain put.
             var decoded = new CommandBatch { Commands = { plain.Commands, OtherCommands["a delete"] } };
-            Assert.Equal(plain.Commands.Count, PutFastPath.Count(plain.ToByteArray()));
+            Assert.Equal(plain.Commands.Count, PlainCommands.Count(plain.ToByteArray()));
             List<CommandResult> expected = _decoded.Apply([decoded])[..^1];
             using ApplyBatch batch = _plain.StateMachine.BeginApply();
             batch.AreResultsAwaited = areAnswersAwaited;
