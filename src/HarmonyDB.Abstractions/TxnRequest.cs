@@ -75,6 +75,9 @@ public sealed record TxnCompare
     /// <summary>What a value is compared with.</summary>
     public ReadOnlyMemory<byte> Bytes { get; private init; }
 
+    /// <summary>Whether the key's memory never changes, so that it need not be copied.</summary>
+    internal bool IsKeyImmutable { get; private init; }
+
     /// <summary>Compares the number of changes since the key was created; 0 for a missing key.</summary>
     public static TxnCompare Version(ReadOnlyMemory<byte> key, TxnCompareResult result, long version) =>
         new(key, TxnCompareTarget.Version, result) { Number = version };
@@ -94,6 +97,10 @@ public sealed record TxnCompare
     /// <summary>Compares the lease; 0 for none.</summary>
     public static TxnCompare Lease(ReadOnlyMemory<byte> key, TxnCompareResult result, long lease) =>
         new(key, TxnCompareTarget.Lease, result) { Number = lease };
+
+    /// <summary>Holds if a key has this mod revision, or is missing for 0. The array must never change.</summary>
+    internal static TxnCompare Unchanged(byte[] key, long modRevision) =>
+        new(key, TxnCompareTarget.Mod, TxnCompareResult.Equal) { Number = modRevision, IsKeyImmutable = true };
 }
 
 /// <summary>The field that a comparison reads.</summary>

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Messages;
@@ -12,12 +13,8 @@ internal static class CommandConversions
     /// <summary>The command of a put.</summary>
     public static PutCommand ToCommand(this PutRequest request) => new()
     {
-        Key = request.IsImmutable
-            ? UnsafeByteOperations.UnsafeWrap(request.Key)
-            : ByteString.CopyFrom(request.Key.Span),
-        Value = request.IsImmutable
-            ? UnsafeByteOperations.UnsafeWrap(request.Value)
-            : ByteString.CopyFrom(request.Value.Span),
+        Key = Take(request.Key, request.IsImmutable),
+        Value = Take(request.Value, request.IsImmutable),
         Lease = request.Lease,
         PreviousKeyValue = request.PreviousKeyValue,
         IgnoreValue = request.IgnoreValue,
@@ -27,8 +24,8 @@ internal static class CommandConversions
     /// <summary>The command of a delete.</summary>
     public static DeleteRangeCommand ToCommand(this DeleteRangeRequest request) => new()
     {
-        Key = ByteString.CopyFrom(request.Key.Span),
-        RangeEnd = ByteString.CopyFrom(request.RangeEnd.Span),
+        Key = Take(request.Key),
+        RangeEnd = Take(request.RangeEnd),
         PreviousKeyValues = request.PreviousKeyValues,
     };
 
@@ -37,17 +34,9 @@ internal static class CommandConversions
     public static TxnCommand ToCommand(this TxnRequest request)
     {
         var command = new TxnCommand();
-        command.Compares.AddRange(request.Compares.Select(c => new CompareCommand
-        {
-            Key = ByteString.CopyFrom(c.Key.Span),
-            RangeEnd = ByteString.CopyFrom(c.RangeEnd.Span),
-            Target = (CompareCommand.Types.Target)c.Target,
-            Result = (CompareCommand.Types.Result)c.Result,
-            Number = c.Number,
-            Value = ByteString.CopyFrom(c.Bytes.Span),
-        }));
-        command.Success.AddRange(request.Success.Select(ToOperation));
-        command.Failure.AddRange(request.Failure.Select(ToOperation));
+        AddAll(command.Compares, request.Compares, ToCommand);
+        AddAll(command.Success, request.Success, ToOperation);
+        AddAll(command.Failure, request.Failure, ToOperation);
         return command;
     }
 
@@ -67,6 +56,32 @@ internal static class CommandConversions
         stored.Key.Memory, stored.Value.Memory, stored.CreateRevision, stored.ModRevision, stored.Version,
         stored.Lease);
 
+    private static ByteString Take(ReadOnlyMemory<byte> bytes, bool isImmutable = false) =>
+        bytes.IsEmpty ? ByteString.Empty
+        : isImmutable ? UnsafeByteOperations.UnsafeWrap(bytes)
+        : ByteString.CopyFrom(bytes.Span);
+
+    private static void AddAll<T, TCommand>(
+        RepeatedField<TCommand> field, IReadOnlyList<T> source, Func<T, TCommand> convert)
+    {
+        ArgumentNullException.ThrowIfNull(source);
+        field.Capacity = source.Count;
+        for (var i = 0; i < source.Count; i++)
+        {
+            field.Add(convert(source[i]));
+        }
+    }
+
+    private static CompareCommand ToCommand(TxnCompare compare) => new()
+    {
+        Key = Take(compare.Key, compare.IsKeyImmutable),
+        RangeEnd = Take(compare.RangeEnd),
+        Target = (CompareCommand.Types.Target)compare.Target,
+        Result = (CompareCommand.Types.Result)compare.Result,
+        Number = compare.Number,
+        Value = Take(compare.Bytes),
+    };
+
     private static bool HasWritten(OperationCommandResult result) => result.ResultCase switch
     {
         OperationCommandResult.ResultOneofCase.Put => true,
@@ -78,12 +93,18 @@ internal static class CommandConversions
     private static TxnResult ToResult(TxnCommandResult result, ResponseHeader header, ref ResponseHeader reached)
     {
         var results = new TxnOperationResult[result.Results.Count];
+        PutResult? plainPut = null;
         for (var i = 0; i < results.Length; i++)
         {
             var operation = result.Results[i];
             if (operation.ResultCase == OperationCommandResult.ResultOneofCase.Txn)
             {
                 results[i] = ToResult(operation.Txn, header, ref reached);
+            }
+            else if (operation.Put is { Previous: null })
+            {
+                reached = header;
+                results[i] = plainPut ??= new PutResult(header, null);
             }
             else
             {
@@ -117,8 +138,8 @@ internal static class CommandConversions
 
     private static RangeCommand ToCommand(RangeRequest request) => new()
     {
-        Key = ByteString.CopyFrom(request.Key.Span),
-        RangeEnd = ByteString.CopyFrom(request.RangeEnd.Span),
+        Key = Take(request.Key),
+        RangeEnd = Take(request.RangeEnd),
         Limit = request.Limit,
         Revision = request.Revision,
         SortOrder = (int)request.SortOrder,

@@ -42,8 +42,10 @@ internal static class CommandSpace
         : [];
 
     /// <summary>The operations of a transaction and of those inside it, in any branch.</summary>
-    public static IEnumerable<OperationCommand> Operations(TxnCommand txn) => txn.Success.Concat(txn.Failure)
-        .SelectMany(operation => operation.Txn is { } inner ? Operations(inner) : [operation]);
+    public static IEnumerable<OperationCommand> Operations(TxnCommand txn) => txn.IsEncoded
+        ? Operations(txn.Decode())
+        : txn.Success.Concat(txn.Failure)
+            .SelectMany(operation => operation.Txn is { } inner ? Operations(inner) : [operation]);
 
     private static CommandBatch? TryParse(ReadOnlySpan<byte> batch)
     {

@@ -77,8 +77,8 @@ internal static class OperationTable
 
 #pragma warning restore CS8524
 
-    private static bool Puts(TxnCommand txn) =>
-        new TxnOperations(txn).Any(static op => op.Put is not null || (op.Txn is { } inner && Puts(inner)));
+    private static bool Puts(TxnCommand txn) => txn.IsEncoded
+        || new TxnOperations(txn).Any(static op => op.Put is not null || (op.Txn is { } inner && Puts(inner)));
 }
 
 /// <summary>A row of <see cref="OperationTable"/>.</summary>

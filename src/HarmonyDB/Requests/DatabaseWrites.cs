@@ -62,11 +62,14 @@ internal sealed class DatabaseWrites
     public async Task<TxnResult> TxnAsync(TxnRequest request, TxnReader read, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
-        TxnCommand txn = request.ToCommand();
+        LimitSettings limits = _settings.Limits;
+        TxnCommand txn = TxnEncoder.TryEncode(
+                request, limits.KeyBytesMaximum, limits.TxnOperationsMaximum, limits.RequestBytesMaximum)
+            ?? request.ToCommand();
         var command = new Command { Txn = txn, WorkClass = (uint)request.Class };
         Task<CommandResult> run = TxnRules.Writes(txn)
             ? _gateway.WriteAsync(command, _options with { Ticket = request.Ticket }, cancellationToken)
-            : CommandLimits.Problem(command, _settings.Limits) is { } problem ? throw problem
+            : CommandLimits.Problem(command, limits) is { } problem ? throw problem
             : read(txn, ConsistencyOf(request));
         CommandResult result = await run.ConfigureAwait(false);
         CommandRefusals.ThrowIfRefused(result, TxnRules.RefusedRevision(txn, result.Refusal));

@@ -28,8 +28,11 @@ internal static class TxnRules
     /// </remarks>
     public static int Operations(TxnCommand txn) =>
         txn is { Compares.Count: 0, Failure.Count: 0, Success: [{ Txn: { } only }] }
-            ? 1 + Operations(only, (only.Compares.Count + 63) / 64)
+            ? 1 + Operations(only, GroupsOf(only.Compares.Count))
             : Operations(txn, txn.Compares.Count);
+
+    /// <summary>What the comparisons of a request's only nested transaction count as.</summary>
+    public static int GroupsOf(int comparisons) => (comparisons + 63) / 64;
 
     private static int Operations(TxnCommand txn, int comparisons)
     {
@@ -43,7 +46,7 @@ internal static class TxnRules
     }
 
     /// <summary>Whether a transaction can write something.</summary>
-    public static bool Writes(TxnCommand txn) => new TxnOperations(txn).Any(o =>
+    public static bool Writes(TxnCommand txn) => txn.IsEncoded || new TxnOperations(txn).Any(o =>
         o.OperationCase is OperationCommand.OperationOneofCase.Put or OperationCommand.OperationOneofCase.DeleteRange
         || (o.OperationCase == OperationCommand.OperationOneofCase.Txn && Writes(o.Txn)));
 
