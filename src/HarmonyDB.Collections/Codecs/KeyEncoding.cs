@@ -33,7 +33,7 @@ internal static class KeyEncoding
     public static byte[] Encode(object? key) => key switch
     {
         null => [0],
-        string text => Escaped('s', StrictUtf8.GetBytes(text)),
+        string text => Text(text),
         byte[] bytes => Escaped('b', bytes),
         bool flag => [(byte)'o', flag ? (byte)1 : (byte)0],
         sbyte or short or int or long => Signed('i', Convert.ToInt64(key, CultureInfo.InvariantCulture)),
@@ -49,7 +49,7 @@ internal static class KeyEncoding
         DateOnly date => Signed('d', date.DayNumber),
         TimeOnly time => Signed('c', time.Ticks),
         TimeSpan span => Signed('p', span.Ticks),
-        ITuple tuple => [.. Enumerable.Range(0, tuple.Length).SelectMany(i => Encode(tuple[i]))],
+        ITuple tuple => Items(tuple),
         _ when TypedId.FieldOf(key.GetType()) is { } field => Encode(field.GetValue(key)
             ?? throw new ArgumentException(
                 $"{key.GetType()}.{TypeFields.NameOf(field)} is null. Give the id a value.", nameof(key))),
@@ -145,6 +145,16 @@ internal static class KeyEncoding
     }
 
     private static BigInteger DecimalBias() => BigInteger.One << ((8 * DecimalBytes) - 1);
+
+    private static byte[] Items(ITuple tuple) =>
+        [.. Enumerable.Range(0, tuple.Length).SelectMany(i => Encode(tuple[i]))];
+
+    private static byte[] Text(string text)
+    {
+        Span<byte> utf8 = stackalloc byte[128];
+        return Escaped(
+            's', StrictUtf8.TryGetBytes(text, utf8, out int length) ? utf8[..length] : StrictUtf8.GetBytes(text));
+    }
 
     private static byte[] Escaped(char tag, ReadOnlySpan<byte> bytes)
     {

@@ -106,8 +106,7 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         try
         {
             return SelectMany is not null
-                ? [.. (SelectMany(entry) ?? []).OfType<object>().Select(each => Encode(stored, each))
-                    .Distinct<byte[]>(ByteOrder.Instance)]
+                ? EncodeAll(stored, SelectMany(entry) ?? [])
                 : _select(entry) is { } selected ? [Encode(stored, selected)] : [];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -119,6 +118,9 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
                 e);
         }
     }
+
+    private byte[][] EncodeAll(StoredCollection stored, IEnumerable<T> selected) =>
+        [.. selected.OfType<object>().Select(each => Encode(stored, each)).Distinct<byte[]>(ByteOrder.Instance)];
 
     private byte[] Encode(StoredCollection stored, object selected)
     {

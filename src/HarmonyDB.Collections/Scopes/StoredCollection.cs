@@ -6,6 +6,9 @@ namespace HarmonyDB.Collections;
 internal sealed class StoredCollection(
     CollectionDefinition definition, CollectionKeys keys, IReadOnlyList<IndexDefinition> indexes, Strictness strictness)
 {
+    private readonly Dictionary<IndexDefinition, byte[]> _indexPrefixes =
+        indexes.Distinct().ToDictionary(index => index, index => keys.Index(index.Name));
+
     private volatile Parsed? _parsed;
 
     public string Name => definition.Name;
@@ -24,6 +27,13 @@ internal sealed class StoredCollection(
     /// <summary>The version of the descriptor that was last read and found to match; null if there is none.</summary>
     public KeyValue? Known =>
         _parsed is { Descriptor.Dropping: false, Source: { ModRevision: > 0 } source } ? source : null;
+
+    /// <summary>As <see cref="Known"/>, if it has exactly the program's indexes, and all are complete.</summary>
+    public KeyValue? KnownWithReadyIndexes =>
+        _parsed is { Descriptor: { Dropping: false, Indexes: var built }, Source: { ModRevision: > 0 } source }
+        && built.Count == indexes.Count && built.All(other => indexes.Any(index => index.Descriptor == other))
+            ? source
+            : null;
 
     /// <summary>Reads and checks the descriptor; null if the collection does not exist.</summary>
     /// <param name="transaction">The transaction.</param>
@@ -83,6 +93,9 @@ internal sealed class StoredCollection(
         ThrowIfDifferent(own, stored, key);
         return own;
     }
+
+    /// <summary>The prefix of an index's entries. The array is shared.</summary>
+    public byte[] PrefixOf(IndexDefinition index) => _indexPrefixes.GetValueOrDefault(index) ?? keys.Index(index.Name);
 
     /// <summary>Checks that an index is complete, and returns the prefix of its entries.</summary>
     public byte[] ReadyIndex(Descriptor? descriptor, IndexDefinition index)

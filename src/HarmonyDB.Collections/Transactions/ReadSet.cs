@@ -40,7 +40,7 @@ internal sealed class ReadSet
         var guards = new List<TxnCompare>(_keys.Count + _ranges.Count);
         foreach ((byte[] key, KeyValue? found) in _keys)
         {
-            guards.Add(TxnCompare.ModRevision(key, TxnCompareResult.Equal, found?.ModRevision ?? 0));
+            guards.Add(TxnCompare.Unchanged(key, found?.ModRevision ?? 0));
         }
 
         // A range comparison sees inserts and updates. Only the guards of single keys see deletes.

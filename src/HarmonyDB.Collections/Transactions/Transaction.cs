@@ -18,8 +18,11 @@ internal enum TransactionMode
 /// <summary>One attempt of a transaction on byte keys: a snapshot with buffered writes. Not thread-safe.</summary>
 internal sealed class Transaction(ICollectionReader reader, TransactionMode mode)
 {
-    /// <summary>The most keys that an exclusive transaction writes; a guarded one may write twice as many.</summary>
+    /// <summary>The most keys that an exclusive transaction writes.</summary>
     public const int MaxWrites = 3072;
+
+    /// <summary>The most keys that a guarded one writes.</summary>
+    public const int MaxGuardedWrites = 2 * MaxWrites;
 
     private const int MaxFetchedBytes = 4 << 20;
     private const int KeyOverheadBytes = 128;
@@ -191,7 +194,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Rejects a transaction that no commit can hold.</summary>
     public void ThrowIfTooLarge()
     {
-        int maxWrites = mode == TransactionMode.Guarded ? 2 * MaxWrites : MaxWrites;
+        int maxWrites = mode == TransactionMode.Guarded ? MaxGuardedWrites : MaxWrites;
         if (Writes.Count > maxWrites)
         {
             throw new TransactionTooLargeException(

@@ -146,6 +146,36 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         }
     }
 
+    /// <summary>Makes one attempt with a commit that was built without a transaction.</summary>
+    /// <returns>False after a conflict, or if it is over a limit or not permitted. Nothing was written then.</returns>
+    public async ValueTask<bool> TryCommitAsync(TxnRequest request, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        long started = Stopwatch.GetTimestamp();
+        string outcome = "failed";
+        try
+        {
+            bool isCommitted =
+                CommitRequest.HasCommitted(await database.TxnAsync(request, token).ConfigureAwait(false));
+            Progress++;
+            outcome = isCommitted ? "committed" : "conflict";
+            if (isCommitted)
+            {
+                CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(started));
+            }
+
+            return isCommitted;
+        }
+        catch (HarmonyException e) when (IsOverALimit(e) || e is AuthException { Reason: AuthRefusal.PermissionDenied })
+        {
+            return false;
+        }
+        finally
+        {
+            CollectionMetrics.Commit(outcome);
+        }
+    }
+
     private Transaction Begin(AttemptPlan plan, int attempt, Turn? turn)
     {
         // A turn begins with a write or a watch event, after which the local store is recent enough.

@@ -1,3 +1,5 @@
+using HarmonyDB.Client;
+
 namespace HarmonyDB.Collections;
 
 /// <summary>Writes any number of entries in order, in transactions. Each is prepared while the last commits.</summary>
@@ -6,28 +8,29 @@ internal sealed class BulkLoad(
 {
     private const int MaxBatchBytes = 512 << 10;
 
+    private readonly InsertRequests _inserts = new(stored, codec);
     private int _batchEntries = 1000;
     private bool _expectsNewKeys = true;
     private long _written;
 
     /// <summary>Returns the number of entries. No write is in flight when it ends, also by an exception.</summary>
-    public async Task<long> RunAsync(IAsyncEnumerable<(byte[] Key, BufferedWrite Put)> entries, CancellationToken token)
+    public async Task<long> RunAsync(IAsyncEnumerable<(byte[] Key, byte[] Value)> entries, CancellationToken token)
     {
         Task previous = Task.CompletedTask;
         Task last = previous;
-        List<(byte[] Key, BufferedWrite Put)> batch = [];
+        List<(byte[] Key, byte[] Value)> batch = [];
         long bytes = 0;
         try
         {
-            await foreach ((byte[] key, BufferedWrite put) in entries.WithCancellation(token).ConfigureAwait(false))
+            await foreach ((byte[] key, byte[] value) in entries.WithCancellation(token).ConfigureAwait(false))
             {
-                batch.Add((key, put));
-                bytes += key.Length + put.Value!.Length;
+                batch.Add((key, value));
+                bytes += key.Length + value.Length;
                 if (batch.Count >= _batchEntries || bytes >= MaxBatchBytes)
                 {
                     await previous.ConfigureAwait(false);
                     (previous, last) = (last, WriteAsync(batch, last, token));
-                    (batch, bytes) = ([], 0);
+                    (batch, bytes) = (new(batch.Count), 0);
                 }
             }
 
@@ -41,14 +44,20 @@ internal sealed class BulkLoad(
         return _written;
     }
 
-    private async Task WriteAsync(List<(byte[] Key, BufferedWrite Put)> batch, Task previous, CancellationToken token)
+    private async Task WriteAsync(List<(byte[] Key, byte[] Value)> batch, Task previous, CancellationToken token)
     {
         try
         {
             // A batch that reads must see the one before.
             bool isBlind = _expectsNewKeys && _written > 0;
             await (isBlind ? Task.CompletedTask : previous).ConfigureAwait(false);
-            await runner.RunAsync(tx => FillAsync(tx, batch, isBlind, previous, token), token).ConfigureAwait(false);
+            TxnRequest? insert = isBlind ? _inserts.TryBuild(batch) : null;
+            if (insert is null || !await TryCommitAsync(insert, previous, token).ConfigureAwait(false))
+            {
+                await runner.RunAsync(tx => FillAsync(tx, batch, isBlind, previous, token), token)
+                    .ConfigureAwait(false);
+            }
+
             _written += batch.Count;
             progress?.Report(_written);
         }
@@ -65,9 +74,18 @@ internal sealed class BulkLoad(
         }
     }
 
+    private async ValueTask<bool> TryCommitAsync(TxnRequest insert, Task previous, CancellationToken token)
+    {
+        await previous.ConfigureAwait(false);
+        bool isCommitted = await runner.TryCommitAsync(insert, token).ConfigureAwait(false);
+        _inserts.GuardsRanges &= isCommitted;
+        _expectsNewKeys |= isCommitted;
+        return isCommitted;
+    }
+
     private async ValueTask<bool> FillAsync(
         Transaction tx,
-        List<(byte[] Key, BufferedWrite Put)> batch,
+        List<(byte[] Key, byte[] Value)> batch,
         bool isBlind,
         Task previous,
         CancellationToken token)
@@ -85,7 +103,7 @@ internal sealed class BulkLoad(
                 areNew &= await tx.PeekStoredAsync(key, token).ConfigureAwait(false) is null;
             }
 
-            await stored.MergeAsync(tx, batch[i].Key, batch[i].Put, codec, token).ConfigureAwait(false);
+            await stored.MergeAsync(tx, batch[i].Key, new(batch[i].Value), codec, token).ConfigureAwait(false);
         }
 
         await previous.ConfigureAwait(false);

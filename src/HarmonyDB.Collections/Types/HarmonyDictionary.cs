@@ -167,7 +167,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         ArgumentNullException.ThrowIfNull(entries);
         return _scope.CommitsAlone()
             ? new BulkLoad(_scope.Standalone!, _stored, _codec as IMergingCodec, progress)
-                .RunAsync(entries.Select(e => (_stored.EncodeKey(e.Key), Put(e.Value, null))), cancellationToken)
+                .RunAsync(entries.Select(e => (_stored.EncodeKey(e.Key), Encode(e.Value))), cancellationToken)
             : throw new InvalidOperationException(
                 "A load makes transactions of its own. In a transaction or a projection, call SetAsync.");
     }
@@ -288,9 +288,11 @@ public sealed class HarmonyDictionary<TKey, TValue>
             }
         }
 
-        byte[] encoded = _stored.Encode(_codec, value ?? throw new ArgumentNullException(nameof(value)));
-        return new BufferedWrite(encoded, timeToLive);
+        return new BufferedWrite(Encode(value), timeToLive);
     }
+
+    private byte[] Encode(TValue value) =>
+        _stored.Encode(_codec, value ?? throw new ArgumentNullException(nameof(value)));
 
     private ValueTask<bool> WriteAsync(TKey key, BufferedWrite write, bool? mustExist, CancellationToken token)
     {

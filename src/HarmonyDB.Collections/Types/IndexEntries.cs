@@ -15,7 +15,7 @@ internal static class IndexEntries
     public static byte[][] IndexKeys(
         this StoredCollection stored, IndexDefinition index, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        byte[] prefix = stored.Keys.Index(index.Name);
+        byte[] prefix = stored.PrefixOf(index);
         byte[][] keys = index.ValuesOf(stored, key, value);
         for (int i = 0; i < keys.Length; i++)
         {
