@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Testing;
 using Npgsql;
@@ -10,6 +11,7 @@ namespace HarmonyDB.Benchmarks.Collections;
 internal static class BulkInserts
 {
     public const string Figure = "collections-bulk";
+    public const string Allocated = $"{Figure}-allocated";
 
     private const int Batch = 1000;
 
@@ -19,15 +21,20 @@ internal static class BulkInserts
     public static async Task MeasureAsync(
         int count, int rounds, string parent, Figures figures, CancellationToken token)
     {
-        await LoadAsync(count / 10, parent, token);
-        List<(double Own, double Peer, double Growth)> results = [];
+        // The JIT compiler needs about as long as a whole load.
+        await LoadAsync(count, parent, token);
+        List<(double Own, double Peer, double Growth, double Bytes)> results = [];
         for (int round = 0; round < rounds; round++)
         {
-            (double own, double growth) = await LoadAsync(count, parent, token);
-            results.Add((own, await InsertAsync(count, parent, token), growth));
+            (double own, double growth, double bytes) = await LoadAsync(count, parent, token);
+            results.Add((own, await InsertAsync(count, parent, token), growth, bytes));
             Console.WriteLine($"{Figure}: {own:N0}/s, PostgreSQL {results[^1].Peer:N0}/s");
         }
 
+        List<double> beside = await PutBesideLoadAsync(count, parent, token);
+        figures.Add($"{Figure}-other-put-p50", Quantile.Median(beside), "ms");
+        figures.Add($"{Figure}-other-put-p99", Quantile.Of(beside, 0.99), "ms");
+        figures.Add(Allocated, Quantile.Median(results.Select(result => result.Bytes)), "B");
         figures.Add($"{Figure}-rate", Quantile.Median(results.Select(result => result.Own)), "ops/s");
         figures.Add($"{Figure}-peer-rate", Quantile.Median(results.Select(result => result.Peer)), "ops/s");
         figures.Add($"{Figure}-heap-growth", Quantile.Median(results.Select(result => result.Growth)), "x");
@@ -38,7 +45,8 @@ internal static class BulkInserts
         id => KeyValuePair.Create((long)id, new Customer($"{(uint)id * 2654435761:x8}@example.org", $"Name {id}", id)));
 
     // The growth is the largest heap in the second half of the load, over that in the first.
-    private static async Task<(double Rate, double Growth)> LoadAsync(int count, string parent, CancellationToken token)
+    private static async Task<(double Rate, double Growth, double Bytes)> LoadAsync(
+        int count, string parent, CancellationToken token)
     {
         GC.Collect();
         await using var node = new EmbeddedNode(parent, ByEmail);
@@ -50,12 +58,36 @@ internal static class BulkInserts
             int half = 2 * done > count ? 1 : 0;
             heap[half] = Math.Max(heap[half], GC.GetTotalMemory(forceFullCollection: false));
         });
+        long allocated = GC.GetTotalAllocatedBytes(precise: true);
         long started = Stopwatch.GetTimestamp();
         await customers.LoadAsync(Entries(count), progress, token);
         double rate = count / Stopwatch.GetElapsedTime(started).TotalSeconds;
+        allocated = GC.GetTotalAllocatedBytes(precise: true) - allocated;
         return await customers.CountAsync(token) == count
-            ? (rate, (double)heap[1] / heap[0])
+            ? (rate, (double)heap[1] / heap[0], (double)allocated / count)
             : throw new InvalidOperationException("The load lost entries.");
+    }
+
+    // The latencies of another writer, in milliseconds. Its pauses vary, so that it meets every stage of a commit.
+    private static async Task<List<double>> PutBesideLoadAsync(int count, string parent, CancellationToken token)
+    {
+        await using var node = new EmbeddedNode(parent, ByEmail);
+        var put = new PutRequest("other"u8.ToArray(), "value"u8.ToArray());
+        await node.Database.PutAsync(put, token);
+        Task load = Task.Run(() => node.Collections.Open(Customers).LoadAsync(Entries(count), null, token), token);
+        var random = new Random(1);
+        List<double> latencies = [];
+        do
+        {
+            await Task.Delay(random.Next(5, 45), token);
+            long started = Stopwatch.GetTimestamp();
+            await node.Database.PutAsync(put, token);
+            latencies.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
+        }
+        while (!load.IsCompleted);
+
+        await load;
+        return latencies;
     }
 
     // One prepared statement with arrays is its fastest insert. As in the load, a batch is encoded while one commits.

@@ -21,7 +21,8 @@ internal sealed class CollectionsBenchmark(
         new("collections-update", Verb, "updates/s of entries with one index, over PostgreSQL's", 1.5),
         new("collections-queue", Verb, "items/s enqueued, claimed and acknowledged, over PostgreSQL's", 1.5),
         new("collections-counter", Verb, "adds/s to one counter, over Redis's", 1),
-        new(BulkInserts.Figure, Verb, "entries/s of a load with a unique index, over PostgreSQL's", 1),
+        new(BulkInserts.Figure, Verb, "entries/s of a load with a unique index, over PostgreSQL's", 1.1),
+        new(BulkInserts.Allocated, Verb, "bytes allocated for an entry of that load", 1800, IsCeiling: true),
         new("collections-contention", Verb, "rate with 256 callers on three nodes, over the best with fewer", 0.8),
         new("collections-depth", Verb, "time of a claim from a long queue, over a short one", 2, IsCeiling: true),
         new("reminders-burst-deliveries", Verb, "deliveries for each reminder of a burst", 1.01, IsCeiling: true),
@@ -42,7 +43,7 @@ internal sealed class CollectionsBenchmark(
             await CompareWithPeersAsync();
         }
 
-        if (Wants(BulkInserts.Figure))
+        if (Wants(BulkInserts.Allocated))
         {
             await BulkInserts.MeasureAsync(_items, _rounds, _directory, _figures, cancellationToken);
         }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
 using HarmonyDB.Testing;
@@ -18,9 +19,11 @@ internal sealed class EmbeddedNode : IAsyncDisposable
             akka { loglevel = ERROR, stdout-loglevel = ERROR }
             harmony.data-dir = {{HoconPath.Quote(_directory)}}
             """));
-        Collections = new HarmonyCollections(
-            HarmonyDb.Get(_system).WithTimeout(TimeSpan.FromMinutes(1)), index ?? HarmonyUpdates.ByOwner);
+        Database = HarmonyDb.Get(_system).WithTimeout(TimeSpan.FromMinutes(1));
+        Collections = new HarmonyCollections(Database, index ?? HarmonyUpdates.ByOwner);
     }
+
+    public IHarmonyDb Database { get; }
 
     public HarmonyCollections Collections { get; }
 
