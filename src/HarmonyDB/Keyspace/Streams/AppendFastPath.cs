@@ -1,5 +1,5 @@
 using HarmonyDB.Client;
-using static HarmonyDB.Keyspace.PutFastPath;
+using static HarmonyDB.Messages.WireFields;
 
 namespace HarmonyDB.Keyspace;
 
@@ -10,14 +10,14 @@ namespace HarmonyDB.Keyspace;
 internal static class AppendFastPath
 {
     // Field numbers of commands.proto and streams.proto, each with the length-delimited wire type.
-    private const byte Commands = (1 << 3) | 2;
-    private const byte Session = (8 << 3) | 2;
-    private const byte StreamCommand = (14 << 3) | 2;
-    private const byte Journal = (1 << 3) | 2;
-    private const byte Stream = (2 << 3) | 2;
-    private const byte Append = (3 << 3) | 2;
-    private const byte Data = (13 << 3) | 2;
-    private const byte Expected = (15 << 3) | 2;
+    private const byte Commands = (1 << 3) | Delimited;
+    private const byte Session = (8 << 3) | Delimited;
+    private const byte StreamCommand = (14 << 3) | Delimited;
+    private const byte Journal = (1 << 3) | Delimited;
+    private const byte Stream = (2 << 3) | Delimited;
+    private const byte Append = (3 << 3) | Delimited;
+    private const byte Data = (13 << 3) | Delimited;
+    private const byte Expected = (15 << 3) | Delimited;
 
     // The same with the varint wire type.
     private const byte First = 1 << 3;
@@ -45,14 +45,15 @@ internal static class AppendFastPath
     {
         append = default;
         if (!TryTakeField(ref entry, Commands, out var command)
-            || !TryTakeField(ref command, Session, out var request) || !TryReadSession(request, out var session)
+            || !TryTakeField(ref command, Session, out var request)
+            || !PlainCommands.TryReadSession(request, out var session)
             || !TryTakeField(ref command, StreamCommand, out var fields) || !command.IsEmpty)
         {
             return false;
         }
 
         // The default journal has no name.
-        _ = TryTakeField(ref fields, Journal, out var journal);
+        var journal = TakeField(ref fields, Journal);
         StreamVersion? expected = null;
         if (!TryTakeField(ref fields, Stream, out var stream) || !TryTakeField(ref fields, Append, out var range)
             || !TryTakeField(ref fields, Data, out var events)
