@@ -11,7 +11,10 @@ namespace HarmonyDB.Keyspace;
 /// </summary>
 internal sealed class CachedResults
 {
-    private readonly ArrayBufferWriter<byte> _responses = new();
+    private const int MinBufferBytes = 1 << 10;
+
+    // Pooled. The results follow room for their count.
+    private byte[] _buffer = [];
 
     /// <summary>The sequence of the first result. 0 while there is none.</summary>
     public ulong FirstSequence { get; private set; }
@@ -20,7 +23,9 @@ internal sealed class CachedResults
     public int Count { get; private set; }
 
     /// <summary>Their size, in bytes.</summary>
-    public int AnswerBytes => _responses.WrittenCount;
+    public int AnswerBytes { get; private set; }
+
+    private int End => Varint.BytesMax + AnswerBytes;
 
     /// <summary>Whether this request's result can be added: it is the next one, or the first.</summary>
     public bool Continues(ulong sequence) => Count == 0 || sequence == FirstSequence + (ulong)Count;
@@ -31,24 +36,27 @@ internal sealed class CachedResults
         FirstSequence = Count == 0 ? sequence : FirstSequence;
         Count++;
         var bytes = response.CalculateSize();
-        _responses.Advance(Varint.Write(_responses.GetSpan(Varint.BytesMax), (ulong)bytes));
-        response.WriteTo(_responses.GetSpan(bytes)[..bytes]);
-        _responses.Advance(bytes);
+        Reserve(Varint.BytesMax + bytes);
+        AnswerBytes += Varint.Write(_buffer.AsSpan(End), (ulong)bytes);
+        response.WriteTo(_buffer.AsSpan(End, bytes));
+        AnswerBytes += bytes;
     }
 
-    /// <summary>The stored form.</summary>
-    public byte[] ToBytes()
+    /// <summary>The stored form of one or more results, valid until the next change.</summary>
+    public ReadOnlySpan<byte> ToBytes()
     {
         Span<byte> count = stackalloc byte[Varint.BytesMax];
         count = count[..Varint.Write(count, (ulong)Count)];
-        return [.. count, .. _responses.WrittenSpan];
+        var stored = _buffer.AsSpan((Varint.BytesMax - count.Length)..End);
+        count.CopyTo(stored);
+        return stored;
     }
 
     /// <summary>Removes all results.</summary>
     public void Clear()
     {
-        (FirstSequence, Count) = (0, 0);
-        _responses.ResetWrittenCount();
+        ArrayPool<byte>.Shared.Return(_buffer);
+        (FirstSequence, Count, AnswerBytes, _buffer) = (0, 0, 0, []);
     }
 
     /// <summary>How many results a stored run has.</summary>
@@ -75,6 +83,17 @@ internal sealed class CachedResults
         catch (MalformedMessageException e)
         {
             throw new KeyspaceCorruptException("A session's cached result cannot be read.", e);
+        }
+    }
+
+    private void Reserve(int bytes)
+    {
+        if (End + bytes > _buffer.Length)
+        {
+            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(MinBufferBytes, End + bytes));
+            _buffer.CopyTo(larger, 0);
+            ArrayPool<byte>.Shared.Return(_buffer);
+            _buffer = larger;
         }
     }
 
