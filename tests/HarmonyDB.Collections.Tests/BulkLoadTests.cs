@@ -1,4 +1,3 @@
-using HarmonyDB.Client;
 using HarmonyDB.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
 

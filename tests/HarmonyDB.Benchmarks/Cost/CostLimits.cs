@@ -12,10 +12,10 @@ internal static class CostLimits
     // Upper bounds for one write. Lower one when a change has lowered its count.
     private static readonly Limit[] Limits =
     [
-        new("put 1", Writes: 200, Bytes: 11_000, Pages: 10.2, Entries: 1.02, Flushes: 1.02),
-        new("txn 1", Writes: 200, Bytes: 16_800, Pages: 11.8, Entries: 1.02, Flushes: 1.02),
-        new("event 1", Writes: 200, Bytes: 20_400, Pages: 7.4, Entries: 1.02, Flushes: 1.02),
-        new("bulk", Writes: 20_000, Bytes: 6_200, Pages: 0.145, Entries: 0.0012, Flushes: 0.0012),
+        new("put 1", Writes: 200, Bytes: 10_800, Pages: 10.2, Entries: 1.02, Flushes: 1.02),
+        new("txn 1", Writes: 200, Bytes: 12_800, Pages: 11.8, Entries: 1.02, Flushes: 1.02),
+        new("event 1", Writes: 200, Bytes: 18_000, Pages: 7.4, Entries: 1.02, Flushes: 1.02),
+        new("bulk", Writes: 20_000, Bytes: 2_650, Pages: 0.145, Entries: 0.0012, Flushes: 0.0012),
     ];
 
     /// <returns>The exit code: 1 if a count exceeds its limit, or was not counted.</returns>

@@ -1,5 +1,6 @@
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
+using Xunit;
 
 namespace HarmonyDB.Tests.Requests;
 

@@ -4,6 +4,7 @@ using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Streams;
 using HarmonyDB.Tests.Keyspace;
+using Xunit;
 using static HarmonyDB.Messages.StreamResult.Types;
 
 namespace HarmonyDB.Tests.Streams;
