@@ -54,6 +54,8 @@ internal sealed class BulkLoad(
             TxnRequest? insert = isBlind ? _inserts.TryBuild(batch) : null;
             if (insert is null || !await TryCommitAsync(insert, previous, token).ConfigureAwait(false))
             {
+                // After a conflict, another blind attempt would meet it again.
+                isBlind &= insert is null;
                 await runner.RunAsync(tx => FillAsync(tx, batch, isBlind, previous, token), token)
                     .ConfigureAwait(false);
             }

@@ -2,7 +2,7 @@ namespace HarmonyDB.Requests;
 
 /// <summary>
 /// Holds a batch that is due, so that more commands can join it. It does so only as far as batches queue behind other
-/// work, and only while commands do join. A lone caller is never held. Pure.
+/// work, and only while commands do join. One write at a time is never held. Pure.
 /// </summary>
 internal sealed class BatchGathering
 {
@@ -16,15 +16,15 @@ internal sealed class BatchGathering
     private const int MeanSamples = 8;
     private const int LeastSamples = 1024;
 
-    // Holding needs credit. Each batch earns 1, so holds that gain nothing delay one batch in 32.
+    // Holding needs credit. A batch that is not held earns 1, so if no hold pays, one batch in 33 is held.
     private const int HoldInVain = -32;
-    private const int HoldThatPaid = 16;
+    private const int HoldThatPaid = 4;
     private const int MaxCredit = 64;
 
     private (TimeSpan Mean, TimeSpan Least)? _roundTrip;
     private (int Count, TimeSpan Until) _expected;
     private TimeSpan _sentAt;
-    private int _heldCommands;
+    private (int Commands, TimeSpan Since)? _held;
     private int _credit = HoldInVain;
 
     private TimeSpan QueueingDelay => _roundTrip is var (mean, least)
@@ -42,22 +42,21 @@ internal sealed class BatchGathering
             : _expected.Count > 0 && now < _expected.Until ? _expected.Until
             : inFlight > 0 ? _sentAt + (2 * QueueingDelay)
             : TimeSpan.Zero;
-        if (now < until && _heldCommands == 0)
+        if (now < until)
         {
-            _heldCommands = waiting;
+            _held ??= (waiting, now);
         }
 
         return now < until ? until : null;
     }
 
-    /// <summary>A batch was sent. Its hold has paid if the batch grew by half.</summary>
+    /// <summary>A batch was sent.</summary>
     public void Sent(SentBatch batch)
     {
-        int commands = batch.Commands.Count;
-        int earned = _heldCommands == 0 ? 1 : 2 * commands >= 3 * _heldCommands ? HoldThatPaid : HoldInVain;
+        int earned = _held is not { } held ? 1 : HasPaid(batch, held.Commands, held.Since) ? HoldThatPaid : HoldInVain;
         _credit = Math.Min(_credit + earned, MaxCredit);
-        _sentAt = AreSmall(commands, batch.Bytes) ? batch.SentAt : _sentAt;
-        (_heldCommands, _expected) = (0, default);
+        _sentAt = AreSmall(batch.Commands.Count, batch.Bytes) ? batch.SentAt : _sentAt;
+        (_held, _expected) = (null, default);
     }
 
     /// <summary>A batch was applied. Under a steady load, as many new commands arrive soon.</summary>
@@ -78,4 +77,10 @@ internal sealed class BatchGathering
     }
 
     private static bool AreSmall(int commands, long bytes) => bytes <= (long)commands * MaxCommandBytes;
+
+    // The batch grew by half. A long wait for that is worthwhile only if most of a round trip is queueing.
+    private bool HasPaid(SentBatch batch, int heldCommands, TimeSpan heldSince) =>
+        2 * batch.Commands.Count >= 3 * heldCommands
+        && _roundTrip is var (mean, least)
+        && (batch.SentAt - heldSince <= mean / 4 || mean >= 2 * least);
 }

@@ -77,6 +77,24 @@ public sealed class BatchGatheringTests
         Assert.InRange(held, 1, 22);
     }
 
+    [Theory]
+    [InlineData(1.8, 1, 6)]
+    [InlineData(4, 100, 100)]
+    public void LongHolds_GoOn_OnlyIfMostOfARoundTripIsQueueing(double milliseconds, int least, int most)
+    {
+        Learn(milliseconds);
+        int held = 0;
+        for (int i = 0; i < 100; i++)
+        {
+            Apply(Send(3), milliseconds);
+            TimeSpan? wait = Arrive(waiting: 1);
+            _now += wait ?? TimeSpan.Zero;
+            held += wait is null ? 0 : 1;
+        }
+
+        Assert.InRange(held, least, most);
+    }
+
     [Fact]
     public void LargeCommands_AreNotHeld_AndHoldNoOthers()
     {
@@ -89,7 +107,7 @@ public sealed class BatchGatheringTests
     }
 
     // The least round trip is 1 ms.
-    private void Learn(int milliseconds)
+    private void Learn(double milliseconds)
     {
         for (int i = 0; i < 100; i++)
         {
@@ -111,6 +129,6 @@ public sealed class BatchGatheringTests
         return batch;
     }
 
-    private void Apply(SentBatch batch, int milliseconds) =>
+    private void Apply(SentBatch batch, double milliseconds) =>
         _gathering.Applied(batch, _now += TimeSpan.FromMilliseconds(milliseconds));
 }
