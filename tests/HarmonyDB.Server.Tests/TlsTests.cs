@@ -97,6 +97,29 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task RefusedCertificate_FoundByAWrite_IsReportedAsByARead()
+    {
+        using var socket = await ConnectAsync();
+        await using var secured = new Http2TlsStream(new NetworkStream(socket));
+        await secured.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+        {
+            RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
+        });
+
+        using var limit = new CancellationTokenSource(WaitLimit);
+        var cause = await Assert.ThrowsAsync<IOException>(async () =>
+        {
+            while (true)
+            {
+                await secured.WriteAsync(new byte[100], limit.Token);
+            }
+        });
+
+        var failure = new CallFailure(new(Grpc.GrpcStatusCode.Unavailable, ""), IsRejection: false, cause);
+        Assert.Equal(CallFailure.ClosedAfterHandshake, failure.ToException(_server!.Url).Detail);
+    }
+
+    [Fact]
     public async Task RefusedCertificate_ItsSubjectIsOneShortLineOfTheLog()
     {
         using var others = new TestAuthority();

@@ -19,6 +19,9 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     public const string ClosedAfterHandshake = "the node closed the connection after the TLS handshake: "
         + "most likely the client certificate is missing or was rejected; the node's log says why";
 
+    /// <summary>The words that mark an exception from before the node's first frame.</summary>
+    public const string Http2Handshake = "HTTP/2 handshake";
+
     private const string ClosedAtOnce = "the connection was closed without a response: "
         + "this is not a node's client port, or the node is stopping or at its connection limit";
 
@@ -125,7 +128,7 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     // Only its text distinguishes .NET's exception for a connection without the server's first HTTP/2 frame from
     // others.
     private static bool IsClosedBeforeResponse(Exception? failure) =>
-        Chain(failure).Any(e => e.Message.Contains("HTTP/2 handshake", StringComparison.Ordinal));
+        Chain(failure).Any(e => e.Message.Contains(Http2Handshake, StringComparison.Ordinal));
 
     // The peer's bytes were not TLS. .NET has no other sign of it.
     private static bool IsNotTls(Exception failure) =>

@@ -57,10 +57,9 @@ internal sealed class TlsConnector
                 return stream;
             }
 
-            var secured = new SslStream(stream);
-            var protocol = request.Version == HttpVersion.Version20
-                ? SslApplicationProtocol.Http2
-                : SslApplicationProtocol.Http11;
+            bool isHttp2 = request.Version == HttpVersion.Version20;
+            var secured = isHttp2 ? new Http2TlsStream(stream) : new SslStream(stream);
+            var protocol = isHttp2 ? SslApplicationProtocol.Http2 : SslApplicationProtocol.Http11;
             await secured.AuthenticateAsClientAsync(
                 CreateOptions(context.DnsEndPoint.Host, protocol), cancellationToken).ConfigureAwait(false);
             return secured;
