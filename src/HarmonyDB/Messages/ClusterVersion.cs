@@ -24,8 +24,11 @@ internal static class ClusterVersion
     /// <summary>Release 0.7.0: commands that carry their class, read leases, and compressed events.</summary>
     public const int V6 = 6;
 
+    /// <summary>Release 0.8.0: sessions of network clients, and permissions for journals.</summary>
+    public const int V7 = 7;
+
     /// <summary>The newest version that this build supports.</summary>
-    public const int Newest = V6;
+    public const int Newest = V7;
 
     /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
     public const int MaxV1KeyBytes = 1 << 10;

@@ -7,6 +7,12 @@ namespace HarmonyDB.Keyspace;
 /// </summary>
 internal static class SessionRules
 {
+    /// <summary>Set in the id of a network client's session.</summary>
+    public const ulong ClientBit = 1UL << 63;
+
+    /// <summary>Whether a session belongs to a network client's login, and not to a node.</summary>
+    public static bool IsOfClient(ulong id) => (id & ClientBit) != 0;
+
     /// <summary>What is wrong with the request; null when nothing is.</summary>
     /// <param name="request">Its session and sequence.</param>
     /// <param name="operation">Its operation.</param>
