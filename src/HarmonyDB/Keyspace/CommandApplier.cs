@@ -24,6 +24,7 @@ internal sealed class CommandApplier(
     private long _revisionBeforeEntry;
     private long _roomOfEntry;
     private bool _checksHash;
+    private string _lastUser = "";
 
     /// <summary>The state hashes of this node and of others that the entries so far have reported, in order.</summary>
     public List<StateHashReport> HashReports { get; } = [];
@@ -100,14 +101,12 @@ internal sealed class CommandApplier(
     private CommandResult ApplyPut(in PlainCommand put, ulong index, CommandResult result)
     {
         var isOfSession = put.Session.Id != 0;
-        if (isOfSession && Recall(put.Session, index) is { } first)
+        if (isOfSession && Recall(put.Session, NameOf(put.Caller), index) is { } first)
         {
             return first;
         }
 
-        if (put.HasCaller && auth.State.IsEnabled
-            && new CallerRights(auth.State, Encoding.UTF8.GetString(put.User), put.AuthRevision).CheckWrite(put.Key)
-                is { } refusal)
+        if (RightsOf(put.Caller)?.CheckWrite(put.Key) is { } refusal)
         {
             // A new one: the given result may serve several puts.
             result = Refused(refusal);
@@ -140,7 +139,7 @@ internal sealed class CommandApplier(
         var unawaited = AreResultsAwaited ? null : new CommandResult { Stream = new() };
         for (var i = 0; AppendFastPath.TryTake(ref entry, out var append); i++)
         {
-            if (Recall(append.Session, index) is not { } result)
+            if (Recall(append.Session, null, index) is not { } result)
             {
                 result = unawaited ?? new CommandResult { Stream = new() };
                 Streams.Apply(append, result.Stream);
@@ -162,7 +161,7 @@ internal sealed class CommandApplier(
     {
         var isOfSession = command.Session.Id != 0;
         BeginResult(isOfSession);
-        if (isOfSession && Recall(command.Session, index) is { } first)
+        if (isOfSession && Recall(command.Session, NameOf(command.Caller), index) is { } first)
         {
             return EndResult(Counted(first));
         }
@@ -213,7 +212,7 @@ internal sealed class CommandApplier(
     // A request of a session is applied once, and a repeat gets the first result (R54).
     private CommandResult ApplyOnce(Command command, SessionSequence request, ulong index)
     {
-        if (Recall(request, index) is { } response)
+        if (Recall(request, command.Caller?.User, index) is { } response)
         {
             return Counted(response);
         }
@@ -233,9 +232,18 @@ internal sealed class CommandApplier(
         return recalled;
     }
 
-    private CommandResult? Recall(SessionSequence request, ulong index)
+    // The commands of an entry mostly have one caller.
+    private string? NameOf(in PlainCaller caller) => !caller.IsPresent ? null
+        : Ascii.Equals(caller.User, _lastUser) ? _lastUser
+        : _lastUser = Encoding.UTF8.GetString(caller.User);
+
+    // Null if there is nothing to check.
+    private CallerRights? RightsOf(in PlainCaller caller) =>
+        NameOf(caller) is { } user && auth.State.IsEnabled ? new CallerRights(auth.State, user, caller.Revision) : null;
+
+    private CommandResult? Recall(SessionSequence request, string? user, ulong index)
     {
-        var response = writer.Sessions.Recall(request, index);
+        var response = writer.Sessions.Recall(request, user, index);
         if (response is { Revision: 0 })
         {
             response.Revision = writer.Revision;
@@ -280,7 +288,7 @@ internal sealed class CommandApplier(
                 ApplyCompact(command.Compact, result);
                 break;
             case Command.OperationOneofCase.SessionRegister:
-                result.SessionId = writer.Sessions.Register(index, writer.SessionIdOffset);
+                result.SessionId = writer.Sessions.Register(index, writer.SessionIdOffset, command.Caller?.User);
                 break;
             case Command.OperationOneofCase.SessionExpire:
                 writer.Sessions.Expire(command.SessionExpire.UnusedSince, index);

@@ -1,4 +1,3 @@
-using System.Text.Unicode;
 using HarmonyDB.Messages;
 using static HarmonyDB.Messages.WireFields;
 
@@ -19,8 +18,6 @@ internal static class PlainCommands
     private const byte Put = (1 << 3) | Delimited;
     private const byte Txn = (3 << 3) | Delimited;
     private const byte Session = (8 << 3) | Delimited;
-    private const byte Caller = (15 << 3) | Delimited;
-    private const byte User = (1 << 3) | Delimited;
     private const byte Key = (1 << 3) | Delimited;
     private const byte Value = (2 << 3) | Delimited;
 
@@ -28,7 +25,6 @@ internal static class PlainCommands
     private const byte SessionId = 1 << 3;
     private const byte Sequence = 2 << 3;
     private const byte AnsweredThrough = 3 << 3;
-    private const byte AuthRevision = 2 << 3;
 
     // The first byte of its tag. The second is 1.
     private const byte Class = 22 << 3;
@@ -44,7 +40,7 @@ internal static class PlainCommands
         for (; !entry.IsEmpty; count++)
         {
             var isPlain = TryTake(ref entry, out var command) && (command.Txn.IsEmpty
-                || (clusterVersion >= ClusterVersion.V6 && !(checksRights && command.HasCaller)
+                || (clusterVersion >= ClusterVersion.V6 && !(checksRights && command.Caller.IsPresent)
                     && PlainTxn.IsPlain(command.Txn)));
             if (!isPlain)
             {
@@ -64,25 +60,13 @@ internal static class PlainCommands
         plain = default;
         SessionSequence session = default;
         if (!TryTakeField(ref entry, Commands, out var command) || !TryTakeOperation(ref command, out plain)
-            || (TryTakeField(ref command, Session, out var request) && !TryReadSession(request, out session)))
+            || (TryTakeField(ref command, Session, out var request) && !TryReadSession(request, out session))
+            || !PlainCaller.TryTake(ref command, out var caller))
         {
             return false;
         }
 
-        plain = plain with { Session = session, HasCaller = command is [Caller, ..] };
-        if (command is [Caller, 0, ..])
-        {
-            command = command[2..];
-        }
-        else if (TryTakeField(ref command, Caller, out var caller))
-        {
-            var user = TakeField(ref caller, User);
-            plain = plain with { User = user, AuthRevision = TakeNumber(ref caller, AuthRevision) };
-            if (user.IsEmpty || !caller.IsEmpty || !Utf8.IsValid(user))
-            {
-                return false;
-            }
-        }
+        plain = plain with { Session = session, Caller = caller };
 
         // A transaction's class matters only to the leader's admission.
         return command.IsEmpty || (!plain.Txn.IsEmpty && command is [Class, 1, > 0 and < 0x80]);
@@ -126,12 +110,6 @@ internal readonly ref struct PlainCommand
     /// <summary>Its session and sequence; the default for none.</summary>
     public SessionSequence Session { get; init; }
 
-    /// <summary>Whether a network client sent it, so that its permission is checked.</summary>
-    public bool HasCaller { get; init; }
-
-    /// <summary>The caller's name in UTF-8.</summary>
-    public ReadOnlySpan<byte> User { get; init; }
-
-    /// <summary>The auth revision of the caller's login.</summary>
-    public ulong AuthRevision { get; init; }
+    /// <summary>The network client that sent it, if one did.</summary>
+    public PlainCaller Caller { get; init; }
 }

@@ -45,7 +45,8 @@ internal static class ClusterVersion
 
     // What later versions added to operations of earlier ones.
     private static int RequiredByFields(Command command) =>
-        command.WorkClass != 0 ? V6
+        command is { SessionRegister: not null, Caller: not null } ? V7
+        : command.WorkClass != 0 ? V6
         : command.Stream is { Expected: not null } or { Import.ReservedThrough: not 0 } ? V3
         : command.Caller is not null
         || PutsLongKey(command.Put, command.Txn)

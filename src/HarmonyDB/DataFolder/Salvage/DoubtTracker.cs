@@ -53,7 +53,11 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
         foreach (Command command in commands.Where(command => draft.Auth.Holes.Any && command.Auth is null))
         {
             bool isKnownRefusal = command.Caller is { User: "" } && !draft.Auth.Holes.Contains([AuthLayout.StatusTag]);
-            command.Caller = isKnownRefusal ? command.Caller : null;
+
+            // A new session keeps its owner. Without a revision, that need not be a user.
+            command.Caller = isKnownRefusal ? command.Caller
+                : command is { SessionRegister: not null, Caller: { } owner } ? new Caller { User = owner.User }
+                : null;
         }
     }
 
@@ -62,7 +66,7 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
 
     private void Examine(Command command)
     {
-        ReplaceSession(command.Session);
+        ReplaceSession(command.Session, command.Caller);
         bool isUnsure = doubts.Alarms
             || (doubts.Sessions && command.Session is not null)
             || (doubts.Users && (command.Caller is not null || command.Auth is not null));
@@ -89,6 +93,10 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
                 break;
             case { Auth.Action: not AuthCommand.Types.Action.Login }:
                 doubts.Users |= isUnsure;
+                break;
+            case { SessionRegister: not null, Caller: not null } when isUnsure:
+                // Whether it was refused decides the ids of the entry's later sessions.
+                draft.Sessions.Holes.Add(RangeSet.All);
                 break;
             case { Alarm: not null }:
                 doubts.Alarms |= isUnsure;
@@ -173,13 +181,15 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
     }
 
     // Its requests are applied, but one of them may repeat a request from before the loss.
-    private void ReplaceSession(SessionRequest? request)
+    private void ReplaceSession(SessionRequest? request, Caller? caller)
     {
         if (request is not null && draft.Sessions.Holes.Any
             && KeyspaceRepair.IdKey((long)request.Id) is var key && !draft.Sessions.Has(key))
         {
-            byte[] record = new byte[SessionRecord.Bytes];
-            new SessionRecord(draft.Write.Mark + 1, 0, 0, 0).Write(record);
+            string owner = SessionRules.IsOfClient(request.Id) ? caller?.User ?? "" : "";
+            var session = new SessionRecord(draft.Write.Mark + 1, 0, 0, 0, owner);
+            byte[] record = new byte[session.Bytes];
+            session.Write(record);
             draft.Sessions.Put(key, record);
             doubts.Sessions = true;
         }

@@ -72,7 +72,7 @@ internal readonly struct CallerRights
         { Put: { } put } => Verdict(Allows(put, leaseKeys)),
         { DeleteRange: { } delete } => Verdict(Allows(delete)),
         { Txn: { } txn } => CheckTxn(txn, leaseKeys),
-        { LeaseGrant: not null } => CheckLogin,
+        { LeaseGrant: not null } or { SessionRegister: not null } => CheckLogin,
         { LeaseRevoke: { } revoke } => CheckLease(revoke.Id, leaseKeys, writes: true),
         { Auth: { Action: AuthCommand.Types.Action.UserChangePassword } change } => CheckUser(change.User),
         _ => CheckRoot,

@@ -55,10 +55,13 @@ internal static class KeyspaceLayout
     public const int SessionIdBytes = sizeof(ulong);
 
     /// <summary>
-    /// The maximum number of sessions; a further one evicts the least recently used. A constant, so that it is the same
-    /// on every node.
+    /// The most sessions of nodes; a further one evicts the least recently used. A constant, so that it is the same on
+    /// every node.
     /// </summary>
     public const int SessionsMax = 1024;
+
+    /// <summary>The most sessions of network clients, beside those of nodes.</summary>
+    public const int MaxClientSessions = 4096;
 
     /// <summary>The most sessions that one command expires.</summary>
     public const int SessionsExpiredPerCommand = 16;

@@ -6,7 +6,7 @@ namespace HarmonyDB.Keyspace;
 /// <summary>Reads of the sessions in a snapshot of the store, on the caller's thread.</summary>
 internal static class SessionReader
 {
-    /// <summary>All sessions, in the order in which they were registered.</summary>
+    /// <summary>All sessions, in the order of their ids.</summary>
     /// <exception cref="KeyspaceCorruptException">A record is corrupt.</exception>
     public static List<(ulong Id, SessionRecord Record)> All(ReadTransaction transaction)
     {

@@ -12,6 +12,7 @@ namespace HarmonyDB.Keyspace;
 internal sealed class SessionWriter
 {
     private const int ResultKeyBytes = KeyspaceLayout.SessionIdBytes + sizeof(ulong);
+    private const int MaxStackBytes = 256;
 
     // A run's overhead in the tree, so that many small runs are bounded too.
     private const int RunOverheadBytes = 32;
@@ -38,28 +39,30 @@ internal sealed class SessionWriter
 
     private TreeWriter Answers => _responses ??= _transaction.OpenTree(KeyspaceLayout.SessionResultsTree);
 
-    /// <summary>Registers a session. If there are too many, the least recently used one is evicted.</summary>
+    /// <summary>Registers a session. If there are too many, <see cref="SessionEviction"/> ends one.</summary>
     /// <param name="index">The entry that registers it.</param>
     /// <param name="offset">Added to its id. It never decreases.</param>
+    /// <param name="owner">The login of the network client that registers it; null for a node.</param>
     /// <returns>Its id: never 0, and never another session's.</returns>
-    public ulong Register(ulong index, ulong offset)
+    public ulong Register(ulong index, ulong offset, string? owner)
     {
         EndEntry(index);
-        if (Sessions.Count >= KeyspaceLayout.SessionsMax)
+        if (SessionEviction.Choose(Sessions, owner) is { } evicted)
         {
-            Remove(LeastRecentlyUsed());
+            Remove(evicted);
         }
 
-        // An entry has at most 2^16 commands.
-        var id = checked((index << 16) + offset + _registered++);
-        var session = new Session(id, new SessionRecord(index, 0, 0, 0));
+        // An entry has at most 2^16 commands. The sum stays below the clients' bit for 2^46 entries and 60,000 restores.
+        var id = (ulong)checked((long)((index << 16) + offset + _registered++));
+        id |= owner is null ? 0 : SessionRules.ClientBit;
+        var session = new Session(id, new SessionRecord(index, 0, 0, 0, owner ?? ""));
         _known[id] = session;
         Write(session, isNew: true);
         return id;
     }
 
     /// <summary>
-    /// Ends sessions that were not used after an entry, the oldest registered first, no more than
+    /// Ends sessions that were not used after an entry, in the order of their ids, no more than
     /// <see cref="KeyspaceLayout.SessionsExpiredPerCommand"/>.
     /// </summary>
     /// <param name="unusedSince">Index of the entry.</param>
@@ -75,14 +78,17 @@ internal sealed class SessionWriter
 
     /// <summary>The result for a request that was applied before, or whose result has been evicted.</summary>
     /// <param name="request">The request.</param>
+    /// <param name="user">Its caller's login; null for trusted code.</param>
     /// <param name="index">The entry that has it.</param>
     /// <returns>
     /// The first result, or a rejection. Null if the request must be applied now; pass its result to <see cref="Keep"/>
     /// then.
     /// </returns>
-    public CommandResult? Recall(SessionSequence request, ulong index)
+    public CommandResult? Recall(SessionSequence request, string? user, ulong index)
     {
-        if (Find(request.Id) is not { } session)
+        // A node's session carries the commands of any caller. A client's does not exist for other logins.
+        if (Find(request.Id) is not { } session
+            || (SessionRules.IsOfClient(request.Id) && user is not null && user != session.Record.Owner))
         {
             return Expired();
         }
@@ -249,7 +255,8 @@ internal sealed class SessionWriter
     private void Write(Session session, bool isNew)
     {
         Span<byte> key = stackalloc byte[KeyspaceLayout.SessionIdBytes];
-        Span<byte> stored = stackalloc byte[SessionRecord.Bytes];
+        var bytes = session.Record.Bytes;
+        Span<byte> stored = bytes <= MaxStackBytes ? stackalloc byte[bytes] : new byte[bytes];
         BinaryPrimitives.WriteUInt64BigEndian(key, session.Id);
         if (!isNew && Sessions.TryGet(key, out var before))
         {
@@ -259,20 +266,6 @@ internal sealed class SessionWriter
         session.Record.Write(stored);
         Sessions.Put(key, stored);
         _hash.Add(key, stored, KeyspaceLayout.SessionsHashPart);
-    }
-
-    private ulong LeastRecentlyUsed()
-    {
-        (ulong LastUsed, ulong Id) least = (ulong.MaxValue, 0);
-        using var cursor = Sessions.OpenCursor();
-        for (var found = cursor.SeekCeiling([]); found; found = cursor.Next())
-        {
-            (ulong LastUsed, ulong Id) candidate =
-                (SessionRecord.Read(cursor.Value).LastUsed, SessionReader.ReadId(cursor.Key));
-            least = candidate.CompareTo(least) < 0 ? candidate : least;
-        }
-
-        return least.Id;
     }
 
     private List<ulong> UnusedSince(ulong unusedSince)
