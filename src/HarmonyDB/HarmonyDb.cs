@@ -521,10 +521,10 @@ public sealed class HarmonyDb
 
     /// <inheritdoc/>
     Task<CommandResult> IMemberDatabase.ReadAsync(
-        TxnCommand txn, ReadConsistency consistency, CancellationToken cancellationToken) =>
+        TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken) =>
         CommandLimits.Problem(new Command { Txn = txn }, _limits) is { } problem ? throw problem
         : TxnRules.Writes(txn) ? throw new InvalidRequestException(InvalidRequestReason.Malformed, "The read writes.")
-        : _reads.TxnAsync(txn, share: null, consistency, cancellationToken);
+        : _reads.TxnAsync(txn, share, consistency, cancellationToken);
 
     /// <inheritdoc/>
     Task IMemberDatabase.RequireVersionAsync(int version, CancellationToken cancellationToken) =>

@@ -84,7 +84,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
             "/etcdserverpb.KV/", "/etcdserverpb.Lease/", "/etcdserverpb.Watch/", "/v3lockpb.", "/v3electionpb.",
             "/grpc.health.",
             EtcdMethods.MemberList, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.Authenticate,
-            EtcdMethods.AuthStatus, EtcdMethods.NodeDatabases,
+            EtcdMethods.AuthStatus, EtcdMethods.NodeDatabases, EtcdMethods.Connect,
         ];
         foreach (string path in EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), WaitLimit)
             .ServedPaths

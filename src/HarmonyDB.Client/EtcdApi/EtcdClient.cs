@@ -47,7 +47,8 @@ public sealed partial class EtcdClient : IDisposable
     }
 
     /// <summary>Creates a client that sends its requests to <paramref name="handler"/>; null for sockets.</summary>
-    internal EtcdClient(EtcdClientOptions options, HttpMessageHandler? handler)
+    /// <remarks>With <paramref name="login"/> it uses the token of an earlier client.</remarks>
+    internal EtcdClient(EtcdClientOptions options, HttpMessageHandler? handler, LoginSession? login = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         Endpoints = options.Validate();
@@ -59,7 +60,7 @@ public sealed partial class EtcdClient : IDisposable
         _http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, EtcdMethods.KnowsOverload);
         _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token)
         {
-            Login = options.Credentials is { } credentials ? new LoginSession(credentials) : null,
+            Login = options.Credentials is { } credentials ? login ?? new LoginSession(credentials) : null,
         };
         _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);
     }

@@ -106,7 +106,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
     {
         var method = Method(MethodType.DuplexStreaming, path, parser);
         LoginSession.Ticket? ticket = null;
-        if (goesOn && path != EtcdMethods.Watch && Login is not null)
+        if (goesOn && path is not (EtcdMethods.Watch or EtcdMethods.Connect) && Login is not null)
         {
             // The caller's further messages cannot be sent again, so the token must not have expired.
             Login.Reject(await TicketAsync(cancellationToken).ConfigureAwait(false));

@@ -70,4 +70,5 @@ internal static class EtcdMethods
     public const string ArchiveMark = "/harmonydb.Archive/Mark";
     public const string ArchiveBase = "/harmonydb.Archive/Base";
     public const string NodeDatabases = "/harmonydb.Node/Databases";
+    public const string Connect = "/harmony.remote.Application/Connect";
 }

@@ -253,5 +253,5 @@ internal sealed partial class RpcInvoker
         EventId = 1,
         Level = LogLevel.Error,
         Message = "{Path} failed with an exception that is not part of the contract")]
-    private static partial void LogFault(ILogger logger, string path, Exception exception);
+    internal static partial void LogFault(ILogger logger, string path, Exception exception);
 }

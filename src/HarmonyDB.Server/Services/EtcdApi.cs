@@ -64,7 +64,7 @@ internal static class EtcdApi
                 .. HealthReflection.Descriptor.Services,
                 .. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services,
                 .. ElectionReflection.Descriptor.Services, .. HarmonyReflection.Descriptor.Services,
-                .. Journal.JournalReflection.Descriptor.Services,
+                .. Journal.JournalReflection.Descriptor.Services, .. Messages.RemoteReflection.Descriptor.Services,
             ],
             [
                 .. new HealthService(trusted).Methods,
@@ -127,6 +127,7 @@ internal static class EtcdApi
                 new UnaryMethod<FinalizeUpgradeRequest, FinalizeUpgradeResponse>(
                     FinalizeUpgrade, FinalizeUpgradeRequest.Parser, maintenance.FinalizeUpgradeAsync),
                 .. journal.Methods,
+                new ApplicationService(trusted, responses, sendTimeout).Method,
                 .. new ArchiveService(trusted).Methods,
                 new UnaryMethod<DatabasesRequest, DatabasesResponse>(
                     NodeDatabases,

@@ -11,6 +11,9 @@ internal sealed class ActorPaths(ExtendedActorSystem system, string? database)
     /// <summary>The name of the node's root actor, under <c>/user</c>.</summary>
     public string RootName { get; } = DatabaseScope.ActorNameOf(database);
 
+    /// <summary>Gives a path to a reference that is not an actor.</summary>
+    public IActorRefProvider Provider => system.Provider;
+
     /// <summary>Finds a child of the root actor at a peer's <c>host:port</c>.</summary>
     public Func<string, ICanTell> Part(string name) => address => At(address, $"user/{RootName}/{name}");
 

@@ -29,6 +29,9 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     /// <inheritdoc cref="DatalessNode.AwaitsRestore"/>
     public bool AwaitsRestore => node.AwaitsRestore;
 
+    /// <inheritdoc cref="DatalessNode.Servers"/>
+    public ServerLinks? Servers => node.Servers;
+
     /// <inheritdoc/>
     public EndlessCalls EndlessCalls => isAnonymous ? EndlessCalls.Unhosted : node.EndlessCalls;
 

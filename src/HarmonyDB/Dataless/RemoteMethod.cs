@@ -11,7 +11,11 @@ namespace HarmonyDB.Dataless;
 /// <param name="Progress">Raised when the caller asks a watch for its progress.</param>
 /// <param name="Cancellation">Cancelled when the caller has gone.</param>
 internal sealed record RemoteCallContext(
-    IMemberDatabase Database, WatchProgress Progress, CancellationToken Cancellation);
+    IMemberDatabase Database, WatchProgress Progress, CancellationToken Cancellation)
+{
+    /// <summary>Where the keys of the response count; null for nowhere.</summary>
+    public AnswerShare? Share { get; init; }
+}
 
 /// <summary>What a remote call changes.</summary>
 internal enum RemoteEffect

@@ -18,7 +18,9 @@ internal static class RemoteMethods
         Stream<RangeRequest, RangeResult>(nameof(Range), RangeInChunksAsync);
 
     public static RemoteMethod<TxnRead, CommandResult> Txn { get; } = Unary<TxnRead, CommandResult>(
-        nameof(Txn), (db, read, token) => db.ReadAsync(read.Txn, (ReadConsistency)read.Consistency, token));
+        nameof(Txn),
+        (read, call) =>
+            call.Database.ReadAsync(read.Txn, call.Share, (ReadConsistency)read.Consistency, call.Cancellation));
 
     public static RemoteMethod<ScanRequest, ScanPage> Scan { get; } = Stream<ScanRequest, ScanPage>(
         nameof(Scan), (request, call) => call.Database.ScanPagesAsync(request, call.Cancellation));
@@ -34,7 +36,8 @@ internal static class RemoteMethods
 
     public static RemoteMethod<TimeToLiveRequest, TimeToLiveResult> TimeToLive { get; } =
         Unary<TimeToLiveRequest, TimeToLiveResult>(
-            nameof(TimeToLive), (db, request, token) => db.TimeToLiveAsync(request, token));
+            nameof(TimeToLive),
+            (request, call) => call.Database.TimeToLiveAsync(request with { Share = call.Share }, call.Cancellation));
 
     public static RemoteMethod<Nothing, LeasesResult> Leases { get; } =
         Unary<Nothing, LeasesResult>(nameof(Leases), (db, _, token) => db.LeasesAsync(token));
@@ -109,13 +112,17 @@ internal static class RemoteMethods
     private static RemoteMethod<TRequest, TResponse> Unary<TRequest, TResponse>(
         string name,
         Func<IMemberDatabase, TRequest, CancellationToken, Task<TResponse>> serve,
-        RemoteEffect effect = RemoteEffect.None)
+        RemoteEffect effect = RemoteEffect.None) =>
+        Unary<TRequest, TResponse>(name, (request, call) => serve(call.Database, request, call.Cancellation), effect);
+
+    private static RemoteMethod<TRequest, TResponse> Unary<TRequest, TResponse>(
+        string name, Func<TRequest, RemoteCallContext, Task<TResponse>> serve, RemoteEffect effect = RemoteEffect.None)
     {
         return Stream<TRequest, TResponse>(name, OneAsync, effect);
 
         async IAsyncEnumerable<TResponse> OneAsync(TRequest request, RemoteCallContext call)
         {
-            yield return await serve(call.Database, request, call.Cancellation).ConfigureAwait(false);
+            yield return await serve(request, call).ConfigureAwait(false);
         }
     }
 
@@ -132,6 +139,7 @@ internal static class RemoteMethods
     // Encoded one at a time, so that a large result is not in memory twice.
     private static async IAsyncEnumerable<RangeResult> RangeInChunksAsync(RangeRequest request, RemoteCallContext call)
     {
+        request = request with { Share = call.Share };
         RangeResult result = await call.Database.RangeAsync(request, call.Cancellation).ConfigureAwait(false);
         List<KeyValue> chunk = [];
         int bytes = 0;

@@ -94,21 +94,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         PeerFrame frame => (IMessage)RaftMessageCodec.ToWire(frame),
         Hello hello => ToWire(hello),
         HelloResponse answer => ToWire(answer),
-        ForwardedBatch batch => new ForwardedBatchMessage
-        {
-            ClusterId = batch.ClusterId,
-            BatchId = batch.BatchId,
-            Payload = UnsafeByteOperations.UnsafeWrap(batch.Payload),
-            After = batch.After,
-            Follower = batch.Ticket?.Follower.Value ?? 0,
-            Ticket = batch.Ticket?.Number ?? 0,
-        },
-        ForwardedBatchResponse answer => new ForwardedBatchAnswerMessage
-        {
-            BatchId = answer.BatchId,
-            Outcome = (ForwardedBatchAnswerMessage.Types.Outcome)answer.Outcome,
-            Results = { answer.Results },
-        },
+        ForwardedBatch batch => ToWire(batch),
+        ForwardedBatchResponse answer => ToWire(answer),
         SnapshotChunk chunk => SnapshotCodec.ToWire(chunk),
         SnapshotAck answer => SnapshotCodec.ToWire(answer),
         ForwardedChange change => MemberChangeCodec.ToWire(change),
@@ -236,7 +223,24 @@ public sealed class PeerSerializer : SerializerWithStringManifest
             Ticket = wire.Follower == 0 ? null : new BatchTicket(new(wire.Follower), wire.Ticket),
         };
 
-    private static ForwardedBatchResponse FromWire(ForwardedBatchAnswerMessage wire) => new(
+    internal static ForwardedBatchMessage ToWire(ForwardedBatch batch) => new()
+    {
+        ClusterId = batch.ClusterId,
+        BatchId = batch.BatchId,
+        Payload = UnsafeByteOperations.UnsafeWrap(batch.Payload),
+        After = batch.After,
+        Follower = batch.Ticket?.Follower.Value ?? 0,
+        Ticket = batch.Ticket?.Number ?? 0,
+    };
+
+    internal static ForwardedBatchAnswerMessage ToWire(ForwardedBatchResponse answer) => new()
+    {
+        BatchId = answer.BatchId,
+        Outcome = (ForwardedBatchAnswerMessage.Types.Outcome)answer.Outcome,
+        Results = { answer.Results },
+    };
+
+    internal static ForwardedBatchResponse FromWire(ForwardedBatchAnswerMessage wire) => new(
         wire.BatchId,
         Enum.IsDefined(wire.Outcome) ? (BatchOutcome)wire.Outcome : BatchOutcome.Unknown,
         wire.Results);

@@ -48,8 +48,10 @@ internal interface IBrokerObserver
 /// <param name="Serving">How the node serves.</param>
 /// <param name="ClusterVersion">The cluster version at the end of its log.</param>
 /// <param name="Committer">This member, if it takes part in delegated commits; otherwise none.</param>
+/// <param name="WhyNoLeader">Why the node reaches no leader, if it knows.</param>
 internal readonly record struct NodeFacts(
     ulong ClusterId,
     ServingState Serving,
     int ClusterVersion = Messages.ClusterVersion.Newest,
-    MemberId Committer = default);
+    MemberId Committer = default,
+    string? WhyNoLeader = null);

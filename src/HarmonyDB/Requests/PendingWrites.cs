@@ -52,6 +52,9 @@ internal sealed class PendingWrites
     /// <summary>Whether a leader is known, so that load is the reason if a write cannot start.</summary>
     public bool HasLeader { get; set; }
 
+    /// <summary>Why there is none, for errors; null if that is not known.</summary>
+    public string? WhyNoLeader { get; set; }
+
     /// <summary>How the node serves, for errors that name its damage.</summary>
     public ServingState Serving { get; set; } = ServingState.Current;
 
@@ -514,7 +517,7 @@ internal sealed class PendingWrites
         : HasLeader && Serving.Stall == Stall.Waiting ? WriteOutcomes.Damaged(Serving.Damage!, wasSent: false)
         : HasLeader && _isLeaderOverloaded ? WriteOutcomes.Failure(BatchOutcome.Overloaded, command.Command)
         : HasLeader && isHeld ? WriteOutcomes.NotStarted()
-        : WriteOutcomes.NoLeader());
+        : WriteOutcomes.NoLeader(WhyNoLeader));
 
     private void Fail(PendingCommand command, HarmonyException failure)
     {

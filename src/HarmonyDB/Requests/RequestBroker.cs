@@ -244,6 +244,7 @@ internal sealed class RequestBroker
     /// <summary>Event: time has passed.</summary>
     public void Tick()
     {
+        _writes.WhyNoLeader = Node.WhyNoLeader;
         _writes.Expire(Now);
         _received.Expire(Now);
         _observer?.Waiting(_writes.Lines, Now);

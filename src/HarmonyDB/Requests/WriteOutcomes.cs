@@ -24,8 +24,8 @@ internal static class WriteOutcomes
             + "may or may not have happened. Read to find out.");
 
     /// <summary>The write waited for a leader in vain.</summary>
-    public static RequestTimeoutException NoLeader() =>
-        new("No leader accepted the write before its deadline. Nothing was written.");
+    public static RequestTimeoutException NoLeader(string? cause = null) =>
+        new($"No leader accepted the write before its deadline. Nothing was written. {cause}".TrimEnd());
 
     /// <summary>The write waited behind others for too long.</summary>
     public static RequestTimeoutException NotStarted() => new(

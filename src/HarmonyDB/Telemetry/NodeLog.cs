@@ -324,6 +324,19 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Text}")]
     public partial void DoubtfulSetting(string text);
 
+    /// <summary>A server of the connection string can be used, at the start or after an outage.</summary>
+    [LoggerMessage(
+        EventId = 110, Level = LogLevel.Information, Message = "Connected to cluster {ClusterId} at {Endpoint}.")]
+    public partial void ServersReached(string clusterId, string endpoint);
+
+    /// <summary>None has been usable for a while.</summary>
+    [LoggerMessage(EventId = 111, Level = LogLevel.Warning, Message = "{Text} The application keeps trying.")]
+    public partial void ServersUnavailable(string text);
+
+    /// <summary>One cannot be used until a setting or the server is changed.</summary>
+    [LoggerMessage(EventId = 112, Level = LogLevel.Error, Message = "Cannot connect to {Endpoint}. {Text}")]
+    public partial void ServerRejected(string endpoint, string text);
+
     /// <summary>The wall clock stepped back.</summary>
     [LoggerMessage(
         EventId = 41, Level = LogLevel.Warning,

@@ -56,6 +56,7 @@ internal static class MethodAccess
         [Leader] = Access.Login,
         [Observe] = Access.Login,
         [Resign] = Access.Login,
+        [Connect] = Access.Login,
         [MemberList] = Access.Login,
         [Status] = Access.Login,
         [Alarm] = Access.Login,

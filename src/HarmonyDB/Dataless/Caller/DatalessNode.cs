@@ -4,6 +4,9 @@ using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Dataless;
 
@@ -25,17 +28,22 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     /// <param name="settings">Its limits and timeouts.</param>
     /// <param name="advice">Sentences to add to the error of a call that finds no member.</param>
     /// <param name="contacts">The addresses at which members may be found now.</param>
+    /// <param name="servers">The links of a connection string; null for Akka.Remote.</param>
     public DatalessNode(
-        ExtendedActorSystem system, HarmonySettings settings, string advice, Func<IEnumerable<string>> contacts)
+        ExtendedActorSystem system,
+        HarmonySettings settings,
+        string advice,
+        Func<IEnumerable<string>> contacts,
+        ServerLinks? servers = null)
     {
-        Settings = settings;
+        (Settings, Servers) = (settings, servers);
         _awaitsRestore = settings.Archive is { RestoreIfEmpty: true };
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, this);
         var paths = new ActorPaths(system, settings.DatabaseName);
-        _clients = paths.Part("client");
+        _clients = servers is null ? paths.Part("client") : route => servers[ServerLink.NameIn(route)];
         var client = new RemoteClientSettings(
             contacts,
-            paths.RemoteServer,
+            servers is null ? paths.RemoteServer : name => servers[name],
             settings.Raft.ElectionTimeoutMaximum / 2,
             Clock,
             ClientActor.Props(settings, this),
@@ -45,10 +53,12 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
             {
                 Gateway.Stop(new NodeStoppedException("The node has stopped.", failure));
                 _ = _stopped.CancelAsync();
+                servers?.Stop();
             })
         {
             PinnedClusterId = settings.ClusterId,
             Advice = advice,
+            Servers = servers,
             PrefersLeader = true,
             PublishRestore = isAwaited => _awaitsRestore = isAwaited,
         };
@@ -57,6 +67,9 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
 
     /// <summary>The settings.</summary>
     public HarmonySettings Settings { get; }
+
+    /// <summary>The links of its connection string; null if it uses Akka.Remote.</summary>
+    public ServerLinks? Servers { get; }
 
     /// <inheritdoc cref="IEmbeddedDatabase.EndlessCalls"/>
     public EndlessCalls EndlessCalls { get; } = new();
@@ -68,16 +81,27 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     public RequestGateway Gateway { get; }
 
     /// <inheritdoc/>
-    public int KnownVersion => (int)Math.Max(ClusterVersion.V1, _cluster.ClusterVersion);
+    /// <remarks>A server takes no stream below version 7.</remarks>
+    public int KnownVersion =>
+        (int)Math.Max(Servers is null ? ClusterVersion.V1 : ClusterVersion.V7, _cluster.ClusterVersion);
 
     ISpaceAdmission? IClientHost.Space => null;
 
     HeldReads IClientHost.HeldReads => Gateway.HeldReads;
 
+    /// <summary>Starts a node that reaches the members through their servers. It does not wait for them.</summary>
+    public static DatalessNode Connect(
+        ExtendedActorSystem system, HarmonySettings settings, EtcdClientOptions options, ILogger logger)
+    {
+        var servers = new ServerLinks(options, new NodeLog(logger, settings.DatabaseName));
+        return new DatalessNode(system, settings, "", () => servers.Names, servers);
+    }
+
     /// <inheritdoc/>
     public TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
 
-    NodeFacts IClientHost.Describe(TimeSpan now) => new(_cluster.ClusterId, ServingState.Current);
+    NodeFacts IClientHost.Describe(TimeSpan now) =>
+        new(_cluster.ClusterId, ServingState.Current, WhyNoLeader: Servers?.Problem);
 
     ICanTell IClientHost.Locate(string address) => _clients(address);
 

@@ -28,6 +28,13 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
     /// <summary>Whether the member can serve reads and knows a leader.</summary>
     public bool IsHealthy => State is { IsServing: true, Leader: not 0 };
 
+    /// <summary>Whether another member could take over all of its calls.</summary>
+    public bool CanMove =>
+        _calls.Values.All(call => call.Method.IsIdempotent && call.Method != RemoteMethods.Snapshot);
+
+    // For messages: the address of a link is only its number.
+    private string Name => (member as ServerLink)?.Endpoint ?? address;
+
     /// <summary>Opens a call with the next <see cref="Flush"/>.</summary>
     public void Open(RemoteCall call)
     {
@@ -94,7 +101,7 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
         foreach (RemoteCall call in _calls.Values.Where(call => call.Method.IsIdempotent).ToArray())
         {
             TryContinue(new ClientFrame { Call = call.Opening.Call, Cancels = true });
-            call.Lose(address);
+            call.Lose(Name);
         }
     }
 
@@ -105,7 +112,7 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
     {
         foreach (RemoteCall call in _calls.Values)
         {
-            call.Lose(address);
+            call.Lose(Name);
         }
 
         _calls.Clear();

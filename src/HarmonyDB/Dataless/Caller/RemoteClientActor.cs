@@ -67,6 +67,11 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
+    // A server's endpoint says nothing of the member behind it.
+    private MemberChannel? LeaderChannel => _settings.Servers is null
+        ? _channels.GetValueOrDefault(_cluster.LeaderAddress)
+        : _channels.Values.FirstOrDefault(c => KnowsLatestLeader(c) && c.State!.Member == _cluster.Leader);
+
     /// <summary>Props of the actor.</summary>
     public static Props Props(RemoteClientSettings settings) =>
         Akka.Actor.Props.Create(() => new RemoteClientActor(settings)).WithDispatcher(NodeDispatchers.Remote);
@@ -142,8 +147,10 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     private bool KnowsLeader(MemberChannel channel) =>
         channel.State is { Leader: not 0 } state && state.ClusterId == _cluster.ClusterId;
 
-    private bool IsCurrent(MemberChannel? channel) =>
-        channel is { IsHealthy: true } && KnowsLeader(channel) && channel.State!.Term >= _cluster.Term;
+    private bool KnowsLatestLeader(MemberChannel channel) =>
+        KnowsLeader(channel) && channel.State!.Term >= _cluster.Term;
+
+    private bool IsCurrent(MemberChannel? channel) => channel is { IsHealthy: true } && KnowsLatestLeader(channel);
 
     private void ReportLeader(string? address)
     {
@@ -175,6 +182,7 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
 
         Rebalance();
+        _settings.Servers?.Tick(LeaderChannel is not null, _channels.Values.Where(channel => channel != _preferred));
 
         // Not at each report: in a change of leader all members lack the new one for a moment.
         MoveCallsFrom(channel => !IsCurrent(channel));
@@ -198,6 +206,11 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
 
     private string WhyUnserved()
     {
+        if (_settings.Servers is { } servers)
+        {
+            return servers.Problem ?? "No server of the connection string could serve the request in time.";
+        }
+
         MemberChannel? foreign = _channels.Values.FirstOrDefault(
             channel => channel.State is { ClusterId: not 0 and var id } && !_settings.Accepts(id));
         string mismatch = foreign is null
@@ -221,6 +234,11 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
 
         _preferred = Choose();
+        if (_settings.Servers is { } servers)
+        {
+            RouteWrites(servers);
+        }
+
         MoveCallsFrom(channel => channel.State is not { IsServing: true });
         foreach (RemoteCall call in _unassigned.Values.ToArray().Where(TryAssign))
         {
@@ -228,10 +246,19 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
     }
 
+    // Any server gives a batch to its leader. A new route counts as a new leader, so the batches in flight are resent.
+    private void RouteWrites(ServerLinks servers)
+    {
+        MemberChannel? route =
+            LeaderChannel ?? (IsCurrent(_preferred) ? _preferred : _channels.Values.FirstOrDefault(KnowsLatestLeader));
+        servers.Report(_channels.Values, route, _settings.PinnedClusterId);
+        ReportLeader(route is null ? null : servers[route.Address].Route);
+    }
+
     // The member for new calls.
     private MemberChannel? Choose()
     {
-        MemberChannel? leader = _channels.GetValueOrDefault(_cluster.LeaderAddress);
+        MemberChannel? leader = LeaderChannel;
         if (_settings.PrefersLeader && IsCurrent(leader))
         {
             return leader;
@@ -263,9 +290,7 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
 
     private bool TryAssign(RemoteCall call)
     {
-        MemberChannel? channel = call.Method.NeedsLeader
-            ? _channels.GetValueOrDefault(_cluster.LeaderAddress)
-            : _preferred;
+        MemberChannel? channel = call.Method.NeedsLeader ? LeaderChannel : _preferred;
         if (channel?.State is not { IsServing: true })
         {
             return false;
@@ -320,6 +345,9 @@ internal sealed record RemoteClientSettings(
 
     /// <summary>Whether new calls go to the leader. A member that is behind needs that link to catch up.</summary>
     public bool PrefersLeader { get; init; }
+
+    /// <summary>The links of a connection string; null over Akka.Remote.</summary>
+    public ServerLinks? Servers { get; init; }
 
     /// <summary>Receives whether the members wait for an automatic restore.</summary>
     public Action<bool>? PublishRestore { get; init; }

@@ -16,7 +16,8 @@ internal interface IMemberDatabase : IHarmonyDb
     bool IsAuthEnabled { get; }
 
     /// <summary>Runs a transaction that only reads.</summary>
-    Task<CommandResult> ReadAsync(TxnCommand txn, ReadConsistency consistency, CancellationToken cancellationToken);
+    Task<CommandResult> ReadAsync(
+        TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken);
 
     /// <summary>The voters, after a quorum has confirmed that this member is up to date.</summary>
     Task<VoterSets> ConfirmVotersAsync(CancellationToken cancellationToken);

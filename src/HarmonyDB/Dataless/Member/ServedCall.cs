@@ -7,7 +7,8 @@ namespace HarmonyDB.Dataless;
 /// <summary>
 /// One remote call on a member: runs it, and emits its responses in pieces as the caller grants credit.
 /// </summary>
-internal sealed class ServedCall
+/// <param name="policy">Null for a peer, which is trusted.</param>
+internal sealed class ServedCall(ICallPolicy? policy = null)
 {
     private readonly CancellationTokenSource _cancellation = new();
     private readonly SemaphoreSlim _credit = new(FrameBatch.Window);
@@ -27,7 +28,7 @@ internal sealed class ServedCall
             }
             catch (Exception failure)
             {
-                end.Failure = RemoteFailures.ToWire(failure);
+                end.Failure = policy?.ToWire(failure) ?? RemoteFailures.ToWire(failure);
             }
 
             emit(end);
@@ -67,7 +68,9 @@ internal sealed class ServedCall
         }
 
         ThrowIfLoginIsNeeded(opening, database);
-        await foreach (byte[] response in method.ServeAsync(opening.Request.Memory, context).ConfigureAwait(false))
+        IAsyncEnumerable<byte[]> responses = policy?.ServeAsync(method, opening.Request.Memory, context, Cancel)
+            ?? method.ServeAsync(opening.Request.Memory, context);
+        await foreach (byte[] response in responses.ConfigureAwait(false))
         {
             if (method.IsIdempotent)
             {
@@ -76,7 +79,7 @@ internal sealed class ServedCall
             }
 
             // A page that waits for its reader is in memory twice. A refused query resumes when its reader does.
-            bool waits = method == RemoteMethods.ReadStreams && _credit.CurrentCount == 0;
+            bool waits = (method == RemoteMethods.ReadStreams || policy is not null) && _credit.CurrentCount == 0;
             using MemoryBudget.Share memory = waits ? Budgets.QueryPages.Enter(2L * response.Length) : default;
             ReadOnlyMemory<byte> rest = response;
             do

@@ -1,0 +1,191 @@
+using HarmonyDB.Dataless;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>
+/// What waits to be sent to one application. Each message takes all outcomes of batches, but only a piece's worth of
+/// frames, so that writes do not wait behind a large read.
+/// </summary>
+/// <remarks>Thread-safe. Adding never blocks.</remarks>
+/// <param name="describe">Describes the member as it is now.</param>
+internal sealed class ResponseQueue(Func<MemberState> describe)
+{
+    // Large responses wait from the first size on. From the second, the application's requests are not read.
+    private const int FullBytes = 512 << 10;
+    private const int StalledBytes = 8 << 20;
+    private const int ItemOverheadBytes = 128;
+
+    private readonly Lock _gate = new();
+    private readonly Queue<MemberFrame> _frames = new();
+    private readonly List<ForwardedBatchAnswerMessage> _outcomes = [];
+    private readonly SemaphoreSlim _turn = new(1);
+    private TaskCompletionSource? _added;
+    private TaskCompletionSource? _taken;
+    private long _frameBytes;
+    private long _outcomeBytes;
+    private ulong _channel;
+    private ulong _sequence;
+    private bool _isStateDue;
+    private bool _isClosed;
+
+    /// <summary>Whether a large response must wait for <see cref="WaitForRoomAsync"/>.</summary>
+    public bool IsFull => Volatile.Read(ref _frameBytes) >= FullBytes || _turn.CurrentCount == 0;
+
+    /// <summary>Numbers the next messages for a channel.</summary>
+    /// <returns>Whether that is another channel than before. The old one's frames are dropped.</returns>
+    public bool SwitchTo(ulong channel)
+    {
+        lock (_gate)
+        {
+            if (channel == _channel)
+            {
+                return false;
+            }
+
+            _frames.Clear();
+            (_channel, _sequence, _frameBytes) = (channel, 0, 0);
+            Signal(ref _taken);
+            return true;
+        }
+    }
+
+    /// <summary>Sends the member's state with the next message.</summary>
+    public void AddState()
+    {
+        lock (_gate)
+        {
+            _isStateDue = true;
+            Signal(ref _added);
+        }
+    }
+
+    /// <summary>Queues a frame of a call.</summary>
+    public void Add(MemberFrame frame)
+    {
+        lock (_gate)
+        {
+            if (!_isClosed)
+            {
+                _frames.Enqueue(frame);
+                _frameBytes += SizeOf(frame);
+                Signal(ref _added);
+            }
+        }
+    }
+
+    /// <summary>Queues the outcome of a batch.</summary>
+    public void Add(ForwardedBatchAnswerMessage outcome)
+    {
+        int bytes = outcome.CalculateSize() + ItemOverheadBytes;
+        lock (_gate)
+        {
+            if (!_isClosed)
+            {
+                _outcomes.Add(outcome);
+                _outcomeBytes += bytes;
+                Signal(ref _added);
+            }
+        }
+    }
+
+    /// <summary>Waits for the next message; null once the queue is closed. For one task at a time.</summary>
+    public async ValueTask<ConnectResponse?> TakeAsync()
+    {
+        while (true)
+        {
+            Task added;
+            lock (_gate)
+            {
+                if (_isClosed || _isStateDue || _frames.Count > 0 || _outcomes.Count > 0)
+                {
+                    return _isClosed ? null : Take();
+                }
+
+                added = Await(ref _added);
+            }
+
+            await added;
+        }
+    }
+
+    /// <summary>Waits in line until a large response may be added.</summary>
+    public async Task WaitForRoomAsync(CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken);
+        try
+        {
+            await WaitAsync(FullBytes, cancellationToken);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>Waits while the application leaves too much unread to be served any further.</summary>
+    public ValueTask WaitUntilReadAsync(CancellationToken token) => WaitAsync(StalledBytes, token);
+
+    /// <summary>Drops what is queued, and all that is added later.</summary>
+    public void Close()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+            _frames.Clear();
+            _outcomes.Clear();
+            Signal(ref _added);
+        }
+    }
+
+    private static int SizeOf(MemberFrame frame) => frame.Piece.Length + ItemOverheadBytes;
+
+    private static Task Await(ref TaskCompletionSource? signal) =>
+        (signal ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+    private static void Signal(ref TaskCompletionSource? signal)
+    {
+        signal?.SetResult();
+        signal = null;
+    }
+
+    private ConnectResponse Take()
+    {
+        var response = new ConnectResponse { Outcomes = { _outcomes } };
+        if (_isStateDue || _frames.Count > 0)
+        {
+            response.Calls = new MemberFrames
+            {
+                Channel = _channel,
+                Sequence = ++_sequence,
+                State = _isStateDue ? describe() : null,
+                Frames = { FrameBatch.Take(_frames) },
+            };
+            _frameBytes -= response.Calls.Frames.Sum(SizeOf);
+        }
+
+        _outcomes.Clear();
+        (_outcomeBytes, _isStateDue) = (0, false);
+        Signal(ref _taken);
+        return response;
+    }
+
+    private async ValueTask WaitAsync(int untilBelowBytes, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            Task taken;
+            lock (_gate)
+            {
+                if (_frameBytes + _outcomeBytes < untilBelowBytes)
+                {
+                    return;
+                }
+
+                taken = Await(ref _taken);
+            }
+
+            await taken.WaitAsync(cancellationToken);
+        }
+    }
+}
