@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.Unicode;
 
 namespace HarmonyDB.Keyspace;
 
@@ -89,10 +90,10 @@ internal readonly ref struct EventCodec
             for (bool isNamed = false; !page.IsEmpty; isNamed = true)
             {
                 long position = (long)Varint.Read(ref page);
-                int nameBytes = ReadBytes(ref page).Length;
+                ReadOnlySpan<byte> name = ReadBytes(ref page);
                 var next = new EventCodec(ref page);
                 if (position <= after || position > through || next.Sequence < 1 || !AreValid(next.Tags)
-                    || nameBytes > StreamLayout.MaxNameBytes || (nameBytes == 0 && !isNamed))
+                    || name.Length > StreamLayout.MaxNameBytes || (name.IsEmpty && !isNamed) || !Utf8.IsValid(name))
                 {
                     return false;
                 }

@@ -1,3 +1,4 @@
+using System.Text.Unicode;
 using Google.Protobuf;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
@@ -58,6 +59,11 @@ internal sealed class EventStreamWriter
             return new StreamResult { Outcome = _sweeper.HasWork ? Outcome.Unfinished : Outcome.Done };
         }
 
+        if (!AreText(command.Journal.Span, command.Stream.Span))
+        {
+            return new StreamResult { Outcome = Outcome.Malformed };
+        }
+
         bool creates = command.ActionCase is Action.Append or Action.Import or Action.SaveSnapshot or Action.Stage;
         if (_trees.Journal(command.Journal.Span, creates) is not { } counters)
         {
@@ -89,6 +95,12 @@ internal sealed class EventStreamWriter
     public void Apply(in PlainAppend append, StreamResult result)
     {
         BeginCommand(ClusterVersion.V3);
+        if (!AreText(append.Journal, append.Stream))
+        {
+            (result.Outcome, result.Highest, result.Position) = (Outcome.Malformed, 0, 0);
+            return;
+        }
+
         if (_trees.Journal(append.Journal, creates: true) is not { } counters)
         {
             (result.Outcome, result.Highest, result.Position) = (Outcome.TooManyJournals, 0, 0);
@@ -131,6 +143,10 @@ internal sealed class EventStreamWriter
         _sweepUnits = 0;
         _trees.WriteJournals();
     }
+
+    // Any other name could begin with StreamRecord.PositionMark, and make its stream's record unreadable.
+    private static bool AreText(ReadOnlySpan<byte> journal, ReadOnlySpan<byte> stream) =>
+        Utf8.IsValid(journal) && Utf8.IsValid(stream);
 
     private void BeginCommand(int clusterVersion)
     {

@@ -78,6 +78,17 @@ internal static class StreamLayout
         };
     }
 
+    /// <summary>What no node would ask in a query; null if there is nothing.</summary>
+    public static string? Problem(StreamQuery query) => query switch
+    {
+        _ when !Enum.IsDefined(query.Of) => "an unknown kind",
+
+        // The reader would look for their events, and report the store as corrupt.
+        { HasLast: true, Of: StreamQuery.Types.Kind.Streams or StreamQuery.Types.Kind.Chunks } =>
+            "a number of last events, but reads no events",
+        _ => Problem(query.Journal.Length, query.Name.Length, needsName: false),
+    };
+
     /// <summary>
     /// What is wrong with the lengths of a journal's name and a stream's or tag's; null if nothing is.
     /// </summary>

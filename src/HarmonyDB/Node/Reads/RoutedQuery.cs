@@ -18,7 +18,7 @@ internal static class RoutedQuery
         LocalNode node, ReadRouter router, StreamQuery query, RequestOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        if (StreamLayout.Problem(query.Journal.Length, query.Name.Length, needsName: false) is { } problem)
+        if (StreamLayout.Problem(query) is { } problem)
         {
             throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The query has {problem}.");
         }
