@@ -9,7 +9,8 @@ namespace HarmonyDB.Client;
 /// <remarks>
 /// Thread-safe. Reads are linearizable, and changes are durable when their task completes. A method fails with a
 /// <see cref="HarmonyException"/> as the database's do, and is safe to repeat. An invalid name or version is an
-/// <see cref="ArgumentException"/>. Over the network with authentication on, the user needs the role <c>root</c>.
+/// <see cref="ArgumentException"/>. Over the network with authentication on, the user needs the keys under
+/// <c>/harmony/projections/</c>, and permission to read the journal of each projection that a call concerns.
 /// </remarks>
 /// <param name="database">The database of the projections' journals.</param>
 public sealed class ProjectionCatalog(IHarmonyDb database)
@@ -59,7 +60,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     /// </summary>
     /// <exception cref="InvalidDataException">The checkpoint key was overwritten with another value.</exception>
     public Task WaitAsync(string name, int version, CancellationToken cancellationToken = default) =>
-        EndlessCalls.Of(database).RunAsync(token => WaitAsync(name, version, null, token), cancellationToken);
+        EndlessCalls.Of(database).RunAsync(token => WaitAsync(name, version, null, null, token), cancellationToken);
 
     /// <summary>Lists the events that the projection has parked, in the journal's order.</summary>
     /// <exception cref="InvalidDataException">The key of one was overwritten with another value.</exception>
@@ -148,11 +149,15 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
 
     /// <summary>Waits as the public method does, and lets the caller reject each checkpoint that it reads.</summary>
     internal async Task WaitAsync(
-        string name, int version, Action<ProjectionCheckpoint>? check, CancellationToken cancellationToken)
+        string name,
+        int version,
+        string? journal,
+        Action<ProjectionCheckpoint>? check,
+        CancellationToken cancellationToken)
     {
         var keys = new ProjectionKeys(name, version);
         long? target = null;
-        SharedBarrier barrier = await PassBarrierAsync(cancellationToken).ConfigureAwait(false);
+        SharedBarrier barrier = await PassBarrierAsync(journal, cancellationToken).ConfigureAwait(false);
         while (true)
         {
             RangeResult state = await barrier.RangeAsync(database, StoredProjection.Request(keys), cancellationToken)
@@ -162,6 +167,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             {
                 ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(value);
                 check?.Invoke(checkpoint);
+                journal = checkpoint.Definition.Journal;
 
                 // Positions alone cannot tell: the journal's last event may have another tag, or be deleted.
                 target = checkpoint.Position >= target
@@ -182,7 +188,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             bool hasChanged = await WaitForCheckpointAsync(stored, cancellationToken).ConfigureAwait(false);
 
             // Silence may also mean that the member is cut off.
-            barrier = hasChanged ? barrier : await PassBarrierAsync(cancellationToken).ConfigureAwait(false);
+            barrier = hasChanged ? barrier : await PassBarrierAsync(journal, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -224,11 +230,12 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             cancellationToken);
     }
 
-    // Any query of any journal will do. A network client cannot share a barrier.
-    private async Task<SharedBarrier> PassBarrierAsync(CancellationToken cancellationToken)
+    // The user may have no journal but the projection's, which may not be known yet.
+    // A network client cannot share a barrier.
+    private async Task<SharedBarrier> PassBarrierAsync(string? journal, CancellationToken cancellationToken)
     {
         var barrier = new SharedBarrier();
-        if (database.Streams() is IFencedStreams streams)
+        if (journal is not null && database.Streams(journal) is IFencedStreams streams)
         {
             await streams.Behind(barrier).StatisticsAsync(cancellationToken).ConfigureAwait(false);
         }

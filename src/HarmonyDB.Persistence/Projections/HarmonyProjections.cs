@@ -59,7 +59,9 @@ public sealed class HarmonyProjections(ActorSystem system)
             {
                 try
                 {
-                    await context.Catalog.WaitAsync(name, context.Keys.Version, context.ThrowIfDefinitionDiffers, token)
+                    string journal = context.Definition.Journal;
+                    await context.Catalog
+                        .WaitAsync(name, context.Keys.Version, journal, context.ThrowIfDefinitionDiffers, token)
                         .ConfigureAwait(false);
                     return;
                 }
