@@ -135,8 +135,7 @@ public sealed class HarmonyDb
         (query, cancellationToken) =>
         {
             _calls?.Count(isWrite: false);
-            IAsyncEnumerable<StreamPage> pages = _reads.QueryAsync(query, cancellationToken);
-            return _guard?.Guard(pages) ?? pages;
+            return _guard?.QueryAsync(query, _reads, cancellationToken) ?? _reads.QueryAsync(query, cancellationToken);
         },
         _options.IsApplication ? _endless : null,
         _options.Timeout);

@@ -111,6 +111,19 @@ public sealed partial class EtcdClient
         WriteAsync(
             EtcdMethods.RoleRevokePermission, request, AuthRoleRevokePermissionResponse.Parser, cancellationToken);
 
+    /// <summary>Gives a role a permission for a journal. It replaces one for the same journal.</summary>
+    internal Task RoleGrantJournalAsync(GrantJournalRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.RoleGrantJournal, request, RoleChangeResponse.Parser, cancellationToken);
+
+    /// <summary>Removes a role's permission for a journal.</summary>
+    internal Task RoleRevokeJournalAsync(RevokeJournalRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.RoleRevokeJournal, request, RoleChangeResponse.Parser, cancellationToken);
+
+    /// <summary>Lists a role's permissions for journals.</summary>
+    internal Task<RoleJournalsResponse> RoleJournalsAsync(
+        RoleJournalsRequest request, CancellationToken cancellationToken = default) =>
+        QueryAsync(EtcdMethods.RoleJournals, request, RoleJournalsResponse.Parser, cancellationToken);
+
     private Task<TResponse> QueryAsync<TResponse>(
         string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)
         where TResponse : class, IMessage<TResponse> =>

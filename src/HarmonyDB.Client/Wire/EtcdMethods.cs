@@ -66,6 +66,9 @@ internal static class EtcdMethods
     public const string Observe = "/v3electionpb.Election/Observe";
     public const string Resign = "/v3electionpb.Election/Resign";
 
+    public const string RoleGrantJournal = "/harmonydb.Roles/GrantJournal";
+    public const string RoleRevokeJournal = "/harmonydb.Roles/RevokeJournal";
+    public const string RoleJournals = "/harmonydb.Roles/Journals";
     public const string FinalizeUpgrade = "/harmonydb.Upgrade/Finalize";
     public const string ArchiveMark = "/harmonydb.Archive/Mark";
     public const string ArchiveBase = "/harmonydb.Archive/Base";

@@ -23,8 +23,8 @@ internal static class CommandRefusals
     };
 
     /// <summary>The exception for a command that access control rejected; null if it did not.</summary>
-    public static AuthException? ForAuth(CommandResult result) =>
-        result.Refusal == CommandRefusal.AuthRefused ? new AuthException((AuthRefusal)result.AuthRefusal) : null;
+    public static AuthException? ForAuth(Command command, CommandResult result) =>
+        result.Refusal == CommandRefusal.AuthRefused ? Denials.Of((AuthRefusal)result.AuthRefusal, command) : null;
 
     /// <summary>
     /// The exception for a command that was rejected because a lease is missing or already exists; null otherwise.

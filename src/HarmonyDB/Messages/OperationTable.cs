@@ -73,6 +73,7 @@ internal static class OperationTable
             or AuthAction.UserGrantRole or AuthAction.UserRevokeRole
             or AuthAction.RoleAdd or AuthAction.RoleDelete
             or AuthAction.RoleGrantPermission or AuthAction.RoleRevokePermission => new(V2, DataEffect.None),
+        AuthAction.RoleGrantJournal or AuthAction.RoleRevokeJournal => new(ClusterVersion.V7, DataEffect.None),
     };
 
 #pragma warning restore CS8524

@@ -215,7 +215,7 @@ internal sealed class RequestGateway
             ? Send(request, BudgetOf(request), cancellationToken)
             : SendInTurn(allowed, request, cancellationToken);
         var result = (CommandResult)(await outcome.ConfigureAwait(false))!;
-        HarmonyException? rejection = CommandRefusals.ForAuth(result)
+        HarmonyException? rejection = CommandRefusals.ForAuth(command, result)
             ?? CommandRefusals.ForAlarm(result) ?? CommandRefusals.ForLease(command, result);
         return rejection is null ? convert(result) : throw rejection;
     }

@@ -237,7 +237,7 @@ public sealed class AuthTests : IDisposable
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
-    private AuthRefusal? Run(Command command) => CommandRefusals.ForAuth(_keyspace.Apply(command))?.Reason;
+    private AuthRefusal? Run(Command command) => CommandRefusals.ForAuth(command, _keyspace.Apply(command))?.Reason;
 
     private AuthRefusal? Manage(
         AuthAction action, string user = "", string role = "", KeyPermission? permission = null) =>

@@ -9,7 +9,7 @@ namespace HarmonyDB.Server.Services;
 /// <summary>What a server needs to enforce users and roles on a database.</summary>
 /// <param name="Database">The database for the services: it checks the permissions of the current call.</param>
 /// <param name="Gate">Admits calls; null for a database that is not a HarmonyDB node.</param>
-/// <param name="Methods">Those of the Auth service.</param>
+/// <param name="Methods">Those of the services Auth and Roles.</param>
 internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMethod[] Methods)
 {
     private static readonly GrpcStatus NoUsersYet = new(
@@ -51,7 +51,8 @@ internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMet
         return new AccessControl(
             node.OnBehalfOf(CallIdentity.CurrentCaller),
             new AuthGate(node.Auth, tokens, tls is { ClientCertAuth: true, TrustedCaFile: not null }),
-            new AuthService(node.Auth, tokens, settings.BcryptCost).Methods)
+            [.. new AuthService(node.Auth, tokens, settings.BcryptCost).Methods,
+                .. new RolesService(node.Auth).Methods])
         {
             ConfirmLogin = () =>
             {

@@ -35,7 +35,7 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
         string? token = TokenIn(call.Header(EtcdMethods.TokenHeader) ?? call.Header("authorization"));
         bool isAhead = token is not null && tokens.IsAhead(token);
         bool mustConfirm = access == Access.ConfirmedRoot
-            || (!auth.IsKnown && (access == Access.Root || method.Path == EtcdMethods.Alarm));
+            || (!auth.IsKnown && (IsFollowed(access) || method.Path == EtcdMethods.Alarm));
         CallIdentity? identity = Identify(call, token);
         return !mustConfirm && !isAhead && Check(identity, access) is null
             ? new ValueTask<CallIdentity?>(identity)
@@ -50,7 +50,8 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
 
     public override IDisposable? Follow(RpcMethod method, Action<GrpcStatus> lost)
     {
-        if (MethodAccess.Of(method.Path) != Access.Root)
+        Access access = MethodAccess.Of(method.Path);
+        if (!IsFollowed(access))
         {
             return null;
         }
@@ -62,12 +63,14 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
 
         void Recheck()
         {
-            if (Check(identity, Access.Root) is { } refusal)
+            if (Check(identity, access) is { } refusal)
             {
                 lost(EtcdErrors.ToStatus(refusal));
             }
         }
     }
+
+    private static bool IsFollowed(Access access) => access is Access.Root or Access.Journal or Access.JournalWriter;
 
     private static string? TokenIn(string? header)
     {
@@ -132,6 +135,8 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
             : access == Access.Denied ? AuthRefusal.PermissionDenied
             : CallIdentity.CallerOf(identity) is not { } caller ? AuthRefusal.InvalidToken
             : access == Access.Login ? state.RightsOf(caller).CheckLogin
+            : access == Access.Journal ? state.RightsOf(caller).CheckAnyJournal(writes: false)
+            : access == Access.JournalWriter ? state.RightsOf(caller).CheckAnyJournal(writes: true)
             : state.RightsOf(caller).CheckRoot;
     }
 }

@@ -18,6 +18,12 @@ internal enum Access
     /// <summary>An identity. The database then checks the keys, leases, user or role that the request names.</summary>
     Login,
 
+    /// <summary>Some journal, for as long as the call lasts. The database then checks the one that it names.</summary>
+    Journal,
+
+    /// <summary>The same, to write: an upload takes its memory before its journal is known.</summary>
+    JournalWriter,
+
     /// <summary>The role root, for as long as the call lasts.</summary>
     Root,
 
@@ -62,6 +68,7 @@ internal static class MethodAccess
         [Alarm] = Access.Login,
         [UserGet] = Access.Login,
         [RoleGet] = Access.Login,
+        [RoleJournals] = Access.Login,
         [UserChangePassword] = Access.Login,
 
         [Compact] = Access.Root,
@@ -84,14 +91,17 @@ internal static class MethodAccess
         [RoleDelete] = Access.Root,
         [RoleGrantPermission] = Access.Root,
         [RoleRevokePermission] = Access.Root,
-        [JournalMethods.Write] = Access.Root,
-        [JournalMethods.Upload] = Access.Root,
-        [JournalMethods.Get] = Access.Root,
-        [JournalMethods.Statistics] = Access.Root,
-        [JournalMethods.Read] = Access.Root,
-        [JournalMethods.List] = Access.Root,
-        [JournalMethods.ListSnapshots] = Access.Root,
-        [JournalMethods.LoadSnapshot] = Access.Root,
+        [RoleGrantJournal] = Access.Root,
+        [RoleRevokeJournal] = Access.Root,
+
+        [JournalMethods.Write] = Access.Journal,
+        [JournalMethods.Upload] = Access.JournalWriter,
+        [JournalMethods.Get] = Access.Journal,
+        [JournalMethods.Statistics] = Access.Journal,
+        [JournalMethods.Read] = Access.Journal,
+        [JournalMethods.List] = Access.Journal,
+        [JournalMethods.ListSnapshots] = Access.Journal,
+        [JournalMethods.LoadSnapshot] = Access.Journal,
 
         [MemberAdd] = Access.ConfirmedRoot,
         [MemberRemove] = Access.ConfirmedRoot,

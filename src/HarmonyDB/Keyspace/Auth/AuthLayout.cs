@@ -53,6 +53,10 @@ internal static class AuthLayout
         { Permission: { } permission } when !Enum.IsDefined(permission.Kind) => "an unknown type of permission",
         { Action: AuthAction.Login, Login: not { Caller.Revision: > 0, TokenDigest.Length: TokenDigestBytes } } =>
             "an incomplete login",
+        { Action: AuthAction.RoleGrantJournal or AuthAction.RoleRevokeJournal } =>
+            command.Permission is { RangeEnd.IsEmpty: true, Key: var journal }
+                ? StreamLayout.Problem(journal.Length, 0, needsName: false)
+                : "no journal",
         _ => null,
     };
 }

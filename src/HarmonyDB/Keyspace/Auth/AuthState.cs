@@ -96,4 +96,21 @@ internal sealed class AuthRole(StoredRole stored)
 
     /// <summary>The keys that it may write.</summary>
     public KeyRanges Writes { get; } = new(stored.Permissions.Where(permission => permission.Kind != Kind.Read));
+
+    /// <summary>Whether it may read, or write, a journal.</summary>
+    public bool HasJournal(ReadOnlySpan<byte> journal, bool writes)
+    {
+        for (int i = 0; i < Stored.Journals.Count; i++)
+        {
+            if (journal.SequenceEqual(Stored.Journals[i].Key.Span))
+            {
+                return Stored.Journals[i].Kind != (writes ? Kind.Read : Kind.Write);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether it has a permission for some journal, or one to write.</summary>
+    public bool HasAnyJournal(bool writes) => Stored.Journals.Any(journal => !writes || journal.Kind != Kind.Read);
 }

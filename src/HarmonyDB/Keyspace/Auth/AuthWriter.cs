@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
@@ -53,7 +54,8 @@ internal sealed class AuthWriter(WriteTransaction transaction, AuthState state)
                 AuthRefusal.PermissionNotGiven,
             AuthAction.RoleGrantPermission when !KeyRanges.IsValid(command.Permission) => AuthRefusal.InvalidManagement,
 
-            AuthAction.RoleDelete or AuthAction.RoleGrantPermission or AuthAction.RoleRevokePermission =>
+            AuthAction.RoleDelete or AuthAction.RoleGrantPermission or AuthAction.RoleRevokePermission
+                or AuthAction.RoleGrantJournal or AuthAction.RoleRevokeJournal =>
                 role is null ? AuthRefusal.RoleNotFound : ChangeRole(command, role),
             _ => user is null ? AuthRefusal.UserNotFound : ChangeUser(command, user),
         };
@@ -84,12 +86,12 @@ internal sealed class AuthWriter(WriteTransaction transaction, AuthState state)
 
         foreach ((string name, StoredRole role) in roles)
         {
-            if (role.Permissions.Any(permission => !Enum.IsDefined(permission.Kind)))
+            if (role.Permissions.Concat(role.Journals).Any(permission => !Enum.IsDefined(permission.Kind)))
             {
                 throw new ArgumentException($"The role '{name}' has an unknown type of permission.");
             }
 
-            Import(AuthLayout.RoleTag, name, new StoredRole { Permissions = { role.Permissions.Order(KeyOrder) } });
+            Import(AuthLayout.RoleTag, name, RoleOf(role.Permissions, role.Journals));
         }
 
         Write(AuthLayout.StatusTag, "", new StoredAuthStatus { Revision = revision });
@@ -98,6 +100,9 @@ internal sealed class AuthWriter(WriteTransaction transaction, AuthState state)
             throw new ArgumentException("Authentication is enabled, but there is no user root with the role root.");
         }
     }
+
+    private static StoredRole RoleOf(IEnumerable<KeyPermission> keys, IEnumerable<KeyPermission> journals) =>
+        new() { Permissions = { keys.Order(KeyOrder) }, Journals = { journals.Order(KeyOrder) } };
 
     private void Import(byte tag, string name, IMessage record)
     {
@@ -200,17 +205,20 @@ internal sealed class AuthWriter(WriteTransaction transaction, AuthState state)
         }
 
         KeyPermission named = command.Permission;
-        List<KeyPermission> kept = [.. role.Permissions.Where(p => p.Key != named.Key || p.RangeEnd != named.RangeEnd)];
-        if (command.Action == AuthAction.RoleGrantPermission)
+        bool isJournal = command.Action is AuthAction.RoleGrantJournal or AuthAction.RoleRevokeJournal;
+        RepeatedField<KeyPermission> before = isJournal ? role.Journals : role.Permissions;
+        List<KeyPermission> kept = [.. before.Where(p => p.Key != named.Key || p.RangeEnd != named.RangeEnd)];
+        if (command.Action is AuthAction.RoleGrantPermission or AuthAction.RoleGrantJournal)
         {
             kept.Add(named);
         }
-        else if (kept.Count == role.Permissions.Count)
+        else if (kept.Count == before.Count)
         {
             return AuthRefusal.PermissionNotGranted;
         }
 
-        return Change(AuthLayout.RoleTag, command.Role, new StoredRole { Permissions = { kept.Order(KeyOrder) } });
+        StoredRole changed = isJournal ? RoleOf(role.Permissions, kept) : RoleOf(kept, role.Journals);
+        return Change(AuthLayout.RoleTag, command.Role, changed);
     }
 
     // Writes a user or role, or deletes it if it is null, and raises the auth revision.

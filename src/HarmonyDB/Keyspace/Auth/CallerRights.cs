@@ -55,6 +55,30 @@ internal readonly struct CallerRights
     public AuthRefusal? CheckWrite(ReadOnlySpan<byte> key) =>
         IsUnrestricted ? null : Verdict(EndOfRangeWith(key, writes: true) is not null);
 
+    /// <summary>Needs permission to read, or to write, a journal. No permission for keys gives that.</summary>
+    /// <remarks>A refusal is that of <see cref="CheckRoot"/>, as sessions stored it before cluster version 7.</remarks>
+    public AuthRefusal? CheckJournal(ReadOnlySpan<byte> journal, bool writes)
+    {
+        for (int i = 0; _user is not null && i < _user.Roles.Count; i++)
+        {
+            if (_state.Roles.TryGetValue(_user.Roles[i], out AuthRole? role) && role.HasJournal(journal, writes))
+            {
+                return CheckLogin;
+            }
+        }
+
+        return CheckRoot;
+    }
+
+    /// <summary>Needs a permission for some journal, or one to write.</summary>
+    public AuthRefusal? CheckAnyJournal(bool writes)
+    {
+        AuthState state = _state;
+        return _user?.Roles.Any(role => state.Roles.GetValueOrDefault(role)?.HasAnyJournal(writes) is true) is true
+            ? CheckLogin
+            : CheckRoot;
+    }
+
     /// <summary>Needs permission to read, or to write, every key of a lease.</summary>
     /// <param name="lease">The lease.</param>
     /// <param name="leaseKeys">The tree <see cref="KeyspaceLayout.LeaseKeysTree"/>.</param>
@@ -75,6 +99,7 @@ internal readonly struct CallerRights
         { LeaseGrant: not null } or { SessionRegister: not null } => CheckLogin,
         { LeaseRevoke: { } revoke } => CheckLease(revoke.Id, leaseKeys, writes: true),
         { Auth: { Action: AuthCommand.Types.Action.UserChangePassword } change } => CheckUser(change.User),
+        { Stream: { HasAbandon: false, HasSweep: false } stream } => CheckJournal(stream.Journal.Span, writes: true),
         _ => CheckRoot,
     };
 

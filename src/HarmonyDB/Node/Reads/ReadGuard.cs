@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -16,10 +17,11 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
 
     /// <summary>Checks a read of a range. Call it before the read and again after it: the data may be newer.</summary>
     public void CheckRead(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd) =>
-        AuthException.ThrowIf(Rights.CheckRead(key.Span, rangeEnd.Span));
+        ThrowIf(DenialOf(Rights, key.Span, rangeEnd.Span));
 
     /// <summary>The same for a transaction that only reads.</summary>
-    public void CheckRead(TxnCommand txn) => AuthException.ThrowIf(Rights.CheckTxn(txn, default));
+    public void CheckRead(TxnCommand txn) =>
+        ThrowIf(Rights.CheckTxn(txn, default) is { } reason ? Denials.Of(reason, txn) : null);
 
     /// <summary>Checks that all keys of these leases in a snapshot may be read.</summary>
     public void CheckLeases(ReadTransaction snapshot, IEnumerable<long> leases)
@@ -29,7 +31,7 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         var keys = new TreeView(snapshot, KeyspaceLayout.LeaseKeysTree);
         foreach (long lease in leases)
         {
-            AuthException.ThrowIf(rights.CheckLease(lease, keys, writes: false));
+            ThrowIf(rights.CheckLease(lease, keys, writes: false) is { } why ? Denials.OfLease(why, lease) : null);
         }
     }
 
@@ -47,7 +49,7 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         if (Refusal() is not null)
         {
             await node.Auth.TryCatchUpAsync(cancellationToken).ConfigureAwait(false);
-            AuthException.ThrowIf(Refusal());
+            ThrowIf(Refusal() is { } reason ? Denials.OfLease(reason, lease) : null);
         }
 
         AuthRefusal? Refusal() => Rights is var rights && (rights.IsUnrestricted || !renews)
@@ -66,46 +68,81 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         }
     }
 
-    /// <summary>Checks each page of a query of event streams, after it is read. It needs the role root.</summary>
-    public async IAsyncEnumerable<StreamPage> Guard(IAsyncEnumerable<StreamPage> pages)
+    /// <summary>Runs a query for as long as its caller may read the journal. No later page is delivered.</summary>
+    public IAsyncEnumerable<StreamPage> QueryAsync(StreamQuery query, ReadRouter reads, CancellationToken token) =>
+        WhilePermittedAsync(
+            rights => rights.CheckJournal(query.Journal.Span, writes: false) is { } reason
+                ? Denials.OfJournal(reason, query.Journal.Span, writes: false)
+                : null,
+            end => reads.QueryAsync(query, end),
+            HideOtherJournals,
+            query.Follows,
+            token);
+
+    /// <summary>Runs a watch for as long as its caller may read the range. No later event is delivered.</summary>
+    public IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchRequest request, NodeWatches watches, CancellationToken token) => WhilePermittedAsync(
+        rights => DenialOf(rights, request.Key.Span, request.RangeEnd.Span),
+        end => watches.WatchUntilStalledAsync(request, end),
+        filter: null,
+        isLive: true,
+        token);
+
+    private static AuthException? DenialOf(CallerRights rights, ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
+        rights.CheckRead(key, end) is { } reason ? Denials.OfKeys(reason, key, end, writes: false) : null;
+
+    private static void ThrowIf(AuthException? denial)
     {
-        await foreach (StreamPage page in pages.ConfigureAwait(false))
+        if (denial is not null)
         {
-            AuthException.ThrowIf(Rights.CheckRoot);
-            yield return page;
+            throw denial;
         }
     }
 
-    /// <summary>Runs a watch for as long as its caller may read the range. No later event is delivered.</summary>
-    public async IAsyncEnumerable<WatchResponse> WatchAsync(
-        WatchRequest request, NodeWatches watches, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static void HideOtherJournals(StreamPage page, CallerRights rights)
+    {
+        if (page.Journal?.Journals is { Count: > 0 } names)
+        {
+            ByteString[] readable = [.. names.Where(name => rights.CheckJournal(name.Span, writes: false) is null)];
+            names.Clear();
+            names.Add(readable);
+        }
+    }
+
+    // Checks before and after each response. A live read is also checked while it waits.
+    private async IAsyncEnumerable<T> WhilePermittedAsync<T>(
+        Func<CallerRights, AuthException?> check,
+        Func<CancellationToken, IAsyncEnumerable<T>> read,
+        Action<T, CallerRights>? filter,
+        bool isLive,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         Caller caller = currentCaller();
-        if (Refusal() is not null)
+        if (Denial() is not null)
         {
             await node.Auth.TryCatchUpAsync(cancellationToken).ConfigureAwait(false);
         }
 
         // The source has no timer and is not linked, so it needs no disposal, and a late callback does no harm.
         var end = new CancellationTokenSource();
-        AuthRefusal? lost = null;
+        AuthException? lost = null;
         using CancellationTokenRegistration link =
             cancellationToken.UnsafeRegister(static end => ((CancellationTokenSource)end!).Cancel(), end);
-        using IDisposable subscription = node.Auth.Subscribe(() =>
+        using IDisposable? subscription = !isLive ? null : node.Auth.Subscribe(() =>
         {
-            if ((lost ??= Refusal()) is not null)
+            if (Denial() is { } denial)
             {
+                lost = denial;
                 _ = end.CancelAsync();
             }
         });
-        AuthException.ThrowIf(Refusal());
 
-        IAsyncEnumerator<WatchResponse> responses =
-            watches.WatchUntilStalledAsync(request, end.Token).GetAsyncEnumerator(end.Token);
+        IAsyncEnumerator<T> responses = read(end.Token).GetAsyncEnumerator(end.Token);
         await using (responses.ConfigureAwait(false))
         {
             while (true)
             {
+                ThrowIf(Denial());
                 try
                 {
                     if (!await responses.MoveNextAsync().ConfigureAwait(false))
@@ -113,17 +150,17 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
                         yield break;
                     }
                 }
-                catch (OperationCanceledException) when (lost is { } reason
-                    && !cancellationToken.IsCancellationRequested)
+                catch (OperationCanceledException) when (lost is not null && !cancellationToken.IsCancellationRequested)
                 {
-                    throw new AuthException(reason);
+                    throw lost;
                 }
 
-                AuthException.ThrowIf(Refusal());
+                ThrowIf(Denial());
+                filter?.Invoke(responses.Current, node.Auth.State.RightsOf(caller));
                 yield return responses.Current;
             }
         }
 
-        AuthRefusal? Refusal() => node.Auth.State.RightsOf(caller).CheckRead(request.Key.Span, request.RangeEnd.Span);
+        AuthException? Denial() => check(node.Auth.State.RightsOf(caller));
     }
 }
