@@ -6,6 +6,7 @@ using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
+using JournalPermission = HarmonyDB.Server.Etcd.JournalPermission;
 using Permission = HarmonyDB.Server.Etcd.Permission;
 
 namespace HarmonyDB.Cli.Commands.Auth;
@@ -26,6 +27,12 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
     private readonly Argument<string> _end = new("END")
     {
         Description = "The exclusive end of the range.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Argument<string> _journal = new("JOURNAL")
+    {
+        Description = "A plugin's journal-name. Default: the journal of the plugin 'harmony'.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
@@ -66,6 +73,30 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
             WithRange(new("revoke-permission", "Remove a role's permission for exactly this key or range.") { _role }),
             "harmony role revoke-permission app /app/ --prefix",
             RevokeAsync),
+        new AuthServiceCommand(
+            host,
+            globals,
+            new("grant-journal", "Let a role read or write a journal.") { _role, _type, _journal },
+            "harmony role grant-journal reports read orders",
+            GrantJournalAsync)
+        {
+            Notes = "It covers events and snapshots, and replaces the role's permission for that journal.",
+        },
+        new AuthServiceCommand(
+            host,
+            globals,
+            new("revoke-journal", "Remove a role's permission for a journal.") { _role, _journal },
+            "harmony role revoke-journal reports orders",
+            (client, arguments, token) => AuthResult.OfAsync(
+                RoleJournals.ChangeAsync(client.RoleRevokeJournalAsync(
+                    new() { Role = Role(arguments), Journal = arguments.GetValue(_journal) ?? "" }, token)),
+                $"journal revoked from {Role(arguments)}")),
+    ];
+
+    private static string[] Row(JournalPermission permission) =>
+    [
+        permission.PermType.ToString().ToLowerInvariant(),
+        permission.Journal.Length == 0 ? "(default)" : ByteText.ForLine(permission.Journal),
     ];
 
     private static string[] Row(Permission permission, bool isHex)
@@ -123,6 +154,17 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
             $"permission granted to {Role(arguments)}");
     }
 
+    private Task<AuthResult> GrantJournalAsync(EtcdClient client, ParseResult arguments, CancellationToken token)
+    {
+        var permission = new JournalPermission
+        {
+            PermType = Enum.Parse<JournalPermission.Types.Type>(arguments.GetRequiredValue(_type), ignoreCase: true),
+            Journal = arguments.GetValue(_journal) ?? "",
+        };
+        Task grant = client.RoleGrantJournalAsync(new() { Role = Role(arguments), Perm = permission }, token);
+        return AuthResult.OfAsync(RoleJournals.ChangeAsync(grant), $"journal granted to {Role(arguments)}");
+    }
+
     private Task<AuthResult> RevokeAsync(EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
     {
         Permission range = RangeOf(arguments);
@@ -137,24 +179,41 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
     {
         IReadOnlyList<Permission> permissions =
             (await client.RoleGetAsync(new() { Role = Role(arguments) }, cancellationToken)).Perm;
+        JournalPermission[] journals = await RoleJournals.ListAsync(client, Role(arguments), cancellationToken);
         return new AuthResult(
             terminal =>
             {
-                if (permissions.Count == 0)
-                {
-                    terminal.WriteRemark("no permissions");
-                }
-                else
+                if (permissions.Count > 0)
                 {
                     terminal.WriteTable(
                         ["type", "keys"], permissions.Select(p => Row(p, arguments.GetValue(_keys.Hex))));
                 }
+
+                if (journals.Length > 0)
+                {
+                    terminal.WriteTable(["type", "journal"], journals.Select(journal => Row(journal)));
+                }
+                else if (permissions.Count == 0)
+                {
+                    terminal.WriteRemark("no permissions");
+                }
             },
-            json => JsonReport.Objects(json, "perm", permissions, permission =>
+            json =>
             {
-                json.WriteString("permType", permission.PermType.ToString().ToUpperInvariant());
-                json.WriteBase64String("key", permission.Key.Span);
-                json.WriteBase64String("range_end", permission.RangeEnd.Span);
-            }));
+                JsonReport.Objects(json, "perm", permissions, permission =>
+                {
+                    json.WriteString("permType", permission.PermType.ToString().ToUpperInvariant());
+                    json.WriteBase64String("key", permission.Key.Span);
+                    json.WriteBase64String("range_end", permission.RangeEnd.Span);
+                });
+                if (journals.Length > 0)
+                {
+                    JsonReport.Objects(json, "journals", journals, permission =>
+                    {
+                        json.WriteString("permType", permission.PermType.ToString().ToUpperInvariant());
+                        json.WriteString("journal", permission.Journal);
+                    });
+                }
+            });
     }
 }

@@ -3,6 +3,7 @@ using System.Text;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Server.Client;
+using HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Cli.Commands.Auth;
 
@@ -28,10 +29,23 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
         HelpName = "PASSWORD",
     };
 
+    private readonly Option<bool> _application = new("--application")
+    {
+        Description = "Also create a role of this name with all that an application needs, and print the connection "
+            + "string. Safe to repeat.",
+    };
+
+    private readonly Option<string[]> _journals = new("--journal")
+    {
+        Description = "With --application: its journal, in place of the default one. Repeat it for several; "
+            + "'' is the default journal.",
+        HelpName = "NAME",
+    };
+
     public ICommand[] All =>
     [
         new AuthServiceCommand(
-            host, globals, new("add", "Create a user.") { _newName, _noPassword, _newPassword },
+            host, globals, new("add", "Create a user.") { _newName, _noPassword, _newPassword, _application, _journals },
             "harmony user add alice", AddAsync)
         {
             Notes = PasswordNotes,
@@ -107,11 +121,23 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
             throw new CommandException(ExitCode.Usage, problem, "harmony user add --help");
         }
 
-        password = noPassword ? "" : await PasswordAsync(name, password, cancellationToken);
-        return await AuthResult.OfAsync(
-            client.UserAddAsync(new() { Name = name, Password = password, Options = new() { NoPassword = noPassword } },
-                cancellationToken),
-            $"user {name} added");
+        (bool isApplication, string[] journals) =
+            (arguments.GetValue(_application), arguments.GetValue(_journals) ?? []);
+        if (journals.Length > 0 && !isApplication)
+        {
+            throw new CommandException(ExitCode.Usage, "--journal needs --application", "harmony user add --help");
+        }
+
+        var request = new AuthUserAddRequest
+        {
+            Name = name,
+            Password = noPassword ? "" : await PasswordAsync(name, password, cancellationToken),
+            Options = new() { NoPassword = noPassword },
+        };
+        return isApplication
+            ? await new ApplicationUser(client, request, journals.DefaultIfEmpty(""))
+                .AddAsync(globals.Endpoints(arguments), cancellationToken)
+            : await AuthResult.OfAsync(client.UserAddAsync(request, cancellationToken), $"user {name} added");
     }
 
     private async Task<AuthResult> ChangePasswordAsync(

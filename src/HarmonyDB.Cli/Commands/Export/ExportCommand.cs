@@ -105,7 +105,7 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
         }
         catch (HarmonyException)
         {
-            // The server is etcd, or the user is not root.
+            // The server is etcd, or the user may not read the default journal.
             return null;
         }
     }
