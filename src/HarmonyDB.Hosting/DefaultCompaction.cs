@@ -1,5 +1,7 @@
 using Akka.Actor;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Dataless;
 
 namespace HarmonyDB.Hosting;
 
@@ -22,6 +24,10 @@ internal sealed class DefaultCompaction
     /// <summary>Asks for the default in a database that has started.</summary>
     public static void TurnOn(ActorSystem system, string? database, string user) =>
         (HarmonyDb.Connect(system, database) as HarmonyDb)?.LocalNode.TurnOnCompaction(user);
+
+    /// <summary>Warns if a database has a connection string, and its servers do not compact.</summary>
+    public static void CheckServers(IHarmonyDb database, string user) =>
+        (database as DatalessDatabase)?.Servers?.NeedCompaction(user);
 
     /// <summary>Finds the databases of the requests.</summary>
     public void Apply(ActorSystem system) =>

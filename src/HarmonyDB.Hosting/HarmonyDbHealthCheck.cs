@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Dataless;
 using HarmonyDB.Replication;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -6,7 +7,8 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>
 /// Makes a linearizable read, and reports what the node's <see cref="Readiness"/> says for its outcome. A node that has
-/// stopped is Unhealthy. An alarm is only Degraded: all nodes share it, and reads continue.
+/// stopped, or can use no server of its connection string, is Unhealthy. An alarm is only Degraded: all nodes share it,
+/// and reads continue.
 /// </summary>
 internal sealed class HarmonyDbHealthCheck : IHealthCheck
 {
@@ -45,7 +47,12 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         BackgroundWork.Begin();
         try
         {
-            await _database.GetAsync(AnyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
+            // A login may have no permission for the key. The alarms are a linearizable read that needs none.
+            if (_database is not DatalessDatabase { Servers: not null })
+            {
+                await _database.GetAsync(AnyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
+            }
+
             if (_member is not null
                 && await _member.FindDiskProblemAsync(cancellationToken).ConfigureAwait(false) is { } problem)
             {
@@ -64,6 +71,10 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         catch (NodeStoppedException stopped)
         {
             return HealthCheckResult.Unhealthy(stopped.Message, stopped);
+        }
+        catch (HarmonyException failure) when (_database is DatalessDatabase { Servers.Problem: { } unusable })
+        {
+            return HealthCheckResult.Unhealthy(unusable, failure);
         }
         catch (HarmonyException failure)
         {

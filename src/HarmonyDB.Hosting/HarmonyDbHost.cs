@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Remoting;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,7 +17,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
 {
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Lazy<HarmonyDb> _database;
+    private readonly Lazy<IHarmonyDb> _database;
     private readonly ActorSystem? _hostSystem;
     private readonly CancellationToken _stopping;
     private ActorSystem? _own;
@@ -32,13 +33,13 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     {
         _stopping = stopping;
         _hostSystem = system;
-        _database = new Lazy<HarmonyDb>(() => Start(options, system, services));
+        _database = new Lazy<IHarmonyDb>(() => Start(options, system, services));
     }
 
     /// <summary>The database, started if need be.</summary>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     /// <exception cref="DataFolder.DataFolderException">The data directory is another node's, or corrupt.</exception>
-    public HarmonyDb Database => _database.Value;
+    public IHarmonyDb Database => _database.Value;
 
     /// <summary>
     /// False if <c>WithHarmonyDb</c> starts and stops the databases of the host's ActorSystem instead.
@@ -64,9 +65,10 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
         _isStopping = true;
         try
         {
-            if (_database.IsValueCreated)
+            // A connection to servers ends with its ActorSystem.
+            if (_database.IsValueCreated && _database.Value is HarmonyDb member)
             {
-                await _database.Value.StopAsync().ConfigureAwait(false);
+                await member.StopAsync().ConfigureAwait(false);
             }
         }
         catch
@@ -91,17 +93,36 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    private HarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)
+    // Without remoting, and so without a port.
+    private static ActorSystem CreateLocalSystem(Config settings) => ActorSystem.Create(
+        settings.WithFallback(HarmonyConfig.Reference).GetString("harmony.cluster.actor-system"),
+        ConnectionStrings.Hide(settings).WithFallback(HarmonyConfig.Parse(
+            $"akka {{ loglevel = WARNING, log-dead-letters = off }}\n{RemotingDefaults.StopTimeout}")));
+
+    private IHarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)
     {
         ILoggerFactory? loggers = services.GetService<ILoggerFactory>();
         var host = new HostConfiguration(services.GetService);
-        Config defaults = host.DefaultsOf(null);
-        if (options.Configuration is { } configuration)
+        Config connection = ConnectionStrings.ToConfig(options.ConnectionString);
+        Config defaults = ConnectionStrings.ToConfig(options.ConnectionString ?? host.ConnectionString)
+            .SafeWithFallback(host.DefaultsOf(null));
+        Config configuration = system?.Settings.Config
+            ?? connection.SafeWithFallback(options.Configuration ?? Config.Empty);
+        Config settings = configuration.WithFallback(ShutdownSignals.HookOff()).WithFallback(defaults);
+        bool hasString = ConnectionStrings.Of(settings) is not null;
+        if (options.RequiresConnectionString && !hasString && !new SettingsReader(settings).Switch("harmony.temporary"))
+        {
+            throw new ConfigurationProblemException(HostedDatabases.LacksConnectionString(null));
+        }
+
+        bool isLocal = hasString || options.RequiresConnectionString;
+        if (options.Configuration is not null || (system is null && isLocal))
         {
             ILogger logger = (loggers ?? NullLoggerFactory.Instance).CreateLogger("HarmonyDB");
-            Config settings = configuration.WithFallback(ShutdownSignals.HookOff()).WithFallback(defaults);
-            _own = NodeActorSystem.CreateAsync(settings, text => logger.LogWarning("{Text}", text), _stopping)
-                .GetAwaiter().GetResult();
+            _own = isLocal
+                ? CreateLocalSystem(settings)
+                : NodeActorSystem.CreateAsync(settings, text => logger.LogWarning("{Text}", text), _stopping)
+                    .GetAwaiter().GetResult();
             if (!configuration.HasPath(ShutdownSignals.Hook))
             {
                 ShutdownSignals.StopHost(_own, services.GetService, options.StopDeadline);
@@ -114,13 +135,12 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
 
         try
         {
-            HarmonyDb database = HarmonyDb.Get(
-                _own ?? system ?? throw new ConfigurationProblemException(
-                    "There is neither HarmonyDbHostOptions.Configuration nor an ActorSystem among the host's services. "
-                    + "Give one of them."),
-                loggers);
-            host.WarnInProduction(database.Settings);
-            host.WarnOfUnusedKeys((_own ?? system)!.Settings.Config, [], []);
+            ActorSystem used = _own ?? system ?? throw new ConfigurationProblemException(
+                "There is neither HarmonyDbHostOptions.Configuration nor an ActorSystem among the host's services. "
+                + "Give one of them.");
+            IHarmonyDb database = hasString ? HarmonyDb.Connect(used, null, loggers) : HarmonyDb.Get(used, loggers);
+            host.WarnInProduction(DatabaseRegistry.Open(used, null, loggers).Settings);
+            host.WarnOfUnusedKeys(used.Settings.Config, [], []);
             return database;
         }
         catch

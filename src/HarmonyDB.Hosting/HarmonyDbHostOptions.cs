@@ -13,6 +13,13 @@ public sealed class HarmonyDbHostOptions
     public Config? Configuration { get; set; }
 
     /// <summary>
+    /// The servers that have the data, as for <see cref="HarmonyDbOptions.ConnectionString"/>. With it the host needs
+    /// neither <see cref="Configuration"/> nor an <c>ActorSystem</c>; the HOCON of the host's own system overrides it.
+    /// Default: <c>Harmony:ConnectionString</c> of the host's <c>IConfiguration</c>.
+    /// </summary>
+    public string? ConnectionString { get; set; }
+
+    /// <summary>
     /// Whether a node failure stops the host and sets <see cref="Environment.ExitCode"/> to 1 if it is 0, so that a
     /// supervisor sees the failure. Default: true.
     /// </summary>
@@ -25,4 +32,10 @@ public sealed class HarmonyDbHostOptions
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is outside that range.</exception>
     public TimeSpan? StopDeadline { get; set => field = SignalledStop.Valid(value); }
+
+    internal bool RequiresConnectionString { get => field || ConnectionString is not null; private set; }
+
+    /// <inheritdoc cref="HarmonyDbOptions.RequireConnectionString"/>
+    public void RequireConnectionString(string? value) =>
+        (ConnectionString, RequiresConnectionString) = (value ?? ConnectionString, true);
 }

@@ -20,7 +20,7 @@ internal sealed class HarmonyDbHostedService : IHostedService
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        if (_host.IsUsed && _host.Database is var database && _options.StopsHostOnFailure)
+        if (_host.IsUsed && _host.Database is HarmonyDb database && _options.StopsHostOnFailure)
         {
             StopOnFailure(database, _lifetime);
         }

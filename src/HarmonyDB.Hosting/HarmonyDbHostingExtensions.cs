@@ -16,6 +16,7 @@ public static class HarmonyDbHostingExtensions
     /// application's actors and stops after them, and adds the health check <c>akka.harmonydb[.NAME]</c>.
     /// </summary>
     /// <remarks>
+    /// With a <see cref="HarmonyDbOptions.ConnectionString"/>, the data is on servers instead.
     /// Call it on every node, with or without data, and once for each database. Bad or conflicting settings fail the
     /// host's start with one <see cref="ConfigurationProblemException"/> that lists them all; nothing is changed on
     /// disk. <see cref="IHarmonyDb"/> is a service, keyed by name for a named database, if the callback of
@@ -115,6 +116,10 @@ public static class HarmonyDbHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         DatabaseServices.Register(services);
         services.AddHealthChecks();
-        return AkkaHostingExtensions.AddAkka(services, actorSystemName, (akka, provider) => builder(akka, provider));
+        return AkkaHostingExtensions.AddAkka(services, actorSystemName, (akka, provider) =>
+        {
+            builder(akka, provider);
+            akka.Setups.OfType<HostedDatabases>().FirstOrDefault()?.AddDefaultsOf(new(provider.GetService));
+        });
     }
 }

@@ -14,6 +14,19 @@ public sealed class HarmonyDbOptions
     public string? Name { get; set; }
 
     /// <summary>
+    /// <c>connection-string</c>: the servers that have the data, as in
+    /// <c>Endpoints=https://a:2379,https://b:2379;Username=shop;Password=secret</c>, or a bare URL. <c>CaFile</c>,
+    /// <c>CertificateFile</c> and <c>KeyFile</c> name PEM files for TLS. The process then opens no data directory and
+    /// no port, and its start does not wait for the servers. Default: for the unnamed database,
+    /// <c>Harmony:ConnectionString</c> of the host's <c>IConfiguration</c>; without a string, the database is embedded.
+    /// </summary>
+    /// <remarks>
+    /// An empty or malformed string fails the start, and so does an option for local data, such as
+    /// <see cref="DataDirectory"/>. <see cref="Temporary"/> overrides the string.
+    /// </remarks>
+    public string? ConnectionString { get; set; }
+
+    /// <summary>
     /// <c>data-dir</c>: where this node keeps its data, relative to the working directory. Default:
     /// <c>harmony-data</c>, or <c>harmony-data-NAME</c>. A node without data does not create it.
     /// </summary>
@@ -94,6 +107,16 @@ public sealed class HarmonyDbOptions
     /// <inheritdoc cref="HarmonyDbHostOptions.StopDeadline"/>
     public TimeSpan? StopDeadline { get; set => field = SignalledStop.Valid(value); }
 
+    internal bool RequiresConnectionString { get; private set; }
+
+    /// <summary>
+    /// Sets <see cref="ConnectionString"/>, and fails the host's start if it is null and no other setting gives one.
+    /// Use it in production, where a missing setting must not start an empty embedded database. A temporary database
+    /// needs no string.
+    /// </summary>
+    public void RequireConnectionString(string? value) =>
+        (ConnectionString, RequiresConnectionString) = (value ?? ConnectionString, true);
+
     /// <summary>The path of a database's section.</summary>
     internal static string SectionOf(string? name) => name is null ? "harmony" : $"{DatabaseSetup.Databases}.{name}";
 
@@ -108,6 +131,7 @@ public sealed class HarmonyDbOptions
             $"{{ name = {Quote(DiscoverySettings.NameOf(address))}, raft-address = {Quote(address)} }}");
         string leaseReads = LeaseReads == LeaseReadMode.OnRequest ? "on-request" : $"{LeaseReads}".ToLowerInvariant();
         string options = $"""
+            {(ConnectionString is null ? "" : $"{ConnectionStrings.Key} = {Quote(ConnectionString)}")}
             {(DataDirectory is null ? "" : $"data-dir = {Quote(DataDirectory)}")}
             {(Temporary is { } temporary ? $"temporary = {(temporary ? "on" : "off")}" : "")}
             {(Role is null ? "" : $"cluster.role = {Quote(Role)}")}

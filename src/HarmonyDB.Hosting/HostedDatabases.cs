@@ -28,6 +28,7 @@ internal sealed class HostedDatabases : Setup, IExtension
     private readonly List<(IConfigurationSection Section, HarmonyDbOptions Options)> _sections = [];
     private readonly List<string> _problems = [];
     private readonly List<(string? Name, string User)> _required = [];
+    private readonly List<(string? Name, string Problem)> _ifConnected = [];
     private readonly Lock _preparing = new();
     private bool _isPrepared;
     private bool _hasLease;
@@ -65,6 +66,21 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     /// <summary>A database's name, for messages.</summary>
     public static string Describe(string? name) => name is null ? "the unnamed database" : $"the database \"{name}\"";
+
+    /// <summary>The problem of a database that requires a connection string, and has none.</summary>
+    public static string LacksConnectionString(string? name) =>
+        $"A connection string is required for {Describe(name)}, and none is set. Set the key or the environment "
+        + "variable that RequireConnectionString is given, such as ConnectionStrings__harmony. In a test, set "
+        + "Harmony:Temporary.";
+
+    /// <summary>Adds the host's connection string below the application's settings, before the system exists.</summary>
+    public void AddDefaultsOf(HostConfiguration host)
+    {
+        if (ConnectionOf(host) is { IsEmpty: false } connection)
+        {
+            _builder.AddHocon(connection, HoconAddMode.Append);
+        }
+    }
 
     /// <summary>Reads a database's options. Bad values and unused keys are reported at the start.</summary>
     public HarmonyDbOptions Read(IConfigurationSection section)
@@ -111,6 +127,9 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <param name="user">The call that needs it.</param>
     public void Require(string? name, string user) => _required.Add((name, user));
 
+    /// <summary>Reports a problem at the start if a database has a connection string in force.</summary>
+    public void RefuseConnected(string? name, string problem) => _ifConnected.Add((name, problem));
+
     /// <summary>Adds the lease's defaults. Its settings are checked at the start.</summary>
     public void AddLease()
     {
@@ -130,6 +149,43 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     private static object? ServiceOf(ActorSystem system, Type type) =>
         SetupOf<DependencyResolverSetup>(system)?.DependencyResolver.GetService(type);
+
+    // The section Harmony may hold the options of a named database.
+    private Config ConnectionOf(HostConfiguration host) =>
+        Names.Contains(null) && !_sections.Exists(read => read.Options.Name is not null
+            && read.Section.Path.Equals(OptionsSection.Name, StringComparison.OrdinalIgnoreCase))
+            ? ConnectionStrings.ToConfig(host.ConnectionString)
+            : Config.Empty;
+
+    private IEnumerable<string> ConnectionProblems(ExtendedActorSystem system, DatabaseSetup[] setups)
+    {
+        if (ServiceOf<HarmonyDbHostOptions>(system) is { Configuration: null, RequiresConnectionString: true })
+        {
+            yield return "AddHarmonyDb has a connection string, but WithHarmonyDb adds the databases. Move it there.";
+        }
+
+        foreach ((HarmonyDbOptions options, DatabaseSetup setup) in _databases.Zip(setups))
+        {
+            if (options.RequiresConnectionString && !setup.IsConnected && !setup.Settings.IsTemporary)
+            {
+                yield return LacksConnectionString(options.Name);
+            }
+
+            if (setup.IsConnected && Defaults.Embedded.Contains(options.Name)
+                && system.Provider.DefaultAddress.Host is not null)
+            {
+                // Alone: the defaults of an embedded database cause other problems, whose remedies would mislead.
+                throw new ConfigurationProblemException(
+                    "Harmony:ConnectionString is set, but remoting was configured for an embedded database before it "
+                    + "could be read. Pass the configuration: WithHarmonyDb(builder.Configuration).");
+            }
+
+            foreach (var refusal in _ifConnected.Where(refusal => setup.IsConnected && refusal.Name == options.Name))
+            {
+                yield return refusal.Problem;
+            }
+        }
+    }
 
     private ILoggerFactory? Prepare(ExtendedActorSystem system)
     {
@@ -156,11 +212,19 @@ internal sealed class HostedDatabases : Setup, IExtension
         var host = new HostConfiguration(type => ServiceOf(system, type));
 
         // Only now, so that they rank below all of the application's settings, in whatever order those were added.
+        if (ConnectionOf(host) is { IsEmpty: false } connection)
+        {
+            system.Settings.InjectTopLevelFallback(connection);
+        }
+
         foreach (string? name in Names)
         {
+            string directory = ConnectionStrings.Of(system.Settings.Config, name) is not null ? ""
+                : name is null ? "harmony-data"
+                : $"harmony-data-{name}";
             system.Settings.InjectTopLevelFallback(HarmonyConfig.Parse($$"""
                 {{HarmonyDbOptions.SectionOf(name)}} {
-                  data-dir = "harmony-data{{(name is null ? "" : $"-{name}")}}"
+                  data-dir = "{{directory}}"
                   cluster.actor-system = "{{system.Name}}"
                 }
                 """).WithFallback(host.DefaultsOf(name)));
@@ -176,7 +240,8 @@ internal sealed class HostedDatabases : Setup, IExtension
         }
 
         DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
-        var conflicts = new SettingConflicts(system, setups);
+        var conflicts = new SettingConflicts(
+            system, Array.FindAll(setups, setup => Defaults.Embedded.Contains(setup.Settings.DatabaseName)));
         Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
         Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
         Array.ForEach([.. Plugins.Warnings(system.Settings.Config)], host.Warn);
@@ -188,6 +253,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         [
             .. _problems,
             .. leaseProblems,
+            .. ConnectionProblems(system, setups),
             .. hasOwnSystem && Names.Contains(null) ? [AddedTwice(null)] : Array.Empty<string>(),
             .. from need in _required
                where !Names.Contains(need.Name)
@@ -204,7 +270,11 @@ internal sealed class HostedDatabases : Setup, IExtension
         try
         {
             // First, since Akka.Cluster's own attempt to join has begun.
-            FirstSeed.Hold(system);
+            if (Defaults.Embedded.Count > 0)
+            {
+                FirstSeed.Hold(system);
+            }
+
             Prepare(system);
             ShutdownOrder.StopActorsFirst(system);
             if (!Defaults.HasOwnHook)

@@ -17,6 +17,7 @@ public static class EtcdApiHostingExtensions
     /// node with or without data. Its settings under <c>server</c> apply: an address other than loopback needs TLS, or
     /// <c>server.insecure = on</c>. If the port is taken, the host's start fails with a <see cref="ListenException"/>.
     /// </summary>
+    /// <remarks>A database with a connection string fails the start: its servers have this API.</remarks>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="clientUrl">
     /// <c>server.client-urls</c>: where the server listens, and what it advertises to clients. Null, the default,
@@ -29,6 +30,10 @@ public static class EtcdApiHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         HostedDatabases.Of(builder).Require(database, nameof(WithEtcdApi));
+        HostedDatabases.Of(builder).RefuseConnected(
+            database,
+            $"WithEtcdApi cannot serve {HostedDatabases.Describe(database)}, which has a connection string. Remove the "
+            + "call, and point the clients at the servers.");
         if (clientUrl is not null && DatabaseSetup.ProblemOfName(database) is null)
         {
             string path = $"{HarmonyDbOptions.SectionOf(database)}.server.client-urls";

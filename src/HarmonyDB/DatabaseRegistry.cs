@@ -59,6 +59,13 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         loggers = HostSetup.Of(system)?.Prepare(system) ?? loggers;
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
         var log = new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(database)), database);
+        if (DatabaseSetup.ProblemOfName(database) is null
+            && ConnectionStrings.Of(system.Settings.Config, database) is not null
+            && DatabaseSetup.From(system, database) is { IsConnected: true } connected)
+        {
+            return StartConnected(connected, loggers, factory);
+        }
+
         var seed = FirstSeed.Hold(system);
         try
         {
@@ -68,6 +75,23 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         {
             seed.Release(log);
         }
+    }
+
+    private OpenDatabase StartConnected(DatabaseSetup setup, ILoggerFactory? loggers, ILoggerFactory factory)
+    {
+        HarmonySettings settings = setup.Settings;
+        NodeRequirements.Prepare(system, setup, loggers);
+        var node = DatalessNode.Connect(
+            system, settings, setup.Servers!, factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)));
+        OnShutdown(_ => node.StopAsync());
+        var database = new DatalessDatabase(node, settings.Limits.RequestTimeout);
+        if (HostSetup.Of(system)?.CompactionCause(settings.DatabaseName) is { } cause)
+        {
+            database.Servers!.NeedCompaction(cause);
+        }
+
+        var shortage = new MemberShortage(system, setup, knowsCluster: () => true);
+        return new OpenDatabase(database, settings, factory, shortage, () => node.KnownVersion);
     }
 
     private OpenDatabase Start(DatabaseSetup setup, ILoggerFactory? loggers, ILoggerFactory factory, NodeLog log)

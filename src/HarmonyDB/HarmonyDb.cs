@@ -175,6 +175,8 @@ public sealed class HarmonyDb
     /// <remarks>
     /// If <c>harmony.name</c> is not set, a node holds data if <c>harmony.cluster.members</c> lists its address;
     /// without a list, if it has the Akka.Cluster role <c>harmony.cluster.role</c>, or is in no Akka.Cluster.
+    /// With <c>harmony.connection-string</c> it holds none, and uses those servers over gRPC with the same guarantees.
+    /// This call does not wait for them.
     /// </remarks>
     /// <param name="system">The ActorSystem. The database stops in its coordinated shutdown.</param>
     /// <param name="database">As for <see cref="GetNamed"/>; null for the unnamed database.</param>

@@ -9,6 +9,7 @@ using Shop;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 bool cluster = builder.Configuration.GetValue<bool>("cluster");
+bool embedded = builder.Configuration["Harmony:ConnectionString"] is null;
 int node = builder.Configuration.GetValue("node", 1);
 var archive = new ShopArchive(builder.Configuration);
 if (builder.Configuration["restore"] is { } mark)
@@ -25,11 +26,10 @@ builder.Services.AddAkka("shop", akka => akka
     .WithShopCluster(node, cluster, builder.Configuration.GetSection("Peer"))
     .WithHarmonyDb(builder.Configuration.GetSection("Harmony"), db =>
     {
-        db.DataDirectory = $"data/{node}";
+        db.DataDirectory = embedded ? $"data/{node}" : null;
         db.Transport = cluster ? HarmonyTransport.Sockets : null;
     })
-    .WithEtcdApi(builder.Configuration["api"] ?? $"http://127.0.0.1:{5300 + node}")
-    .WithHarmonyArchive(archive.Configure)
+    .WithApiAndArchive(embedded, builder.Configuration["api"] ?? $"http://127.0.0.1:{5300 + node}", archive)
     .WithHarmonyPersistence()
     .WithHarmonyProjection<Sales>()
     .WithActors((system, actors) => actors.Register<Till>(system.ActorOf(Props.Create<Till>($"till-{node}")))));

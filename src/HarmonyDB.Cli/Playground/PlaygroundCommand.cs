@@ -106,6 +106,8 @@ internal sealed class PlaygroundCommand : ICommand
                 _host.Terminal.WriteLine($"Commands find them with {GlobalOptions.EndpointsVariable}={endpoints}");
             }
 
+            string urls = string.Join(',', nodes.Select(node => $"http://{node.Authority}"));
+            _host.Terminal.WriteLine($"An application's connection string is Endpoints={urls}");
             _host.Terminal.WriteLine($"The console is at {ConsoleUrl.Of(layout.Nodes[0].ClientEndpoint)}");
             _host.Terminal.WriteLine("Ctrl+C stops them.");
             return await WatchAsync(cluster, cancellationToken);

@@ -42,6 +42,20 @@ public sealed record EtcdClientOptions
     /// <summary>The largest response accepted, in bytes, at least 1. Default: 1 GiB.</summary>
     public int MaxResponseBytes { get; init; } = 1024 * 1024 * 1024;
 
+    /// <summary>
+    /// Reads a connection string, such as <c>Endpoints=https://a:2379,https://b:2379;Username=shop;Password=secret</c>.
+    /// <c>CaFile</c>, <c>CertificateFile</c> and <c>KeyFile</c> set <see cref="Tls"/>. A bare URL works too.
+    /// </summary>
+    /// <remarks>Keys ignore case. A value that contains ';' goes in single or double quotes. No file is read.</remarks>
+    /// <exception cref="FormatException">
+    /// The string is empty or malformed, or has an unknown key. The message quotes none of its values.
+    /// </exception>
+    public static EtcdClientOptions Parse(string connectionString)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        return ConnectionStringParser.Parse(connectionString);
+    }
+
     /// <exception cref="ArgumentException">An option is out of its range, or an endpoint is invalid.</exception>
     internal IReadOnlyList<Uri> Validate()
     {
@@ -52,11 +66,12 @@ public sealed record EtcdClientOptions
             KeepAliveTimeout, TimeSpan.FromSeconds(1), nameof(KeepAliveTimeout));
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxResponseBytes, 1, nameof(MaxResponseBytes));
         return Endpoints.Count > 0
-            ? [.. Endpoints.Select(Parse)]
+            ? [.. Endpoints.Select(ParseEndpoint)]
             : throw new ArgumentException("Name at least one endpoint, such as 127.0.0.1:2379.", nameof(Endpoints));
     }
 
-    private Uri Parse(string endpoint)
+    /// <summary>The URL of an endpoint; null if it is invalid.</summary>
+    internal Uri? UrlOf(string endpoint)
     {
         var text = endpoint.Contains("://", StringComparison.Ordinal)
             ? endpoint
@@ -64,9 +79,12 @@ public sealed record EtcdClientOptions
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
             && url.Host.Length > 0 && url.PathAndQuery == "/"
             ? url
-            : throw new ArgumentException($"'{endpoint}' is not an endpoint: it must be host:port, http://host:port or "
-                + "https://host:port.", nameof(Endpoints));
+            : null;
     }
+
+    private Uri ParseEndpoint(string endpoint) => UrlOf(endpoint) ?? throw new ArgumentException(
+        $"'{endpoint}' is not an endpoint: it must be host:port, http://host:port or https://host:port.",
+        nameof(Endpoints));
 
     private static void ThrowUnlessTimeout(TimeSpan timeout, string name)
     {

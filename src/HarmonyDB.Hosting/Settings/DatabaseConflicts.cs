@@ -19,6 +19,10 @@ internal static class DatabaseConflicts
         .. from setup in setups
            where setup.Contacts.Count > 0 && deciders.Contains(setup.Settings.DatabaseName)
            select $"DecidesSplitBrain is set for {NameOf(setup)}, which has a list of members. Remove one of the two.",
+        .. from setup in setups
+           where setup.IsConnected && deciders.Contains(setup.Settings.DatabaseName)
+           select $"DecidesSplitBrain is set for {NameOf(setup)}, which has a connection string: its members are "
+               + "outside this Akka.Cluster. Remove DecidesSplitBrain.",
     ];
 
     public static IEnumerable<string> Warnings(DatabaseSetup[] setups) =>
@@ -31,7 +35,7 @@ internal static class DatabaseConflicts
                + "each its own URL, such as a prefix with its name.",
         .. from archived in setups.Where(setup => setup.Settings.Archive is not null).Take(1)
            from setup in setups
-           where setup.Settings is { Archive: null, IsTemporary: false }
+           where setup is { IsConnected: false, Settings: { Archive: null, IsTemporary: false } }
            select $"There is no archive for {NameOf(setup)}, and that of {NameOf(archived)} does not include it. Call "
                + "WithHarmonyArchive for each database.",
     ];

@@ -9,15 +9,19 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Hosting;
 
 /// <summary>
-/// The section <c>Harmony</c> of the host's configuration. Only <c>Temporary</c> is read without being asked for, so
-/// that a test can set it for an application.
+/// The section <c>Harmony</c> of the host's configuration. Only <c>Temporary</c> and <c>ConnectionString</c> are read
+/// without being asked for, so that a test or a deployment can set them for an application.
 /// </summary>
 /// <param name="serviceOf">Resolves a service of the host; null if there is none.</param>
 internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
 {
     private const string TemporaryKey = $"{OptionsSection.Name}:Temporary";
+    private const string ConnectionKey = $"{OptionsSection.Name}:ConnectionString";
 
     private readonly IConfiguration? _root = serviceOf(typeof(IConfiguration)) as IConfiguration;
+
+    /// <summary><c>Harmony:ConnectionString</c>; null if it is not set.</summary>
+    public string? ConnectionString => _root?[ConnectionKey];
 
     /// <summary><c>Harmony:Temporary</c> as a default for a database. The value is checked with all others.</summary>
     public Config DefaultsOf(string? database) => _root?[TemporaryKey] is [_, ..] value
@@ -80,10 +84,12 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
         }
 
         IConfigurationSection[] own = _root is null ? [] : [_root.GetSection(OptionsSection.Name)];
+        string[] used =
+            ConnectionStrings.Of(hocon) == ConnectionString ? [TemporaryKey, ConnectionKey] : [TemporaryKey];
         string[] unused = [.. own.Concat(sections)
             .SelectMany(section => section.GetChildren())
             .SelectMany(Unused)
-            .Except([TemporaryKey], StringComparer.OrdinalIgnoreCase)];
+            .Except(used, StringComparer.OrdinalIgnoreCase)];
         if (unused.Length > 0)
         {
             Warn($"These keys of the host's configuration had no effect on HarmonyDB: {string.Join(", ", unused)}. "
@@ -100,5 +106,5 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
     // Akka.Hosting's AddHocon converts a section in this way.
     private static bool IsIn(Config hocon, IConfigurationSection key) =>
         hocon.GetValue(key.Path.ToLowerInvariant().Replace(':', '.').Replace('_', '-')) is { } value
-        && (key.Value is null ? value.IsArray() : key.Value == value.GetString());
+        && (key.Value is null ? value.IsArray() : key.Value == (ConnectionStrings.Reveal(value) ?? value.GetString()));
 }

@@ -64,7 +64,9 @@ internal static class OptionsSection
                 : [.. key.GetChildren().Select(item => item.Value ?? "")];
         }
 
-        return key.Value is not [_, ..] text ? null
+        // An empty connection string is reported later, unless Temporary overrides it.
+        return option.Name == nameof(HarmonyDbOptions.ConnectionString) ? key.Value
+            : key.Value is not [_, ..] text ? null
             : type == typeof(string) ? text
             : type == typeof(bool) ? SettingValues.ParseSwitch(text)
             : type == typeof(int) ? (int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null)

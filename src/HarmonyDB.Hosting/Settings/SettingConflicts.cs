@@ -11,7 +11,7 @@ internal sealed class SettingConflicts(ExtendedActorSystem system, IReadOnlyList
 
     private readonly SettingsReader _reader = new(system.Settings.Config);
 
-    private bool HasRemoting => system.Provider.DefaultAddress.Host is not null;
+    private bool HasRemoting => setups.Count > 0 && system.Provider.DefaultAddress.Host is not null;
 
     /// <summary>The settings with which a database cannot work.</summary>
     public IEnumerable<string> Problems()

@@ -21,6 +21,9 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
     /// <summary>Whether the application has set Akka.NET's shutdown hook, either way.</summary>
     public bool HasOwnHook { get; private set; }
 
+    /// <summary>The databases that had no connection string when the defaults were added.</summary>
+    public IReadOnlyList<string?> Embedded { get; private set; } = [];
+
     private Config Given => builder.Configuration.GetOrElse(Config.Empty);
 
     /// <summary>Notes the defaults of a feature.</summary>
@@ -43,15 +46,17 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
 
         AreApplied = true;
         HasOwnHook = Given.HasPath(ShutdownSignals.Hook);
-        var reader = new SettingsReader(Given);
-        if (!_hadCertificate && !reader.HasPeerPemFiles)
+        var reader = new SettingsReader(ConnectionStrings.Hide(Given));
+        Embedded = [.. databases.Where(database => ConnectionStrings.Of(Given, database) is null)];
+
+        // With connection strings alone, remoting changes only if the application asks for our transport or its TLS.
+        if (databases is [] || Embedded.Count > 0 || reader.HasPeerPemFiles || TransportSettings.AsksForSockets(reader))
         {
-            // A PKCS #12 file that is named later does not imply TLS: running clusters would change their protocol.
-            Append($"{HarmonyConfig.Tcp}.enable-ssl = off");
+            AddRemoting(reader);
         }
 
-        Append($"{RemotingDefaults.ForAnySystem(Given)}\n{RemotingDefaults.QuietLog}\n{ShutdownOrder.Phases}");
-        builder.AddHocon(HarmonyConfig.Akka.WithFallback(ShutdownSignals.HookOff()), HoconAddMode.Append);
+        Append($"{RemotingDefaults.StopTimeout}\n{ShutdownOrder.Phases}");
+        builder.AddHocon(ShutdownSignals.HookOff(), HoconAddMode.Append);
         _defaults.ForEach(Append);
 
         // The application's own last phases and ours must all end before the system does.
@@ -59,13 +64,25 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
         builder.AddHocon(HarmonyConfig.Parse($"{LastPhase} = {HoconText.List(phases)}"), HoconAddMode.Prepend);
 
         // Listed members need no role, and a resolver whose role no node has downs them all.
-        if (databases.Where(HasNoMemberList).ToArray() is [var first, ..])
+        if (Embedded.Where(HasNoMemberList).ToArray() is [var first, ..])
         {
             string given = reader.Text($"{HarmonyDbOptions.SectionOf(first)}.cluster.role");
             string role = HoconText.Quote(given is [] ? "harmony" : given);
             Append($"{SettingConflicts.Resolver} {{ keep-majority.role = {role}, lease-majority.role = {role} }}");
             Append(DowningDefaults.For(first));
         }
+    }
+
+    private void AddRemoting(SettingsReader reader)
+    {
+        if (!_hadCertificate && !reader.HasPeerPemFiles)
+        {
+            // A PKCS #12 file that is named later does not imply TLS: running clusters would change their protocol.
+            Append($"{HarmonyConfig.Tcp}.enable-ssl = off");
+        }
+
+        Append($"{RemotingDefaults.ForAnySystem(Given)}\n{RemotingDefaults.QuietLog}");
+        builder.AddHocon(HarmonyConfig.Akka, HoconAddMode.Append);
     }
 
     private bool HasNoMemberList(string? database) =>

@@ -2,6 +2,7 @@ using Akka;
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
@@ -92,6 +93,7 @@ internal sealed class ProjectionNode : IExtension
                     nameof(projection));
             }
 
+            DefaultCompaction.CheckServers(database, "A projection");
             if (database is HarmonyDb { Settings.Compaction.Mode: CompactionMode.Off })
             {
                 context.Log.NoCompaction();

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using HarmonyDB.Messages;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Configuration;
 
@@ -20,6 +21,12 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
     /// <summary>Why the node holds no data; null if it does.</summary>
     public string? WhyDataless { get; private init; }
 
+    /// <summary>The servers of its connection string; null if the members are reached otherwise.</summary>
+    public EtcdClientOptions? Servers { get; private init; }
+
+    /// <summary>Whether it has a connection string that is in force.</summary>
+    public bool IsConnected => Servers is not null;
+
     /// <summary>The addresses of the listed members. Empty if they are found through Akka.Cluster.</summary>
     public IReadOnlyList<string> Contacts { get; private init; } = [];
 
@@ -32,6 +39,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
             throw new ArgumentException(problem, nameof(database));
         }
 
+        ConnectionStrings.Hide(system.Settings.Config);
         Config given = database is null ? system.Settings.Config : SectionOf(system.Settings.Config, database);
         Config config = given.WithFallback(HarmonyConfig.Reference);
         var reader = new SettingsReader(config)
@@ -43,8 +51,9 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         IReadOnlyList<MemberSettings> listed = reader.Members("harmony.cluster.members");
         bool followsCluster = reader.Switch("harmony.cluster.members-from-akka-cluster");
         bool findsMembers = listed.Count == 0 && system.Settings.HasCluster && !reader.Switch("harmony.temporary");
-        DatabaseSetup setup = reader.Text("harmony.name").Length > 0 || (followsCluster && listed.Count > 0)
-            ? new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
+        bool namesNode = reader.Text("harmony.name").Length > 0 || (followsCluster && listed.Count > 0);
+        DatabaseSetup setup = ConnectionStrings.IsInForce(config) ? Connected(system, config, reader)
+            : namesNode ? new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
             : Automatic(system, config, reader, listed, followsCluster || findsMembers);
         return setup with
         {
@@ -63,6 +72,30 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
     /// </summary>
     public string WithOwnPaths(string text) =>
         Settings.DatabaseName is { } name ? SettingPattern().Replace(text, $"{Databases}.{name}.") : text;
+
+    private static DatabaseSetup Connected(ActorSystem system, Config config, SettingsReader given)
+    {
+        EtcdClientOptions servers = ConnectedSettings.Read(config, given);
+
+        // Stand-ins for a member's settings. No port of this process leads to the database, so none is insecure.
+        Config derived = HarmonyConfig.Parse($$"""
+            harmony {
+              name = local, data-dir = unused, archive.url = off, backup.dir = off, server.insecure = on
+              cluster {
+                actor-system = "{{system.Name}}", members-from-akka-cluster = off, join = off
+                members = [{ name = local, raft-address = "localhost:4053" }]
+              }
+            }
+            """);
+        var reader = new SettingsReader(derived.WithFallback(config));
+        reader.Problems.AddRange(given.Problems);
+        reader.Warnings.AddRange(given.Warnings);
+        return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
+        {
+            WhyDataless = "it has a connection string",
+            Servers = servers,
+        };
+    }
 
     private static DatabaseSetup Automatic(
         ExtendedActorSystem system, Config config, SettingsReader given, IReadOnlyList<MemberSettings> listed,

@@ -36,6 +36,12 @@ internal static class DowningDefaults
         {Lease}.database = "{database}"
         """;
 
+    /// <summary>Whether a system's resolver is set to ask a database for its quorum; null is the unnamed one.</summary>
+    public static bool Follows(ActorSystem system, string? database) =>
+        system.Settings is { HasCluster: true, Config: var config }
+        && (config.GetString(ProviderPath) == Provider || config.HasPath($"{Lease}.lease-class"))
+        && config.GetString($"{Lease}.database", "") == (database ?? "");
+
     /// <summary>Adds <see cref="Strategy"/> below the application's settings.</summary>
     /// <returns>Whether the application has set neither a strategy nor a lease.</returns>
     public static bool AddStrategy(Settings settings)

@@ -192,7 +192,7 @@ public static class HarmonyConfig
     {
         try
         {
-            return read();
+            return ConnectionStrings.Hide(read());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -156,6 +156,14 @@ public sealed partial record HarmonySettings
     internal static HarmonySettings From(Config config, Func<ArchiveOptions, ArchiveOptions>? archive)
     {
         ArgumentNullException.ThrowIfNull(config);
+        if (ConnectionStrings.IsInForce(config))
+        {
+            throw new ConfigurationProblemException(
+                $"{ConnectionStrings.Path} is set, but these settings are for a node that holds the data, such as a "
+                + "server. Remove it. An application passes it to WithHarmonyDb, or to ActorSystem.Create and "
+                + "HarmonyDb.Connect.");
+        }
+
         var reader = new SettingsReader(config.WithFallback(HarmonyConfig.Reference)) { ConfigureArchive = archive };
         SettingNames.Check(config, reader.Problems);
         HarmonySettings settings = Read(reader);
@@ -167,6 +175,8 @@ public sealed partial record HarmonySettings
     /// <summary>Reads the settings, with stand-ins for those that the reader notes as problems.</summary>
     internal static HarmonySettings Read(SettingsReader reader)
     {
+        // A list or a section must not pass for no connection string.
+        _ = reader.Text(ConnectionStrings.Path);
         string name = reader.Text("harmony.name");
         IReadOnlyList<MemberSettings> members = reader.Members("harmony.cluster.members");
         var discovery = DiscoverySettings.From(reader);

@@ -19,6 +19,9 @@ internal static class RemotingDefaults
     public const string QuietLog =
         "akka.actor.mailbox.logger-queue.mailbox-type = \"HarmonyDB.Telemetry.LoggerMailbox, HarmonyDB\"";
 
+    /// <summary>Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.</summary>
+    public const string StopTimeout = "akka.coordinated-shutdown.phases.before-actor-system-terminate.timeout = 15s";
+
     // The largest request that any member may allow, and room for its envelope.
     private const int FrameBytes = LimitSettings.RequestBytesLargest + (1 << 20);
 
@@ -30,8 +33,7 @@ internal static class RemotingDefaults
     private static string Sockets => $"\nharmony.transport = sockets\n{SocketTransportClass}";
 
     private static string Common => $$"""
-        # Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.
-        akka.coordinated-shutdown.phases.before-actor-system-terminate.timeout = 15s
+        {{StopTimeout}}
 
         akka.remote {
           # Shorter than a request waits, so that a peer that is back is reached in time.

@@ -41,8 +41,17 @@ internal static class NodeRequirements
             throw new ConfigurationProblemException(option);
         }
 
-        // Not in code: Akka.NET forgets serializers that were added there when another extension brings its defaults.
+        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
+        var log = new NodeLog(
+            factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)), settings.DatabaseName);
         system.Settings.InjectTopLevelFallback(Dispatchers);
+        if (setup.IsConnected)
+        {
+            Array.ForEach([.. settings.Warnings.Select(setup.WithOwnPaths)], log.DoubtfulSetting);
+            return log;
+        }
+
+        // Not in code: Akka.NET forgets serializers that were added there when another extension brings its defaults.
         system.Settings.InjectTopLevelFallback(HarmonyConfig.Akka);
 
         // Sockets complete on the thread pool, which adds threads beyond its minimum only about once a second.
@@ -52,9 +61,6 @@ internal static class NodeRequirements
             ThreadPool.SetMinThreads(settings.MinPoolThreads, completionPorts);
         }
 
-        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
-        var log = new NodeLog(
-            factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)), settings.DatabaseName);
         Warn(system.Settings.Config, settings, log);
         if (settings.Discovery.IsOn && DowningDefaults.Doubt(system) is { } doubt)
         {
@@ -147,7 +153,8 @@ internal static class NodeRequirements
 
     private static bool HasPeers(HarmonySettings settings) => settings.Members.Count > 1 || settings.Discovery.IsOn;
 
-    private static bool NeedsRemoting(DatabaseSetup setup) => HasPeers(setup.Settings) || setup.WhyDataless is not null;
+    private static bool NeedsRemoting(DatabaseSetup setup) =>
+        HasPeers(setup.Settings) || setup is { WhyDataless: not null, IsConnected: false };
 
     private static IEnumerable<string> SystemProblemsOf(ExtendedActorSystem system, DatabaseSetup setup)
     {
@@ -156,6 +163,13 @@ internal static class NodeRequirements
         {
             yield return $"This ActorSystem is \"{system.Name}\", but harmony.cluster.actor-system is "
                 + $"\"{settings.ActorSystemName}\": peers would not find it. Make them equal on every node.";
+        }
+
+        if (setup.IsConnected && DowningDefaults.Follows(system, settings.DatabaseName))
+        {
+            yield return "The split brain resolver follows the quorum of a database that has a connection string, "
+                + "whose members are outside this Akka.Cluster. Use Akka.NET's own resolver: remove "
+                + $"akka.cluster.downing-provider-class and {DowningDefaults.Lease}.";
         }
 
         if (settings.Discovery.IsOn && !system.Settings.HasCluster)

@@ -1,0 +1,118 @@
+using System.Data.Common;
+using System.Text.RegularExpressions;
+
+namespace HarmonyDB.Server.Client;
+
+/// <summary>Reads a connection string. No error quotes a value: after a typo, any may hold the password.</summary>
+internal static partial class ConnectionStringParser
+{
+    private const string Example = "Endpoints=https://a:2379,https://b:2379;Username=NAME;Password=PASSWORD";
+    private const string Quoting = "Separate keys with ';', and put a value that contains ';' in quotes";
+
+    private static readonly string[] Keys =
+        ["Endpoints", "Username", "Password", "CaFile", "CertificateFile", "KeyFile"];
+
+    /// <inheritdoc cref="EtcdClientOptions.Parse"/>
+    public static EtcdClientOptions Parse(string text)
+    {
+        DbConnectionStringBuilder values = Split(text);
+        CheckKeys(values);
+        RequireBoth("Username", "Password");
+        RequireBoth("CertificateFile", "KeyFile");
+        var tls = new TlsClientOptions
+        {
+            TrustedCaFile = ValueOf("CaFile"),
+            CertificateFile = ValueOf("CertificateFile"),
+            KeyFile = ValueOf("KeyFile"),
+        };
+        var options = new EtcdClientOptions
+        {
+            Endpoints = ValueOf("Endpoints")?.Split(',', StringSplitOptions.TrimEntries)
+                ?? throw Problem($"has no Endpoints. Write it as {Example}"),
+            Credentials = ValueOf("Username") is { } name ? new UserCredentials(name, ValueOf("Password")!) : null,
+            Tls = tls == new TlsClientOptions() ? null : tls,
+        };
+        CheckEndpoints(options);
+        return options;
+
+        string? ValueOf(string key) =>
+            values.TryGetValue(key, out object? value) && value is string { Length: > 0 } given ? given : null;
+
+        void RequireBoth(string first, string second)
+        {
+            if (ValueOf(first) is null != ValueOf(second) is null)
+            {
+                throw Problem($"has only one of {first} and {second}. Give both, or neither");
+            }
+        }
+    }
+
+    private static DbConnectionStringBuilder Split(string text)
+    {
+        if (string.IsNullOrWhiteSpace(text))
+        {
+            throw Problem($"is empty. Check the setting or variable that it comes from, and write it as {Example}");
+        }
+
+        try
+        {
+            bool startsWithUrl = text.Split('=', ';')[0].Contains(':', StringComparison.Ordinal);
+            return new DbConnectionStringBuilder { ConnectionString = startsWithUrl ? $"Endpoints={text}" : text };
+        }
+        catch (ArgumentException)
+        {
+            throw Problem($"is malformed. Write it as {Example}. {Quoting}");
+        }
+    }
+
+    private static void CheckKeys(DbConnectionStringBuilder values)
+    {
+        bool followsPassword = false;
+        foreach (string key in values.Keys)
+        {
+            string? known = Array.Find(Keys, name => name.Equals(key, StringComparison.OrdinalIgnoreCase));
+            if (known is null)
+            {
+                // It may be the rest of a password that lacks its quotes.
+                string which = followsPassword ? " after Password" : WordsPattern().IsMatch(key) ? $", \"{key}\"" : "";
+                throw Problem($"has an unknown key{which}. The keys are {string.Join(", ", Keys)}. {Quoting}");
+            }
+
+            followsPassword |= known is "Password";
+            if (known is not "Password" && PasswordPattern().IsMatch((string)values[key]))
+            {
+                throw Problem($"has Password inside the value of {known}. {Quoting}");
+            }
+        }
+    }
+
+    private static void CheckEndpoints(EtcdClientOptions options)
+    {
+        if (options.Endpoints.Any(endpoint => endpoint.Contains('@', StringComparison.Ordinal)))
+        {
+            throw Problem($"has a user in a URL. Write it as {Example}");
+        }
+
+        foreach ((int index, string endpoint) in options.Endpoints.Index())
+        {
+            if (options.UrlOf(endpoint) is not { Fragment: "" } url)
+            {
+                throw Problem($"has an invalid endpoint at position {index + 1}. Write each as host:port, "
+                    + "http://host:port or https://host:port, and separate them with ','");
+            }
+
+            if (options.Tls is not null && url.Scheme == Uri.UriSchemeHttp)
+            {
+                throw Problem("has files for TLS, and an endpoint with http://. Use https://, or remove the files");
+            }
+        }
+    }
+
+    private static FormatException Problem(string text) => new($"The connection string {text}.");
+
+    [GeneratedRegex(@"^[A-Za-z ]{1,32}\z")]
+    private static partial Regex WordsPattern();
+
+    [GeneratedRegex(@"password\s*=", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex PasswordPattern();
+}

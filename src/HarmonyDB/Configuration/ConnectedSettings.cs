@@ -1,0 +1,55 @@
+using Akka.Configuration;
+using HarmonyDB.Server.Client;
+
+namespace HarmonyDB.Configuration;
+
+/// <summary>Reads and checks the section of a database that has a connection string.</summary>
+internal static class ConnectedSettings
+{
+    // Each says that the data is in this application, which would silently stop being true.
+    private static readonly (string Setting, string? Option)[] Local =
+    [
+        ("name", null), ("data-dir", "DataDirectory"), ("cluster.members", "Members"),
+        ("cluster.members-from-akka-cluster", null), ("cluster.role", "Role"),
+        ("cluster.expected-members", "ExpectedMembers"), ("cluster.zone", "Zone"), ("raft.lease-reads", "LeaseReads"),
+        ("archive.url", null), ("backup.dir", null),
+    ];
+
+    private static readonly string[] ServersSections = ["compaction", "hash-check", "log", "server", "store"];
+
+    /// <summary>The problem of a setting or a call that only an embedded database can have.</summary>
+    public static string NeedsLocalData(string what) =>
+        $"{what} is for a database whose data is in this application, but {ConnectionStrings.Path} "
+        + "(ConnectionString) is set. Remove it, and configure the servers instead. To embed the database, remove the "
+        + "connection string.";
+
+    /// <summary>The options of the network client; a stand-in if the reader has got a problem.</summary>
+    public static EtcdClientOptions Read(Config config, SettingsReader reader)
+    {
+        string[] changed = [.. HoconText.Settings(config.GetValue("harmony"))
+            .Except(HoconText.Settings(HarmonyConfig.Reference.GetValue("harmony")))
+            .Select(setting => setting.Path)];
+        reader.Problems.AddRange(
+            from local in Local
+            where changed.Contains(local.Setting) && SettingValues.ParseSwitch(
+                config.GetValue($"harmony.{local.Setting}").GetString() ?? "") != false
+            select NeedsLocalData($"harmony.{local.Setting}{(local.Option is null ? "" : $" ({local.Option})")}"));
+        reader.Problems.AddRange(reader.ConfigureArchive is null ? [] : [NeedsLocalData("WithHarmonyArchive")]);
+        reader.Warnings.AddRange(
+            from path in changed
+            where ServersSections.Contains(path.Split('.')[0])
+            select $"harmony.{path} has no effect with a connection string. Set it on the servers.");
+        try
+        {
+            var options = EtcdClientOptions.Parse(ConnectionStrings.Of(config)!);
+            _ = options.Tls is { } tls ? new TlsConnector(tls) : null;
+            return options;
+        }
+        catch (Exception e) when (e is FormatException or ArgumentException)
+        {
+            string text = e.Message.Replace(nameof(TlsClientOptions.TrustedCaFile), "CaFile", StringComparison.Ordinal);
+            reader.Problems.Add($"{ConnectionStrings.Path} (ConnectionString): {text}");
+            return new EtcdClientOptions();
+        }
+    }
+}
