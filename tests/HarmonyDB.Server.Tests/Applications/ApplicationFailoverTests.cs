@@ -1,0 +1,79 @@
+using HarmonyDB.Client;
+using HarmonyDB.Testing;
+using Xunit;
+
+namespace HarmonyDB.Server.Tests;
+
+/// <summary>An application behind a balancer, in front of a leader and a learner.</summary>
+[Trait("Speed", "Slow")]
+public sealed class ApplicationFailoverTests(ApplicationFailoverTests.Members members)
+    : IClassFixture<ApplicationFailoverTests.Members>
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task LostResponsesAndCuts_LeaveWritesOnceAndInOrder_AndAWatchWhole(bool throughFollower)
+    {
+        byte[] key = [1, throughFollower ? (byte)1 : (byte)0];
+        using var balancer = new Balancer(throughFollower ? members.Follower.Url : members.Leader.Url);
+        await using var app = new ConnectedApplication(balancer.Url, "root");
+        long start = (await app.Database.PutAsync(new(key, default))).Header.Revision;
+        Task<List<int>> watched = app.Database.WatchAsync(new(key) { StartRevision = start + 1 })
+            .SelectMany(response => response.Events).Select(e => BitConverter.ToInt32(e.KeyValue.Value.Span))
+            .Take(900).ToListAsync().AsTask();
+
+        for (int first = 0; first < 900; first += 300)
+        {
+            balancer.Mute();
+            Task<PutResult[]> writes = Task.WhenAll(Enumerable.Range(first, 300).Select(
+                i => app.Database.PutAsync(new(key, (byte[])[.. BitConverter.GetBytes(i), .. new byte[4000]]))));
+            await Poll.UntilAsync("a write whose response is lost", async () => await VersionAsync(key) > first + 1);
+            balancer.Cut();
+            Assert.Equal(
+                Enumerable.Range(first + 1, 300), (await writes).Select(p => (int)(p.Header.Revision - start)));
+        }
+
+        Assert.Equal(Enumerable.Range(0, 900), await watched.WaitAsync(AuthNode.WaitLimit));
+        Assert.Equal(901, await VersionAsync(key));
+    }
+
+    [Fact]
+    public async Task Application_FindsTheLeader_AndLeavesConnectionsThatFallSilent()
+    {
+        using var balancer = new Balancer(members.Follower.Url);
+        await using var app = new ConnectedApplication(balancer.Url, "root");
+        Assert.NotEqual("Leader", (await app.Database.StatusAsync()).Role);
+
+        balancer.Targets = [members.Follower.Url, members.Leader.Url];
+        await Poll.UntilAsync("the leader", async () => (await app.Database.StatusAsync()).Role == "Leader");
+        balancer.Mute();
+        await app.Database.PutAsync(new(new byte[] { 2 }, default));
+
+        Assert.Equal(1, await VersionAsync([2]));
+    }
+
+    private async Task<long> VersionAsync(byte[] key) => (await members.Leader.Database.GetAsync(key))!.Version;
+
+    public sealed class Members : IAsyncLifetime
+    {
+        public Members() => Follower = new AuthNode { Joins = Leader };
+
+        public AuthNode Leader { get; } = new();
+
+        public AuthNode Follower { get; }
+
+        public async Task InitializeAsync()
+        {
+            await Leader.InitializeAsync();
+            await Leader.Root.MemberAddAsync(
+                new() { PeerURLs = { $"http://{Follower.RaftAddress}" }, IsLearner = true });
+            await Follower.StartAsync();
+        }
+
+        public async Task DisposeAsync()
+        {
+            await Follower.DisposeAsync();
+            await Leader.DisposeAsync();
+        }
+    }
+}
