@@ -6,12 +6,14 @@ using HarmonyDB;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Hosting;
+using HarmonyDB.Persistence;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Guides;
 
-/// <summary>Examples of docs/guide/embedding.md.</summary>
+/// <summary>Examples of docs/guide/embedding.md and connection-string.md.</summary>
 internal static class EmbeddingExamples
 {
     public static void OneNode(IHostApplicationBuilder builder)
@@ -35,6 +37,12 @@ internal static class EmbeddingExamples
     public static void FromConfiguration(AkkaConfigurationBuilder akka, IHostApplicationBuilder builder)
     {
         akka.WithHarmonyDb(builder.Configuration);
+    }
+
+    public static void Connected(AkkaConfigurationBuilder akka, IHostApplicationBuilder builder)
+    {
+        akka.WithHarmonyDb(db => db.RequireConnectionString(builder.Configuration.GetConnectionString("harmony")))
+            .WithHarmonyPersistence();
     }
 
     public static void Development(AkkaConfigurationBuilder akka, IHostApplicationBuilder builder)

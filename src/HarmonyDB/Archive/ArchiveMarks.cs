@@ -21,7 +21,8 @@ public static class ArchiveMarks
     /// <returns>The mark's log index.</returns>
     /// <exception cref="ArgumentException">The name is invalid, or the database is a network client.</exception>
     /// <exception cref="ArchiveException">
-    /// It is not restorable after a minute, but may still become so. Or the database is temporary.
+    /// It is not restorable after a minute, but may still become so. Or the database is temporary, or has a
+    /// connection string.
     /// </exception>
     /// <exception cref="HarmonyException">The node has stopped, or the cluster version is below 4.</exception>
     public static async Task<ulong> MarkArchiveAsync(

@@ -226,5 +226,6 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
         journal);
 
     Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
-        _writes.MarkAsync(mark, cancellationToken);
+        Servers is null ? _writes.MarkAsync(mark, cancellationToken) : throw new ArchiveException(
+            ArchiveFailure.Unavailable, "With a connection string, set a mark on the servers: harmony archive mark.");
 }

@@ -61,6 +61,7 @@ public sealed class ApplicationAccessTests(AuthNode node) : IClassFixture<AuthNo
             new() { Put = put, Session = new() { Id = 1 << 16, Sequence = 1 } },
             new() { HashReport = new() { MemberId = 1 } },
             new() { Stream = new() { Sweep = true } },
+            new() { Mark = new() { Name = "false" } },
             new() { Put = new() },
         ];
 
