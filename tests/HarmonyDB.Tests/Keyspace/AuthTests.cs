@@ -211,6 +211,56 @@ public sealed class AuthTests : IDisposable
     }
 
     [Fact]
+    public void Journal_NeedsItsOwnPermission_WhichOutlivesOtherChanges()
+    {
+        AuthRefusal? Purge(string journal, string user = "ann") =>
+            Send(new() { Journal = Bytes(journal), Stream = Bytes("s"), Purge = true }, user);
+        AuthRefusal? Send(StreamCommand command, string user = "ann") =>
+            Run(new Command { Stream = command, Caller = new() { User = user } });
+        AuthRefusal? Change(AuthAction action, string journal, Kind kind = default) =>
+            Manage(action, "", "app", new KeyPermission { Kind = kind, Key = Bytes(journal) });
+
+        Grant("app", Kind.ReadWrite, "\0", "\0");
+        Assert.Equal(AuthRefusal.PermissionDenied, Purge(""));
+        Assert.Equal(AuthRefusal.PermissionDenied, Purge("j"));
+
+        // Sessions of earlier cluster versions have stored this result.
+        Assert.Equal(AuthRefusal.UserNotFound, Purge("j", "stranger"));
+
+        Assert.Null(Change(AuthAction.RoleGrantJournal, "j", Kind.Read));
+        Assert.Equal(AuthRefusal.PermissionDenied, Purge("j"));
+        Assert.Null(Change(AuthAction.RoleGrantJournal, "j", Kind.Write));
+        Grant("app", Kind.Read, "j", "");
+        _keyspace.Reopen();
+        Assert.Null(Purge("j"));
+        Assert.Equal(AuthRefusal.PermissionDenied, Purge("j2"));
+        Assert.Equal(AuthRefusal.PermissionDenied, Send(new() { Journal = Bytes("j"), Sweep = false }));
+        Assert.Equal(AuthRefusal.PermissionDenied, Send(new() { Journal = Bytes("j"), Abandon = 0 }));
+        Assert.Equal(AuthRefusal.PermissionDenied, new CallerRights(State, "ann", 0).CheckJournal("j"u8, false));
+        Assert.Equal(AuthRefusal.OldRevision, new CallerRights(State, "ann", 1).CheckJournal("j"u8, true));
+
+        Assert.Null(Change(AuthAction.RoleRevokeJournal, "j"));
+        Assert.Equal(AuthRefusal.PermissionNotGranted, Change(AuthAction.RoleRevokeJournal, "j"));
+        Assert.Equal(AuthRefusal.PermissionDenied, Purge("j"));
+        Assert.Equal(3, State.Roles["app"].Stored.Permissions.Count);
+    }
+
+    [Fact]
+    public void Denial_NamesWhatIsMissing_AndKeepsNamesOutOfTheShell()
+    {
+        static string Text(Command command) => Denials.Of(AuthRefusal.PermissionDenied, command).Message;
+        var txn = new TxnCommand { Success = { new OperationCommand { Put = new() { Key = Bytes("k") } } } };
+
+        Assert.Matches("default journal.*grant-journal ROLE readwrite$", Text(new() { Stream = new() }));
+        Assert.Matches(
+            "grant-permission ROLE readwrite /a/ --prefix$",
+            Text(new() { DeleteRange = new() { Key = Bytes("/a/"), RangeEnd = Bytes("/a0") } }));
+        Assert.Matches(@"""a;\\x0ab"".*readwrite KEY$", Text(new() { Put = new() { Key = Bytes("a;\nb") } }));
+        Assert.InRange(Text(new() { Put = new() { Key = Bytes(new string('k', 5000)) } }).Length, 100, 300);
+        Assert.Matches(@"\(""k""\)", Text(new() { Txn = TxnCommand.FromEncoded(txn.ToByteArray()) }));
+    }
+
+    [Fact]
     public void LoginTable_RenewsOnUse_IsBounded_AndRevivesNoExpiredToken()
     {
         var time = new FakeTimeProvider();

@@ -25,6 +25,8 @@ public sealed class OperationTableTests
         .. Enumerable.Range(1, 12).Select(action => $"auth.{action}"),
     ];
 
+    private static readonly string[] OfVersion7 = ["auth.13", "auth.14"];
+
     private static readonly string[] AdmittedOnAFullDisk =
     [
         "delete_range", "txn", "compact", "lease_revoke", "stream.delete_through", "stream.purge",
@@ -34,7 +36,7 @@ public sealed class OperationTableTests
     private static readonly string[] AlwaysAdmitted =
     [
         "lease_checkpoint", "session_register", "session_expire", "hash_check", "hash_report", "alarm", "mark",
-        .. OfVersion2.Where(name => name.StartsWith("auth.", StringComparison.Ordinal)),
+        .. OfVersion2.Concat(OfVersion7).Where(name => name.StartsWith("auth.", StringComparison.Ordinal)),
     ];
 
     [Fact]
@@ -42,6 +44,7 @@ public sealed class OperationTableTests
     {
         int expected = OfVersion1.Contains(operation.Name) ? ClusterVersion.V1
             : OfVersion2.Contains(operation.Name) ? ClusterVersion.V2
+            : OfVersion7.Contains(operation.Name) ? ClusterVersion.V7
             : ClusterVersion.V4;
         Assert.Equal(expected, ClusterVersion.RequiredBy(operation.Command));
     });
