@@ -1,6 +1,5 @@
 using HarmonyDB.Server.Client;
 using Xunit;
-using static HarmonyDB.Server.Tests.AuthNode;
 using Db = HarmonyDB.Client;
 using Right = HarmonyDB.Server.Etcd.JournalPermission.Types.Type;
 
@@ -46,42 +45,6 @@ public sealed partial class AuthTests
 
         Assert.Equal(["readable"], await client.Streams("readable").ListJournalsAsync());
         Assert.Empty((await node.Root.RoleGetAsync(new() { Role = user })).Perm);
-    }
-
-    [Fact]
-    public async Task Journal_IdleLiveQuery_EndsWithItsPermission_AndSaysWhatToDo()
-    {
-        string user = await node.AddUserAsync();
-        await GrantJournalAsync(user, Right.Read, "live");
-        Db.IEventStreams journal = node.Database.OnBehalfOf(() => new() { User = user }).Streams("live");
-        await using var pages = journal.ListPagesAsync(new() { Follow = true }).GetAsyncEnumerator(_deadline.Token);
-        Assert.True(await pages.MoveNextAsync());
-        Task<bool> idle = pages.MoveNextAsync().AsTask();
-        var write = await Assert.ThrowsAsync<Db.AuthException>(() => journal.PurgeAsync("s"));
-        Assert.False(idle.IsCompleted);
-
-        await node.Root.RoleRevokeJournalAsync(new() { Role = user, Journal = "live" });
-
-        var read = await Assert.ThrowsAsync<Db.AuthException>(() => idle);
-        Assert.Contains("harmony role grant-journal ROLE read live", read.Message, StringComparison.Ordinal);
-        Assert.Contains("harmony role grant-journal ROLE readwrite live", write.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Journal_OfAProjection_IsTheOnlyOneThatItsWaitNeeds()
-    {
-        string user = await node.AddUserAsync(Allow(Etcd.Permission.Types.Type.Read, "/harmony/", "/harmony0"));
-        await GrantJournalAsync(user, Right.Read, "projected");
-        var checkpoint = new Db.PutRequest(
-            new Db.ProjectionKeys("p", 1).Checkpoint,
-            Db.ProjectionJson.Encode(new Db.ProjectionCheckpoint(new("external", "projected"), 1)));
-
-        // Its first owner writes it a second time.
-        await node.Database.PutAsync(checkpoint);
-        await node.Database.PutAsync(checkpoint);
-        var catalog = new Db.ProjectionCatalog(node.Database.OnBehalfOf(() => new() { User = user }));
-
-        Assert.Null(await Record.ExceptionAsync(() => catalog.WaitAsync("p", 1, _deadline.Token)));
     }
 
     private Task GrantJournalAsync(string role, Right right, string journal) =>

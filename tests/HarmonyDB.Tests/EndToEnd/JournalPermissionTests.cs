@@ -1,0 +1,78 @@
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+using HarmonyDB.Testing;
+using Xunit;
+using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;
+
+namespace HarmonyDB.Tests.EndToEnd;
+
+/// <summary>A member serves a user that may read the journal "own", and no other.</summary>
+[Trait("Speed", "Slow")]
+public sealed class JournalPermissionTests : IAsyncLifetime
+{
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(30);
+
+    private TestCluster _cluster = null!;
+
+    private HarmonyDb Member => (HarmonyDb)_cluster.Members[0].Database;
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await TestCluster.StartAsync(new TestClusterOptions { Members = 1 });
+        foreach (string name in (string[])["root", "app"])
+        {
+            await ManageAsync(AuthAction.UserAdd, name);
+            await ManageAsync(AuthAction.RoleAdd, name);
+            await ManageAsync(AuthAction.UserGrantRole, name);
+        }
+
+        await ManageAsync(AuthAction.RoleGrantJournal, "app", "own");
+        await ManageAsync(AuthAction.Enable, "root");
+    }
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task IdleLiveQuery_EndsWithItsPermission_AndSaysWhatToDo()
+    {
+        using var deadline = new CancellationTokenSource(WaitLimit);
+        IEventStreams journal = Member.OnBehalfOf(User).Streams("own");
+        await using var pages = journal.ListPagesAsync(new() { Follow = true }).GetAsyncEnumerator(deadline.Token);
+        Assert.True(await pages.MoveNextAsync());
+        Task<bool> idle = pages.MoveNextAsync().AsTask();
+        var write = await Assert.ThrowsAsync<AuthException>(() => journal.PurgeAsync("s"));
+        Assert.False(idle.IsCompleted);
+
+        await ManageAsync(AuthAction.RoleRevokeJournal, "app", "own");
+
+        var read = await Assert.ThrowsAsync<AuthException>(() => idle);
+        Assert.Contains("harmony role grant-journal ROLE read own", read.Message, StringComparison.Ordinal);
+        Assert.Contains("harmony role grant-journal ROLE readwrite own", write.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task WaitForAProjection_NeedsOnlyItsJournal()
+    {
+        await ManageAsync(AuthAction.RoleGrantPermission, "app", "/harmony/projections/", "/harmony/projections0");
+        var checkpoint = new PutRequest(
+            new ProjectionKeys("p", 1).Checkpoint,
+            ProjectionJson.Encode(new ProjectionCheckpoint(new("external", "own"), 1)));
+
+        // Its first owner writes it a second time.
+        await Member.PutAsync(checkpoint);
+        await Member.PutAsync(checkpoint);
+        var catalog = new ProjectionCatalog(Member.OnBehalfOf(User));
+
+        Assert.Null(await Record.ExceptionAsync(() => catalog.WaitAsync("p", 1).WaitAsync(WaitLimit)));
+    }
+
+    private static Caller User() => new() { User = "app" };
+
+    private async Task ManageAsync(AuthAction action, string name, string key = "", string end = "")
+    {
+        var read = new KeyPermission { Key = ByteString.CopyFromUtf8(key), RangeEnd = ByteString.CopyFromUtf8(end) };
+        var command = new AuthCommand { Action = action, User = name, Role = name, Permission = read };
+        await Member.Auth.WriteAsync(command, null, default);
+    }
+}
