@@ -60,7 +60,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     /// </summary>
     /// <exception cref="InvalidDataException">The checkpoint key was overwritten with another value.</exception>
     public Task WaitAsync(string name, int version, CancellationToken cancellationToken = default) =>
-        EndlessCalls.Of(database).RunAsync(token => WaitAsync(name, version, null, null, token), cancellationToken);
+        EndlessCalls.Of(database).RunAsync(token => WaitAsync(name, version, "", null, token), cancellationToken);
 
     /// <summary>Lists the events that the projection has parked, in the journal's order.</summary>
     /// <exception cref="InvalidDataException">The key of one was overwritten with another value.</exception>
@@ -151,7 +151,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     internal async Task WaitAsync(
         string name,
         int version,
-        string? journal,
+        string journal,
         Action<ProjectionCheckpoint>? check,
         CancellationToken cancellationToken)
     {
@@ -230,14 +230,20 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             cancellationToken);
     }
 
-    // The user may have no journal but the projection's, which may not be known yet.
-    // A network client cannot share a barrier.
-    private async Task<SharedBarrier> PassBarrierAsync(string? journal, CancellationToken cancellationToken)
+    // Any query of any journal will do. A network client cannot share a barrier.
+    private async Task<SharedBarrier> PassBarrierAsync(string journal, CancellationToken cancellationToken)
     {
         var barrier = new SharedBarrier();
-        if (journal is not null && database.Streams(journal) is IFencedStreams streams)
+        try
         {
-            await streams.Behind(barrier).StatisticsAsync(cancellationToken).ConfigureAwait(false);
+            if (database.Streams(journal) is IFencedStreams streams)
+            {
+                await streams.Behind(barrier).StatisticsAsync(cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (AuthException e) when (e.Reason == AuthRefusal.PermissionDenied)
+        {
+            // The journal is a guess until the checkpoint is read. The next reads pass barriers of their own.
         }
 
         return barrier;

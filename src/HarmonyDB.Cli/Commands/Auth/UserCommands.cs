@@ -45,8 +45,11 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
     public ICommand[] All =>
     [
         new AuthServiceCommand(
-            host, globals, new("add", "Create a user.") { _newName, _noPassword, _newPassword, _application, _journals },
-            "harmony user add alice", AddAsync)
+            host,
+            globals,
+            new("add", "Create a user.") { _newName, _noPassword, _newPassword, _application, _journals },
+            "harmony user add alice",
+            AddAsync)
         {
             Notes = PasswordNotes,
         },
