@@ -9,15 +9,37 @@ namespace HarmonyDB.Testing;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ClusterLayout : IDisposable
 {
+    // They suit a busy machine, and a process whose code is not compiled yet.
+    private const string Timings = """
+        raft { election-timeout-min = 500ms, election-timeout-max = 1s }
+        slow-operation-threshold = 5s
+        limits.request-timeout = 30s
+        """;
+
+    private const string QuickCluster = """
+        akka.actor.provider = cluster
+        akka.cluster {
+          gossip-interval = 100ms
+          leader-actions-interval = 100ms
+          periodic-tasks-initial-delay = 100ms
+          seed-node-timeout = 1s
+          retry-unsuccessful-join-after = 1s
+        }
+        """;
+
     // Only a node that stalls for 5 s is downed by mistake.
-    private static readonly string QuickResolver = $$"""
-        {{DowningDefaults.For(null)}}
-        {{DowningDefaults.Lease}}.lease-operation-timeout = 2s
+    private const string QuickDowning = """
         akka.cluster {
           failure-detector { heartbeat-interval = 200ms, acceptable-heartbeat-pause = 1500ms }
           unreachable-nodes-reaper-interval = 200ms
           split-brain-resolver.stable-after = 3s
         }
+        """;
+
+    private static readonly string QuickResolver = $"""
+        {DowningDefaults.For(null)}
+        {DowningDefaults.Lease}.lease-operation-timeout = 2s
+        {QuickDowning}
         """;
 
     private readonly TestClusterOptions _options;
@@ -34,6 +56,8 @@ internal sealed class ClusterLayout : IDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Members, 7);
         ArgumentOutOfRangeException.ThrowIfNegative(options.NodesWithoutData);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.NodesWithoutData, 32);
+        ArgumentOutOfRangeException.ThrowIfNegative(options.ConnectedNodes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.ConnectedNodes, 32);
         ArgumentOutOfRangeException.ThrowIfNegative(options.Spares);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Spares, 8);
         if (ProblemOf(options) is { } problem)
@@ -53,6 +77,7 @@ internal sealed class ClusterLayout : IDisposable
             }
         }
 
+        Connected = [.. Enumerable.Range(1, options.ConnectedNodes).Select(i => Reserve($"a{i}"))];
         _root = Directory.CreateTempSubdirectory("harmony-test-").FullName;
     }
 
@@ -61,6 +86,13 @@ internal sealed class ClusterLayout : IDisposable
 
     /// <summary>The nodes without data.</summary>
     public IReadOnlyList<string> WithoutData => _withoutData;
+
+    /// <summary>The nodes with a connection string.</summary>
+    public IReadOnlyList<string> Connected { get; }
+
+    /// <summary>The nodes that hold a database's data, running or not; null is the unnamed one.</summary>
+    public IEnumerable<string> MembersOf(string? database) => _options.DatabaseMembers.GetValueOrDefault(database ?? "")
+        ?? _ports.Keys.Except([.. _withoutData, .. Connected]).Order(StringComparer.Ordinal).AsEnumerable();
 
     /// <summary>Gives the next member a name and a port, and returns the name.</summary>
     public string ReserveMember() => Reserve($"n{Interlocked.Increment(ref _members)}");
@@ -81,20 +113,33 @@ internal sealed class ClusterLayout : IDisposable
         IEnumerable<string> databases = _options.NamedDatabases.Select(database =>
             $"{DatabaseSetup.Databases}.{database} {SectionOf(name, database)}");
         string cluster = !_options.HasAkkaCluster ? "" : $$"""
-            akka.actor.provider = cluster
+            {{QuickCluster}}
             akka.cluster {
               roles = {{HoconText.List(RolesOf(name))}}
               split-brain-resolver { keep-majority.role = harmony, lease-majority.role = harmony }
-              gossip-interval = 100ms
-              leader-actions-interval = 100ms
-              periodic-tasks-initial-delay = 100ms
-              seed-node-timeout = 1s
-              retry-unsuccessful-join-after = 1s
             }
             {{(_options.MembersFromAkkaCluster ? QuickResolver : "")}}
             """;
         return _given.WithFallback(HarmonyConfig.Parse(
             string.Join('\n', [$"harmony {SectionOf(name, null)}", cluster, .. databases])));
+    }
+
+    /// <summary>The same for a connected node. It does not get the given settings that only members can have.</summary>
+    public Config ConfigOfConnected(Func<string?, string> connectionStringOf)
+    {
+        Config own = InEach(database => $"""
+            {ConnectionStrings.Key} = {HoconText.Quote(connectionStringOf(database))}
+            {ConnectedSettings.MemberDefaults}
+            """);
+        string cluster = $"{QuickCluster}\n{(_options.MembersFromAkkaCluster ? QuickDowning : "")}";
+        return own.WithFallback(_given)
+            .WithFallback(InEach(_ => Timings))
+            .WithFallback(HarmonyConfig.Parse(_options.HasAkkaCluster ? cluster : ""));
+
+        Config InEach(Func<string?, string> settings) => HarmonyConfig.Parse(string.Concat(
+            from database in _options.NamedDatabases.Prepend<string?>(null)
+            let section = database is null ? "harmony" : $"{DatabaseSetup.Databases}.{database}"
+            select $"{section} {{\n{settings(database)}\n}}\n"));
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
@@ -125,7 +170,6 @@ internal sealed class ClusterLayout : IDisposable
         return name;
     }
 
-    // The timings suit a busy machine, and a process whose code is not compiled yet.
     private string SectionOf(string name, string? database)
     {
         string[]? own = _options.DatabaseMembers.GetValueOrDefault(database ?? "");
@@ -147,10 +191,8 @@ internal sealed class ClusterLayout : IDisposable
                 {{membership}}
                 {{(own is null ? "" : $"role = {HoconText.Quote(database!)}")}}
               }
-              raft { election-timeout-min = 500ms, election-timeout-max = 1s }
               log.segment-bytes = 4MiB
-              slow-operation-threshold = 5s
-              limits.request-timeout = 30s
+              {{Timings}}
             }
             """;
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 
@@ -23,11 +24,13 @@ public sealed class TestCluster : IAsyncDisposable
     private readonly TestClusterOptions _options;
     private readonly TestNetwork _network = new();
     private readonly ConcurrentDictionary<string, TestNode> _nodes = new(StringComparer.Ordinal);
+    private readonly MemberServers _servers;
     private int _isDisposed;
 
     internal TestCluster(TestClusterOptions options)
     {
         (_options, Layout) = (options, new ClusterLayout(options));
+        _servers = new MemberServers(Layout, _network);
         LeaderKeeper = new LeaderKeeper(_network) { IsOn = options.StableLeader };
     }
 
@@ -75,6 +78,26 @@ public sealed class TestCluster : IAsyncDisposable
         return Layout.DirectoryOf(name, database);
     }
 
+    /// <summary>
+    /// The connection string of a connected node, with the members so far. It is valid until the cluster is disposed.
+    /// A host of the test can use it too, and is then cut off whenever that node is.
+    /// </summary>
+    /// <param name="name">One of <see cref="TestClusterOptions.ConnectedNodes"/>, such as <c>a1</c>.</param>
+    /// <param name="database">The database's name; null for the unnamed one.</param>
+    /// <exception cref="ArgumentException">There is no such connected node or database.</exception>
+    public string ConnectionStringOf(string name, string? database = null)
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed != 0, this);
+        if (database is not null && !_options.NamedDatabases.Contains(database))
+        {
+            throw new ArgumentException($"There is no database \"{database}\". Add it to Databases.", nameof(database));
+        }
+
+        return IsConnected(name)
+            ? _servers.ConnectionStringOf(name, database)
+            : throw new ArgumentException($"{name} is no connected node. Set ConnectedNodes for a1.", nameof(name));
+    }
+
     /// <summary>The running nodes that hold a database's data, ordered by name; null is the unnamed one.</summary>
     public IReadOnlyList<TestNode> MembersOf(string? database) =>
         [.. Nodes.Where(node => node.IsRunning && HarmonyDb.Connect(node.System, database) is HarmonyDb)];
@@ -82,6 +105,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>
     /// Splits the network, replacing any earlier partition. The nodes of a group reach only each other, and so do the
     /// nodes that no group lists. All that Akka.Remote carries is dropped, the application's messages too.
+    /// A connected node gets no response from the members on another side.
     /// </summary>
     /// <param name="groups">Names of nodes. A node stays on its side when it restarts.</param>
     /// <exception cref="ArgumentException">A node is listed twice.</exception>
@@ -127,13 +151,18 @@ public sealed class TestCluster : IAsyncDisposable
         await UntilAsync("the running nodes are up in one Akka.Cluster", () =>
         {
             running = [.. Nodes.Where(node => node.IsRunning)];
-            HashSet<(UniqueAddress, MemberStatus)> expected =
-                [.. running.Select(node => (Cluster.Get(node.System).SelfUniqueAddress, MemberStatus.Up))];
-            return Task.FromResult(running.All(node => running.All(other => Connects(node, other))
-                && Cluster.Get(node.System).State is { Unreachable.Count: 0 } state
-                && expected.SetEquals(state.Members.Select(member => (member.UniqueAddress, member.Status)))));
+            return Task.FromResult(running.GroupBy(node => IsConnected(node.Name)).All(group => AreUp([.. group])));
         }).ConfigureAwait(false);
         return running;
+
+        bool AreUp(TestNode[] nodes)
+        {
+            HashSet<(UniqueAddress, MemberStatus)> expected =
+                [.. nodes.Select(node => (Cluster.Get(node.System).SelfUniqueAddress, MemberStatus.Up))];
+            return nodes.All(node => nodes.All(other => Connects(node, other))
+                && Cluster.Get(node.System).State is { Unreachable.Count: 0 } state
+                && expected.SetEquals(state.Members.Select(member => (member.UniqueAddress, member.Status))));
+        }
     }
 
     /// <summary>
@@ -154,11 +183,12 @@ public sealed class TestCluster : IAsyncDisposable
         }
 
         _network.SetCrashed(Layout.PortOf(name), false);
-        Address[] seeds = [.. Nodes.Where(other => other.IsRunning).Select(other => other.Address)];
+        Address[] seeds = [.. Nodes.Where(other => other.IsRunning && IsConnected(other.Name) == IsConnected(name))
+            .Select(other => other.Address)];
         TestNode node = await CreateNodeAsync(name, hocon).ConfigureAwait(false);
         try
         {
-            StartApplication(node, seeds is [] ? [node.Address] : seeds);
+            await StartApplicationAsync(node, seeds is [] ? [node.Address] : seeds).ConfigureAwait(false);
             return node;
         }
         catch
@@ -172,7 +202,8 @@ public sealed class TestCluster : IAsyncDisposable
     /// Stops a node gracefully: its coordinated shutdown runs, and a leader transfers leadership first.
     /// </summary>
     /// <inheritdoc cref="this[string]" path="/exception"/>
-    public Task StopAsync(string name) => Remove(name).StopAsync();
+    public Task StopAsync(string name) =>
+        Task.WhenAll(Remove(name).StopAsync(), _servers.StopAsync(name, isGraceful: true));
 
     /// <summary>
     /// Ends a node as <c>kill -9</c> would: peers are not notified, no coordinated shutdown runs, and the next start
@@ -183,7 +214,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         TestNode node = Remove(name);
         _network.SetCrashed(Layout.PortOf(name), true);
-        return node.CrashAsync();
+        return Task.WhenAll(node.CrashAsync(), _servers.StopAsync(name, isGraceful: false));
     }
 
     /// <summary>Stops a node gracefully, unless it is stopped or crashed already, and starts it again.</summary>
@@ -309,6 +340,7 @@ public sealed class TestCluster : IAsyncDisposable
         await Task.WhenAll(Nodes.Select(node => served.Contains(node)
             ? Remove(node.Name).StopWithClusterAsync(() => finished.ArriveAsync(Layout.PortOf(node.Name)))
             : CrashAsync(node.Name))).ConfigureAwait(false);
+        await _servers.DisposeAsync().ConfigureAwait(false);
         Layout.Dispose();
     }
 
@@ -322,7 +354,7 @@ public sealed class TestCluster : IAsyncDisposable
             TaskScheduler.Default).Unwrap())).ConfigureAwait(false);
         foreach (TestNode node in founders)
         {
-            StartApplication(node, [founders[0].Address]);
+            await StartApplicationAsync(node, [founders[0].Address]).ConfigureAwait(false);
 
             // A node that asks the seed node too early asks again only after a timeout.
             await UntilAsync("the first node has formed the Akka.Cluster", () => Task.FromResult(
@@ -344,17 +376,25 @@ public sealed class TestCluster : IAsyncDisposable
 
         await (_options.Spares > 0 ? AllServeAsync() : Task.CompletedTask).ConfigureAwait(false);
         await (_options.HasAkkaCluster ? SettleAsync() : Task.CompletedTask).ConfigureAwait(false);
+        foreach (string name in Layout.Connected)
+        {
+            await StartNodeAsync(name).ConfigureAwait(false);
+            await (_options.HasAkkaCluster ? SettleAsync() : Task.CompletedTask).ConfigureAwait(false);
+        }
     }
 
     private async Task<TestNode> CreateNodeAsync(string name, string hocon)
     {
         try
         {
+            Config config = IsConnected(name)
+                ? Layout.ConfigOfConnected(database => _servers.ConnectionStringOf(name, database))
+                : Layout.ConfigOf(name);
             return _nodes[name] = await TestNode.StartAsync(
                 name,
                 _options.SystemName,
                 Layout.AddressOf(name),
-                HarmonyConfig.Parse(hocon).WithFallback(Layout.ConfigOf(name)),
+                HarmonyConfig.Parse(hocon).WithFallback(config),
                 _network).ConfigureAwait(false);
         }
         finally
@@ -364,11 +404,15 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    private void StartApplication(TestNode node, Address[] seeds)
+    private async Task StartApplicationAsync(TestNode node, Address[] seeds)
     {
         foreach (string? database in _options.NamedDatabases.Prepend<string?>(null))
         {
             LeaderKeeper.Add(HarmonyDb.Connect(node.System, database), Layout.PortOf(node.Name));
+            if (_options.ConnectedNodes > 0)
+            {
+                await _servers.StartAsync(node, database).ConfigureAwait(false);
+            }
         }
 
         if (_options.HasAkkaCluster)
@@ -397,6 +441,8 @@ public sealed class TestCluster : IAsyncDisposable
         _nodes.TryRemove(name, out _);
         return node;
     }
+
+    private bool IsConnected(string name) => Layout.Connected.Contains(name);
 
     private bool ReachesMajority(TestNode node) =>
         2 * Members.Count(member => member.IsRunning && Connects(node, member)) > _options.Members;

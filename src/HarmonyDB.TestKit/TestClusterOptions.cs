@@ -10,6 +10,12 @@ public sealed record TestClusterOptions
     public int NodesWithoutData { get; init; }
 
     /// <summary>
+    /// How many nodes use the databases through a connection string, over gRPC, 0 to 32. They are named a1, a2 and so
+    /// on. If the members form an Akka.Cluster, these form a second one, with Akka.NET's resolver. Default: 0.
+    /// </summary>
+    public int ConnectedNodes { get; init; }
+
+    /// <summary>
     /// Whether the nodes also form an Akka.Cluster, in which the members have the role <c>harmony</c>. Its split brain
     /// resolver has Akka.NET's defaults. Default: false, for Akka.Remote alone.
     /// </summary>

@@ -8,6 +8,7 @@ namespace HarmonyDB.Testing;
 internal sealed class TestNetwork : Setup
 {
     private readonly ConcurrentDictionary<int, bool> _crashed = new();
+    private readonly ConcurrentDictionary<int, int> _crashes = new();
     private readonly ConcurrentDictionary<(int, int), bool> _cutLinks = new();
     private volatile Dictionary<int, int> _sides = [];
     private volatile bool _isClosing;
@@ -37,7 +38,14 @@ internal sealed class TestNetwork : Setup
     }
 
     /// <summary>Cuts a port off whatever the partition is, or ends that.</summary>
-    public void SetCrashed(int port, bool isCrashed) => _crashed[port] = isCrashed;
+    public void SetCrashed(int port, bool isCrashed)
+    {
+        _crashed[port] = isCrashed;
+        _crashes[port] = CrashesOf(port) + (isCrashed ? 1 : 0);
+    }
+
+    /// <summary>How often a port's node has crashed.</summary>
+    public int CrashesOf(int port) => _crashes.GetValueOrDefault(port);
 
     /// <summary>Whether frames pass between two ports.</summary>
     public bool Connects(int first, int second)

@@ -17,6 +17,14 @@ internal static class ConnectedSettings
 
     private static readonly string[] ServersSections = ["compaction", "hash-check", "log", "server", "store"];
 
+    /// <summary>The settings that only members use, with their defaults, as HOCON relative to the section.</summary>
+    public static string MemberDefaults => string.Join(
+        '\n',
+        from setting in HoconText.Settings(HarmonyConfig.Reference.GetValue("harmony"))
+        where IsForServers(setting.Path) || Local.Any(local => local.Setting == setting.Path)
+            || setting.Path.StartsWith("archive.", StringComparison.Ordinal)
+        select $"{setting.Path} = {setting.Value}");
+
     /// <summary>The problem of a setting or a call that only an embedded database can have.</summary>
     public static string NeedsLocalData(string what) =>
         $"{what} is for a database whose data is in this application, but {ConnectionStrings.Path} "
@@ -37,7 +45,7 @@ internal static class ConnectedSettings
         reader.Problems.AddRange(reader.ConfigureArchive is null ? [] : [NeedsLocalData("WithHarmonyArchive")]);
         reader.Warnings.AddRange(
             from path in changed
-            where ServersSections.Contains(path.Split('.')[0])
+            where IsForServers(path)
             select $"harmony.{path} has no effect with a connection string. Set it on the servers.");
         try
         {
@@ -52,4 +60,6 @@ internal static class ConnectedSettings
             return new EtcdClientOptions();
         }
     }
+
+    private static bool IsForServers(string path) => ServersSections.Contains(path.Split('.')[0]);
 }
