@@ -13,7 +13,7 @@ using Xunit;
 
 namespace HarmonyDB.AspNetCore.Tests;
 
-public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedCluster>
+public class CacheTests(SharedCluster cluster) : IClassFixture<SharedCluster>
 {
     private static readonly DistributedCacheEntryOptions Sliding = new() { SlidingExpiration = TimeSpan.FromHours(1) };
 
@@ -51,8 +51,8 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
         IDistributedCache[] caches =
         [
             new MemoryDistributedCache(Options.Create(new MemoryDistributedCacheOptions { Clock = _time })),
-            Open(cluster.Member),
-            Open(cluster.Member, "local", ReadConsistency.Local),
+            Open(cluster.Database),
+            Open(cluster.Database, "local", ReadConsistency.Local),
             Open(cluster.WithoutData, "remote"),
         ];
         foreach (string step in steps.Split(' '))
@@ -87,7 +87,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     [Fact]
     public async Task SlidingEntry_ReadAllTheTime_IsWrittenAtMostTwentyTimesInItsPeriod()
     {
-        IDistributedCache cache = Open(cluster.Member);
+        IDistributedCache cache = Open(cluster.Database);
         await cache.SetAsync("k", [], Sliding);
         for (int minute = 0; minute < 60; minute++)
         {
@@ -103,7 +103,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     [InlineData("new")]
     public async Task Extension_AfterAnotherNodesWrite_DoesNotBringTheOldValueBack(string? written)
     {
-        (IBufferDistributedCache cache, IDistributedCache other) = (Open(cluster.WithoutData), Open(cluster.Member));
+        (IBufferDistributedCache cache, IDistributedCache other) = (Open(cluster.WithoutData), Open(cluster.Database));
         await cache.SetStringAsync("k", "old", Sliding);
         _time.Advance(TimeSpan.FromMinutes(30));
 
@@ -117,9 +117,9 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     [Trait("Speed", "Slow")]
     public async Task ExpiredEntry_IsDeleted_AndARevokedLeaseIsReplaced()
     {
-        IDistributedCache cache = Open(cluster.Member);
+        IDistributedCache cache = Open(cluster.Database);
         await cache.SetAsync("k", [1], Sliding);
-        await cluster.Member.RevokeLeaseAsync((await StoredAsync())!.Lease);
+        await cluster.Database.RevokeLeaseAsync((await StoredAsync())!.Lease);
         await cache.SetAsync("k", [2], Sliding);
         Assert.Equal([2], await cache.GetAsync("k"));
 
@@ -130,7 +130,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     [Fact]
     public async Task LargeEntries_TakeANewLeaseAfterFourMebibytes()
     {
-        IDistributedCache cache = Open(cluster.Member);
+        IDistributedCache cache = Open(cluster.Database);
         List<long> leases = [];
         for (int i = 0; i < 5; i++)
         {
@@ -144,7 +144,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     [Fact]
     public async Task BadInput_IsRejected_AndKeepsTheEntry()
     {
-        IDistributedCache cache = Open(cluster.Member);
+        IDistributedCache cache = Open(cluster.Database);
         await cache.SetAsync("report", [1]);
 
         var e = await Assert.ThrowsAsync<InvalidRequestException>(() => cache.SetAsync("report", new byte[2 << 20]));
@@ -160,7 +160,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     [Fact]
     public async Task HybridCache_OfAnotherNode_FindsTheValue()
     {
-        await Services(cluster.Member).GetRequiredService<HybridCache>().SetAsync("k", new Uri("urn:first"));
+        await Services(cluster.Database).GetRequiredService<HybridCache>().SetAsync("k", new Uri("urn:first"));
 
         Uri found = await Services(cluster.WithoutData).GetRequiredService<HybridCache>()
             .GetOrCreateAsync("k", _ => ValueTask.FromResult(new Uri("urn:second")));
@@ -169,7 +169,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
     }
 
     private Task<KeyValue?> StoredAsync() =>
-        cluster.Member.GetAsync(Encoding.UTF8.GetBytes($"/harmony/cache/{_name}/k"));
+        cluster.Database.GetAsync(Encoding.UTF8.GetBytes($"/harmony/cache/{_name}/k"));
 
     private IBufferDistributedCache Open(IHarmonyDb database, string suffix = "", ReadConsistency reads = default) =>
         Services(database, suffix, reads).GetRequiredService<IBufferDistributedCache>();
@@ -193,4 +193,7 @@ public sealed class CacheTests(SharedCluster cluster) : IClassFixture<SharedClus
 
         public Span<byte> GetSpan(int sizeHint = 0) => GetMemory().Span;
     }
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedCluster nodes) : CacheTests(nodes), IClassFixture<ConnectedCluster>;
 }

@@ -10,14 +10,14 @@ using Xunit;
 
 namespace HarmonyDB.AspNetCore.Tests;
 
-public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<SharedCluster>
+public class DataProtectionTests(SharedCluster cluster) : IClassFixture<SharedCluster>
 {
     private readonly string _name = $"{Guid.NewGuid()}";
 
     [Fact]
     public async Task Revocation_OnOneNode_ReachesTheOther()
     {
-        using IHost first = await StartAsync(() => cluster.Member);
+        using IHost first = await StartAsync(() => cluster.Database);
         using IHost second = await StartAsync(() => cluster.WithoutData);
         var keys = (IDeletableKeyManager)first.Services.GetRequiredService<IKeyManager>();
         string cookie = Protector(first).Protect("ada");
@@ -35,7 +35,7 @@ public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<S
     [Fact]
     public async Task Host_ThatStartsBeforeItsDatabase_CreatesNoKeyOfItsOwn()
     {
-        using IHost first = await StartAsync(() => cluster.Member);
+        using IHost first = await StartAsync(() => cluster.Database);
         IHarmonyDb? database = null;
         using IHost early = await StartAsync(() => database ?? throw new InvalidOperationException("Not started."));
         Assert.Throws<CryptographicException>(() => Protector(early).Protect("ada"));
@@ -49,9 +49,9 @@ public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<S
     [Fact]
     public async Task EarlierApplicationName_StaysReadable_AndNewTokensKeepTheGivenOne()
     {
-        using IHost site = await StartAsync(() => cluster.Member, after: "old");
-        using IHost plain = await StartAsync(() => cluster.Member);
-        using IHost migrated = await StartAsync(() => cluster.Member, before: "old");
+        using IHost site = await StartAsync(() => cluster.Database, after: "old");
+        using IHost plain = await StartAsync(() => cluster.Database);
+        using IHost migrated = await StartAsync(() => cluster.Database, before: "old");
         byte[] token = Protector(site).Protect([7]);
 
         Assert.Equal([7], Protector(migrated).Unprotect(token));
@@ -70,9 +70,9 @@ public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<S
         string token = DataProtectionProvider.Create(new DirectoryInfo(folder.FullPath), b => b.SetApplicationName("a"))
             .CreateProtector("test").Protect("ada");
         byte[] file = await File.ReadAllBytesAsync(Directory.GetFiles(folder.FullPath).Single());
-        await cluster.Member.PutAsync(Encoding.UTF8.GetBytes($"/harmony/data-protection/{_name}/key.xml"), file);
+        await cluster.Database.PutAsync(Encoding.UTF8.GetBytes($"/harmony/data-protection/{_name}/key.xml"), file);
 
-        using IHost migrated = await StartAsync(() => cluster.Member, before: "a");
+        using IHost migrated = await StartAsync(() => cluster.Database, before: "a");
 
         Assert.Equal("ada", Protector(migrated).Unprotect(token));
     }
@@ -91,4 +91,7 @@ public sealed class DataProtectionTests(SharedCluster cluster) : IClassFixture<S
         await host.StartAsync();
         return host;
     }
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedCluster nodes) : DataProtectionTests(nodes), IClassFixture<ConnectedCluster>;
 }

@@ -11,11 +11,14 @@ namespace HarmonyDB.AspNetCore.Tests;
 [Trait("Speed", "Slow")]
 public sealed class RestoreTests
 {
-    [Fact]
-    public async Task Restore_UnderARunningApplication_KeepsItsKeysAndItsCacheUsable()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Speed", "Slow")]
+    public async Task Restore_UnderARunningApplication_KeepsItsKeysAndItsCacheUsable(bool isConnected)
     {
         using var folder = new TemporaryFolder();
-        await using TestCluster cluster = await TestCluster.StartAsync(new() { Members = 1, NodesWithoutData = 1 });
+        await using TestCluster cluster = await SharedCluster.StartAsync(isConnected);
         TestNode member = cluster.Members[0];
         await using ServiceProvider running = Services(cluster.Nodes.Single(node => node != member).Database);
         IDistributedCache cache = running.GetRequiredService<IDistributedCache>();

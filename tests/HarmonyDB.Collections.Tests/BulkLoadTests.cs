@@ -139,6 +139,7 @@ public sealed class BulkLoadTests(SharedCluster shared)
     [InlineData(Route.Member)]
     [InlineData(Route.WithoutData)]
     [InlineData(Route.Grpc)]
+    [InlineData(Route.Connected)]
     public async Task Load_OfAscendingEntries_GuardsThemAsOneRange_ThroughAWrapper(Route route)
     {
         await using ServedNode node = await ServedNode.StartAsync();

@@ -5,7 +5,7 @@ namespace HarmonyDB.Collections.Tests;
 
 /// <summary>Atomic updates, expiry, bulk writes and watches, on a node without data.</summary>
 [Collection(nameof(SharedCluster))]
-public sealed class DictionaryOperationTests
+public class DictionaryOperationTests
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
@@ -18,7 +18,8 @@ public sealed class DictionaryOperationTests
     {
         _byEmail = new(_users, "email", user => user.Email, unique: true);
         var options = new CollectionOptions { TimeProvider = _clock };
-        _collections = new(shared.Cluster.Nodes[^1].Database, options, _byEmail);
+        IHarmonyDb database = shared is ConnectedCluster ? shared.Database : shared.Cluster.Nodes[^1].Database;
+        _collections = new(database, options, _byEmail);
     }
 
     private HarmonyDictionary<int, User> Users => _collections.Open(_users);
@@ -125,4 +126,8 @@ public sealed class DictionaryOperationTests
 
     private static IEnumerable<KeyValuePair<int, User>> Entries(int count) =>
         Enumerable.Range(0, count).Select(id => KeyValuePair.Create(id, new User($"u{id}")));
+
+    [Collection(nameof(ConnectedCluster))]
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedCluster shared) : DictionaryOperationTests(shared);
 }

@@ -5,7 +5,7 @@ using static HarmonyDB.Collections.Tests.SharedCluster;
 namespace HarmonyDB.Collections.Tests;
 
 [Collection(nameof(SharedCluster))]
-public sealed class DictionaryTests
+public class DictionaryTests
 {
     private readonly SharedCluster _shared;
     private readonly DictionaryDefinition<int, User> _users = new(NewName());
@@ -278,4 +278,8 @@ public sealed class DictionaryTests
                 scope => Task.WhenAll(ids.Select(id => scope.Open(_users).SetAsync(id, NewUser(id, id)).AsTask())));
         }
     }
+
+    [Collection(nameof(ConnectedCluster))]
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedCluster shared) : DictionaryTests(shared);
 }

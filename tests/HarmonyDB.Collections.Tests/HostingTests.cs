@@ -15,8 +15,12 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace HarmonyDB.Collections.Tests;
 
-public sealed class HostingTests : IDisposable
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1063", Justification = "No subclass owns anything.")]
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Usage", "CA1816", Justification = "No subclass has a finalizer.")]
+public abstract class HostingTests : IDisposable
 {
+    private const string Settings = "limits.request-timeout = 30s";
+
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     private readonly TemporaryFolder _folder = new();
@@ -25,45 +29,6 @@ public sealed class HostingTests : IDisposable
     private readonly ConcurrentQueue<string> _received = new();
 
     public void Dispose() => _folder.Dispose();
-
-    [Theory]
-    [InlineData("", CompactionMode.Periodic, 10)]
-    [InlineData("compaction.retention = 2h", CompactionMode.Periodic, 120)]
-    [InlineData("compaction.mode = auto", CompactionMode.Periodic, 10)]
-    [InlineData("compaction { mode = auto, retention = auto }", CompactionMode.Periodic, 10)]
-    [InlineData("compaction.mode = off", CompactionMode.Off, 0)]
-    [InlineData("compaction.mode = periodic", CompactionMode.Periodic, 60)]
-    [Trait("Speed", "Slow")]
-    public async Task Collections_AreAService_AndTurnOnCompactionUnlessAnotherModeIsSet(
-        string hocon, CompactionMode mode, int minutes)
-    {
-        var users = new DictionaryDefinition<int, User>("users");
-        var byEmail = new IndexDefinition<User, string>(users, "email", user => user.Email);
-        using IHost host = await StartAsync(hocon, akka => akka
-            .WithHarmonyCollections(byEmail)
-            .WithHarmonyDb(options =>
-            {
-                options.Name = "other";
-                options.DataDirectory = Path.Combine(_folder.FullPath, "other");
-            }));
-        var system = (ExtendedActorSystem)host.Services.GetRequiredService<ActorSystem>();
-        HarmonyCollections collections = host.Services.GetRequiredService<HarmonyCollections>();
-        await collections.Open(users).SetAsync(1, new User("a"));
-
-        CompactionSettings compaction = host.Services.GetRequiredService<HarmonyDb>().Settings.Compaction;
-        Assert.Equal((mode, TimeSpan.FromMinutes(minutes)), (compaction.Mode, compaction.Retention));
-        Assert.Equal(
-            CompactionMode.Off, host.Services.GetRequiredKeyedService<HarmonyDb>("other").Settings.Compaction.Mode);
-        Assert.Single(await system.GetHarmonyCollections().Open(users).FindAsync(byEmail, "a").ToListAsync());
-        Assert.Contains("WithHarmonyCollections", Assert.Throws<InvalidOperationException>(
-            () => host.Services.GetRequiredKeyedService<HarmonyCollections>("other")).Message);
-        if (!hocon.Contains("mode", StringComparison.Ordinal))
-        {
-            await Poll.UntilAsync("the default is logged", () => Logged("turned on periodic compaction"));
-        }
-
-        await host.StopAsync();
-    }
 
     [Fact]
     [Trait("Speed", "Slow")]
@@ -347,7 +312,8 @@ public sealed class HostingTests : IDisposable
         });
 
         long without = await HeapOfAsync(
-            akka => akka, host => host.Services.GetRequiredService<IHarmonyDb>().GetAsync("any"u8.ToArray()));
+            akka => akka,
+            host => host.Services.GetRequiredService<IHarmonyDb>().GetAsync(SharedCluster.Key("any", "")));
 
         // The receiver never replies, so the half that is due stays pending too.
         int delivered = 0;
@@ -379,6 +345,9 @@ public sealed class HostingTests : IDisposable
         return bytes;
     }
 
+    protected virtual void Configure(HarmonyDbOptions options, string hocon) =>
+        (options.DataDirectory, options.Hocon) = (Path.Combine(_folder.FullPath, "data"), $"{hocon}\n{Settings}");
+
     private bool Logged(string text) => _logs.Events.Any(line => line.Text.Contains(text, StringComparison.Ordinal));
 
     private AkkaConfigurationBuilder WithActor(AkkaConfigurationBuilder akka) => akka
@@ -393,11 +362,7 @@ public sealed class HostingTests : IDisposable
         builder.Logging.AddProvider(_logs);
         builder.Services.AddAkka("app", akka => add(akka
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
-            .WithHarmonyDb(options =>
-            {
-                options.DataDirectory = Path.Combine(_folder.FullPath, "data");
-                options.Hocon = $"{hocon}\nlimits.request-timeout = 30s";
-            })));
+            .WithHarmonyDb(options => Configure(options, hocon))));
         IHost host = builder.Build();
         await host.StartAsync();
         return host;
@@ -441,5 +406,65 @@ public sealed class HostingTests : IDisposable
                 }
             });
         }
+    }
+
+    public sealed class Embedded : HostingTests
+    {
+        [Theory]
+        [InlineData("", CompactionMode.Periodic, 10)]
+        [InlineData("compaction.retention = 2h", CompactionMode.Periodic, 120)]
+        [InlineData("compaction.mode = auto", CompactionMode.Periodic, 10)]
+        [InlineData("compaction { mode = auto, retention = auto }", CompactionMode.Periodic, 10)]
+        [InlineData("compaction.mode = off", CompactionMode.Off, 0)]
+        [InlineData("compaction.mode = periodic", CompactionMode.Periodic, 60)]
+        [Trait("Speed", "Slow")]
+        public async Task Collections_AreAService_AndTurnOnCompactionUnlessAnotherModeIsSet(
+            string hocon, CompactionMode mode, int minutes)
+        {
+            var users = new DictionaryDefinition<int, User>("users");
+            var byEmail = new IndexDefinition<User, string>(users, "email", user => user.Email);
+            using IHost host = await StartAsync(hocon, akka => akka
+                .WithHarmonyCollections(byEmail)
+                .WithHarmonyDb(options =>
+                {
+                    options.Name = "other";
+                    options.DataDirectory = Path.Combine(_folder.FullPath, "other");
+                }));
+            var system = (ExtendedActorSystem)host.Services.GetRequiredService<ActorSystem>();
+            HarmonyCollections collections = host.Services.GetRequiredService<HarmonyCollections>();
+            await collections.Open(users).SetAsync(1, new User("a"));
+
+            CompactionSettings compaction = host.Services.GetRequiredService<HarmonyDb>().Settings.Compaction;
+            Assert.Equal((mode, TimeSpan.FromMinutes(minutes)), (compaction.Mode, compaction.Retention));
+            Assert.Equal(
+                CompactionMode.Off,
+                host.Services.GetRequiredKeyedService<HarmonyDb>("other").Settings.Compaction.Mode);
+            Assert.Single(await system.GetHarmonyCollections().Open(users).FindAsync(byEmail, "a").ToListAsync());
+            Assert.Contains("WithHarmonyCollections", Assert.Throws<InvalidOperationException>(
+                () => host.Services.GetRequiredKeyedService<HarmonyCollections>("other")).Message);
+            if (!hocon.Contains("mode", StringComparison.Ordinal))
+            {
+                await Poll.UntilAsync("the default is logged", () => Logged("turned on periodic compaction"));
+            }
+
+            await host.StopAsync();
+        }
+    }
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected : HostingTests, IAsyncLifetime
+    {
+        private ServedNode _server = null!;
+
+        public async Task InitializeAsync()
+        {
+            _server = await ServedNode.StartAsync();
+            using ApplicationLogin login = await ApplicationLogin.AddAsync(_server.Url);
+        }
+
+        public async Task DisposeAsync() => await _server.DisposeAsync();
+
+        protected override void Configure(HarmonyDbOptions options, string hocon) =>
+            (options.ConnectionString, options.Hocon) = (ApplicationLogin.For(_server.Url), Settings);
     }
 }

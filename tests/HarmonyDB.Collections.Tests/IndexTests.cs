@@ -5,7 +5,7 @@ namespace HarmonyDB.Collections.Tests;
 /// <summary>Indexes whose selectors change, fail, return nothing or return several values.</summary>
 [Collection(nameof(SharedCluster))]
 [Trait("Speed", "Slow")]
-public sealed class IndexTests(SharedCluster shared)
+public class IndexTests(SharedCluster shared)
 {
     private readonly DictionaryDefinition<int, User> _users = new(NewName());
 
@@ -176,4 +176,7 @@ public sealed class IndexTests(SharedCluster shared)
 
     private HarmonyDictionary<int, User> Open(params IndexDefinition[] indexes) =>
         new HarmonyCollections(shared.Database, indexes).Open(_users);
+
+    [Collection(nameof(ConnectedCluster))]
+    public sealed class Connected(ConnectedCluster shared) : IndexTests(shared);
 }

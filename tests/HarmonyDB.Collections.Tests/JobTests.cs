@@ -14,7 +14,7 @@ namespace HarmonyDB.Collections.Tests;
 /// <summary>Recurring jobs, in a named database on a node without data.</summary>
 [Collection(nameof(SharedCluster))]
 [Trait("Speed", "Slow")]
-public sealed class JobTests(SharedCluster shared)
+public class JobTests(SharedCluster shared)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
@@ -29,7 +29,7 @@ public sealed class JobTests(SharedCluster shared)
     private readonly FakeTimeProvider _time = new(First.AddHours(-1));
     private readonly Channel<Report> _begun = Channel.CreateUnbounded<Report>();
     private readonly RecordingLogger _logs = new();
-    private IHarmonyDb _database = shared.Cluster.Nodes.Except(shared.Cluster.Members).Single().Database;
+    private IHarmonyDb _database = shared.WithoutData;
     private volatile bool _isCutOff;
 
     private JobStore Store => new(With(_database), _name, new("@daily", "UTC"), new());
@@ -185,7 +185,7 @@ public sealed class JobTests(SharedCluster shared)
     public async Task Restore_ToBeforeTheJob_CancelsItsRun_AndItRegistersAgain()
     {
         await using ServedNode node = await ServedNode.StartAsync();
-        _database = node.Connect(Route.WithoutData);
+        _database = node.Connect(shared.Route);
         await node.BackUpAsync();
         using IHost host = await StartAsync();
         Report report = await BeginsAtAsync(First);
@@ -492,4 +492,7 @@ public sealed class JobTests(SharedCluster shared)
 
         public void Dispose() => IsDisposed = true;
     }
+
+    [Collection(nameof(ConnectedCluster))]
+    public sealed class Connected(ConnectedCluster shared) : JobTests(shared);
 }

@@ -5,7 +5,7 @@ namespace HarmonyDB.Collections.Tests;
 
 [Collection(nameof(SharedCluster))]
 [Trait("Speed", "Slow")]
-public sealed class OtherTypesTests(SharedCluster shared)
+public class OtherTypesTests(SharedCluster shared)
 {
     private readonly HarmonyCollections _collections = new(shared.Database);
 
@@ -197,4 +197,7 @@ public sealed class OtherTypesTests(SharedCluster shared)
         await new HarmonyCollections(shared.Database).DropAsync(ids);
         Assert.Equal(1, await _collections.Open(ids).NextAsync());
     }
+
+    [Collection(nameof(ConnectedCluster))]
+    public sealed class Connected(ConnectedCluster shared) : OtherTypesTests(shared);
 }

@@ -7,7 +7,9 @@ using static HarmonyDB.Collections.Tests.SharedCluster;
 namespace HarmonyDB.Collections.Tests;
 
 [Collection(nameof(SharedCluster))]
-public sealed class QueueTests(SharedCluster shared) : IDisposable
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1063", Justification = "No subclass owns anything.")]
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Usage", "CA1816", Justification = "No subclass has a finalizer.")]
+public class QueueTests(SharedCluster shared) : IDisposable
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -326,4 +328,8 @@ public sealed class QueueTests(SharedCluster shared) : IDisposable
 
     private HarmonyCollections With(TimeProvider time) =>
         new(shared.Database, new CollectionOptions { TimeProvider = time });
+
+    [Collection(nameof(ConnectedCluster))]
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedCluster shared) : QueueTests(shared);
 }

@@ -24,6 +24,7 @@ public sealed class RouteTests : IDisposable
     [InlineData(Route.Member)]
     [InlineData(Route.WithoutData)]
     [InlineData(Route.Grpc)]
+    [InlineData(Route.Connected)]
     public async Task EveryType_AndTheLimitsOfATransaction_AreAlike(Route route)
     {
         await using ServedNode node = await ServedNode.StartAsync();
@@ -80,6 +81,7 @@ public sealed class RouteTests : IDisposable
     [Theory]
     [InlineData(Route.WithoutData)]
     [InlineData(Route.Grpc)]
+    [InlineData(Route.Connected)]
     public async Task Restore_TakesAllCollectionsBack_AndAWaitingConsumerGoesOn(Route route)
     {
         await using ServedNode node = await ServedNode.StartAsync();

@@ -13,6 +13,7 @@ public enum Route
     Member,
     WithoutData,
     Grpc,
+    Connected,
 }
 
 /// <summary>One member that serves gRPC on loopback, and the programs that use it.</summary>
@@ -28,9 +29,9 @@ internal sealed class ServedNode : IAsyncDisposable
     private readonly List<IDisposable> _programs = [];
     private HarmonyNode _node = null!;
 
-    private string RaftAddress => $"127.0.0.1:{_ports[0]}";
+    public string Url => $"http://127.0.0.1:{_ports[1]}";
 
-    private string Url => $"http://127.0.0.1:{_ports[1]}";
+    private string RaftAddress => $"127.0.0.1:{_ports[0]}";
 
     private string DataDirectory => Path.Combine(_folder.FullPath, "data");
 
@@ -69,6 +70,11 @@ internal sealed class ServedNode : IAsyncDisposable
                     """)));
                 _programs.Add(system);
                 return HarmonyDb.Connect(system);
+            case Route.Connected:
+                var application = ActorSystem.Create(
+                    "application", HarmonyConfig.Parse($"{Common}\nharmony.connection-string = \"{Url}\""));
+                _programs.Add(application);
+                return HarmonyDb.Connect(application);
             default:
                 return _node.Database;
         }

@@ -7,13 +7,18 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Collections.Tests;
 
 /// <summary>Three members and a node without data. Tests share it, each with names of its own.</summary>
-public sealed class SharedCluster : IAsyncLifetime
+public class SharedCluster : IAsyncLifetime
 {
     private static int _names;
 
     public TestCluster Cluster { get; private set; } = null!;
 
-    public IHarmonyDb Database => Cluster.Members[0].Database;
+    /// <summary>How the node without data reaches the members.</summary>
+    public virtual Route Route => Route.WithoutData;
+
+    public virtual IHarmonyDb Database => Cluster.Members[0].Database;
+
+    public IHarmonyDb WithoutData => Cluster.Nodes.Except(Cluster.Members).Single().Database;
 
     public static string NewName() => $"c{Interlocked.Increment(ref _names)}";
 
@@ -39,10 +44,11 @@ public sealed class SharedCluster : IAsyncLifetime
         return (await Database.RangeAsync(new RangeRequest(prefix, RangeEnd.OfPrefix(prefix)))).KeyValues;
     }
 
-    public async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(new TestClusterOptions
+    public virtual async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(new TestClusterOptions
     {
         StableLeader = true,
-        NodesWithoutData = 1,
+        NodesWithoutData = Route == Route.WithoutData ? 1 : 0,
+        ConnectedNodes = Route == Route.Connected ? 1 : 0,
         Hocon = "harmony { limits.request-timeout = 30s, raft.max-read-staleness = 1h }",
     });
 
@@ -51,6 +57,23 @@ public sealed class SharedCluster : IAsyncLifetime
 
 [CollectionDefinition(nameof(SharedCluster))]
 public sealed class SharedClusterCollection : ICollectionFixture<SharedCluster>;
+
+/// <summary>The same, used through a node with a connection string and an application's login.</summary>
+public sealed class ConnectedCluster : SharedCluster
+{
+    public override Route Route => Route.Connected;
+
+    public override IHarmonyDb Database => WithoutData;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        await ApplicationLogin.LogInAsync(Cluster);
+    }
+}
+
+[CollectionDefinition(nameof(ConnectedCluster))]
+public sealed class ConnectedClusterCollection : ICollectionFixture<ConnectedCluster>;
 
 /// <summary>A database whose calls a test sees first.</summary>
 public class ObservedDatabase : DispatchProxy

@@ -3,7 +3,7 @@ using static HarmonyDB.Collections.Tests.SharedCluster;
 namespace HarmonyDB.Collections.Tests;
 
 [Collection(nameof(SharedCluster))]
-public sealed class TransactionTests(SharedCluster shared)
+public class TransactionTests(SharedCluster shared)
 {
     private readonly DictionaryDefinition<int, int> _numbers = new(NewName());
     private readonly HarmonyCollections _collections = new(shared.Database);
@@ -73,8 +73,9 @@ public sealed class TransactionTests(SharedCluster shared)
             seen.Add(await scope.Open(_numbers).ContainsKeyAsync(2));
             if (seen.Count == 1)
             {
-                long revision = (await shared.Database.PutAsync("x"u8.ToArray(), default)).Header.Revision;
-                await shared.Database.CompactAsync(new CompactRequest(revision));
+                IHarmonyDb member = shared.Cluster.Members[0].Database;
+                long revision = (await member.PutAsync("x"u8.ToArray(), default)).Header.Revision;
+                await member.CompactAsync(new CompactRequest(revision));
                 await shared.Cluster.ConvergeAsync();
                 await scope.Open(_numbers).TryGetAsync(3);
             }
@@ -245,7 +246,7 @@ public sealed class TransactionTests(SharedCluster shared)
     [Fact]
     public async Task WriterScope_DiscardsToItsSavepoint_AndHandsOverItsWrites()
     {
-        var catalog = new Catalog($"/model/{NewName()}/", []);
+        var catalog = new Catalog($"/harmony/projections/{NewName()}/", []);
         var sequence = new SequenceDefinition("ids");
         var writer = new WriterScope(catalog, new SnapshotReader(shared.Database));
         await writer.Open(sequence).NextAsync();
@@ -276,4 +277,8 @@ public sealed class TransactionTests(SharedCluster shared)
             await Numbers.SetAsync(key, key);
         }
     }
+
+    [Collection(nameof(ConnectedCluster))]
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedCluster shared) : TransactionTests(shared);
 }

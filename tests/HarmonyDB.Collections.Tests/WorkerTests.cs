@@ -11,7 +11,7 @@ namespace HarmonyDB.Collections.Tests;
 
 /// <summary>The hosted worker, on a node without data.</summary>
 [Collection(nameof(SharedCluster))]
-public sealed class WorkerTests(SharedCluster shared)
+public class WorkerTests(SharedCluster shared)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
@@ -21,7 +21,7 @@ public sealed class WorkerTests(SharedCluster shared)
 
     private HarmonyCollections Collections
     {
-        get => field ??= With(shared.Cluster.Nodes.Except(shared.Cluster.Members).Single().Database);
+        get => field ??= With(shared.WithoutData);
         set;
     }
 
@@ -95,7 +95,7 @@ public sealed class WorkerTests(SharedCluster shared)
     public async Task Restore_CancelsTheHandlerOfALostClaim_AndAStopReleasesTheNext()
     {
         await using ServedNode node = await ServedNode.StartAsync();
-        Collections = With(node.Connect(Route.WithoutData));
+        Collections = With(node.Connect(shared.Route));
         await EnqueueAsync(1);
         await node.BackUpAsync();
         using IHost host = await StartAsync(TimeSpan.Zero, concurrency: 1);
@@ -117,7 +117,7 @@ public sealed class WorkerTests(SharedCluster shared)
     public async Task Stop_ReleasesTheItemOfAHandlerThatReturnsWhenCancelled()
     {
         await using ServedNode node = await ServedNode.StartAsync();
-        Collections = With(node.Connect(Route.WithoutData));
+        Collections = With(node.Connect(shared.Route));
         await EnqueueAsync(1);
         using IHost host = await StartAsync(TimeSpan.Zero);
         (await NextAsync()).ReturnsWhenCancelled = true;
@@ -436,4 +436,8 @@ public sealed class WorkerTests(SharedCluster shared)
 
         public void Dispose() => IsDisposed = true;
     }
+
+    [Collection(nameof(ConnectedCluster))]
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedCluster shared) : WorkerTests(shared);
 }

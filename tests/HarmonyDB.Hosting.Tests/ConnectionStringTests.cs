@@ -236,6 +236,31 @@ public sealed class ConnectionStringTests : IAsyncLifetime
         Assert.Equal("own", config.GetString("akka.coordination.lease.harmony-quorum.database"));
     }
 
+    [Theory]
+    [Trait("Speed", "Slow")]
+    [InlineData(true, "Use Akka.NET's own resolver")]
+    [InlineData(false, "Pass the configuration")]
+    public async Task ResolverThatWouldFollowTheServers_FailsTheStart(bool isByHand, string remedy)
+    {
+        const string Resolver = """
+            akka.cluster.downing-provider-class = "HarmonyDB.Coordination.QuorumSplitBrainResolverProvider, HarmonyDB"
+            """;
+        int port = FreePorts.Take(1)[0];
+
+        // Akka.Hosting's own AddAkka shows the host's configuration only once the system exists.
+        IHost host = _hosts.BuildWith(services => services.AddHarmonyDb().AddAkka("shop", akka =>
+        {
+            InCluster(akka, port, port, "web")
+                .AddHocon($"akka.loglevel = OFF\n{(isByHand ? Resolver : "")}", HoconAddMode.Prepend)
+                .WithHarmonyDb(db => db.ConnectionString = isByHand ? Text : null);
+        }));
+        host.Services.GetRequiredService<IConfiguration>()[Key] = Text;
+
+        var failure = await Assert.ThrowsAsync<ConfigurationProblemException>(() => host.StartAsync());
+
+        Assert.Contains(remedy, Assert.Single(failure.Problems), StringComparison.Ordinal);
+    }
+
     [Fact]
     [Trait("Speed", "Slow")]
     public async Task Host_StartsWithoutItsServer_AndReadinessFollowsIt()

@@ -24,12 +24,18 @@ public sealed class WithHarmonyLeaseTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _hosts.DisposeAsync();
 
-    [Fact]
-    public async Task SingletonAndShards_HoldLeases_AndReleaseThemWhenTheirNodeLeaves()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Speed", "Slow")]
+    public async Task SingletonAndShards_HoldLeases_AndReleaseThemWhenTheirNodeLeaves(bool isConnected)
     {
-        IReadOnlyList<int> ports = FreePorts.Take(2);
+        IReadOnlyList<int> ports = FreePorts.Take(3);
+        string url = $"http://127.0.0.1:{ports[2]}";
         var lease = new HarmonyLeaseOption { KeyPrefix = "/l/", HeartbeatTimeout = TimeSpan.FromHours(1) };
-        IHost member = await StartAsync(0, "harmony");
+        IHost member = isConnected
+            ? await _hosts.StartAsync(akka => akka.WithHarmonyDb(_hosts.In("0")).WithEtcdApi(url))
+            : await StartAsync(0, "harmony");
         IHost web = await StartAsync(1, "web");
         var database = member.Services.GetRequiredService<IHarmonyDb>();
         var actors = web.Services.GetRequiredService<ActorRegistry>();
@@ -48,9 +54,10 @@ public sealed class WithHarmonyLeaseTests : IAsyncLifetime
             key => System.Text.Encoding.UTF8.GetString(key.Key.Span)));
 
         Task<IHost> StartAsync(int node, string role) => _hosts.StartAsync(akka => TestHosts
-            .InCluster(akka, ports[node], ports[0], role)
+            .InCluster(akka, ports[node], ports[isConnected ? node : 0], role)
             .WithClustering(new() { SplitBrainResolver = new LeaseMajorityOption { LeaseImplementation = lease } })
-            .WithHarmonyDb(_hosts.In($"{node}", db => db.ExpectedMembers = 1))
+            .WithHarmonyDb(
+                isConnected ? db => db.ConnectionString = url : _hosts.In($"{node}", db => db.ExpectedMembers = 1))
             .WithHarmonyLease(lease)
             .WithSingleton<Singleton>(
                 "one", Props.Create<Singleton>(), new() { Role = "web", LeaseImplementation = lease })

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Akka.Actor;
+using Akka.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
@@ -61,21 +62,35 @@ public sealed class CompressionTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
     }
 
-    [Fact]
-    public async Task Stream_IsPlainUntilTheUpgradeIsFinal_AndEveryReaderGetsBothKinds_AlsoAfterARestore()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Speed", "Slow")]
+    public async Task Stream_IsPlainUntilTheUpgradeIsFinal_AndEveryReaderGetsBothKinds_AlsoAfterARestore(
+        bool isConnected)
     {
         await using var nodes = new TestNodes();
         ReleasedArchive.Extract("0.2.0", nodes.Root);
-        var plugins = new Plugins(await nodes.StartAsync(akka => akka
-            .WithHarmonyDb(nodes.In("data", "cluster.auto-upgrade = off"))
-            .WithHarmonyPersistence(new HarmonyJournalOptions { Compress = true }, new() { Compress = true })));
+        string url = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
+        Plugins plugins = await StartAsync(akka => (isConnected ? akka.WithEtcdApi(url) : akka)
+            .WithHarmonyDb(nodes.In("data", "cluster.auto-upgrade = off")));
         var database = HarmonyDb.Get(plugins.System);
         IActorRef actor = plugins.Start("mixed");
         await actor.PersistAsync(Text);
         await database.FinalizeUpgradeAsync();
+        if (isConnected)
+        {
+            // Only a cluster that has the upgrade serves it. The login is that of the released files.
+            plugins = await StartAsync(
+                akka => akka.WithHarmonyDb(db => db.ConnectionString = $"{url};Username=root;Password=root-password"));
+            actor = plugins.Start("mixed");
+        }
+
         await Poll.UntilAsync("the node has applied it", () => ClusterFeatures.HasCompression(plugins.System, null));
         await actor.PersistAsync(Text);
         await plugins.SaveAsync("mixed", 2, Text);
+        Assert.Equal([Text, Text], await plugins.PayloadsAsync("mixed"));
+        Assert.Equal(Text, (await plugins.LoadAsync("mixed"))?.Snapshot);
         string file = Path.Combine(nodes.Root, "backup");
         await DataFolder.SnapshotFile.SaveAsync(database, file);
         DataFolder.SnapshotFile.Restore(file, Path.Combine(nodes.Root, "local"));
@@ -89,5 +104,9 @@ public sealed class CompressionTests
         Assert.Equal(Text, (await plugins.LoadAsync("mixed"))?.Snapshot);
         var all = await plugins.AllAsync(plugins.Queries.CurrentAllEvents());
         Assert.Equal([Text, Text], all.TakeLast(2).Select(e => e.Event));
+
+        async Task<Plugins> StartAsync(Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> add) =>
+            new(await nodes.StartAsync(akka => add(akka)
+                .WithHarmonyPersistence(new HarmonyJournalOptions { Compress = true }, new() { Compress = true })));
     }
 }

@@ -13,11 +13,14 @@ namespace HarmonyDB.Persistence.Tests;
 [Trait("Speed", "Slow")]
 public sealed class FailoverTests
 {
-    [Fact]
-    public async Task WritersAndReaders_OutlastTheStartOfTheCluster_ACompaction_AndTheLossOfTheLeader()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Speed", "Slow")]
+    public async Task WritersAndReaders_OutlastTheStartOfTheCluster_ACompaction_AndTheLossOfTheLeader(bool isConnected)
     {
         const int Writers = 100;
-        await using var nodes = new TestNodes();
+        await using var nodes = new TestNodes { IsConnected = isConnected };
         ActorSystem[] early = await Task.WhenAll(nodes.StartNodeAsync(0), nodes.StartNodeAsync(3));
         var dataless = new Plugins(early[1]);
         Task<long>[] firstWrites =
@@ -106,11 +109,14 @@ public sealed class FailoverTests
         }
     }
 
-    [Fact]
-    public async Task StoppingNode_WithoutAQuorum_FailsItsCallsInsteadOfWaiting()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Speed", "Slow")]
+    public async Task StoppingNode_WithoutAQuorum_FailsItsCallsInsteadOfWaiting(bool isConnected)
     {
-        await using var nodes = new TestNodes();
-        var plugins = new Plugins(await nodes.StartNodeAsync(0));
+        await using var nodes = new TestNodes { IsConnected = isConnected };
+        var plugins = new Plugins(await nodes.StartNodeAsync(isConnected ? 3 : 0));
         Task<SaveSnapshotFailure> waiting =
             plugins.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 1, DateTime.UtcNow), "state"));
         await Akka.Persistence.Persistence.Instance.Apply(plugins.System).CheckSnapshotStoreHealthAsync("");
@@ -120,10 +126,13 @@ public sealed class FailoverTests
         Assert.Contains("shutting down", (await waiting).Cause.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Overload_DelaysWritesAndRecoveries_AndStopsNoActor()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Speed", "Slow")]
+    public async Task Overload_DelaysWritesAndRecoveries_AndStopsNoActor(bool isConnected)
     {
-        await using var nodes = new TestNodes();
+        await using var nodes = new TestNodes { IsConnected = isConnected };
         var plugins = new Plugins(await nodes.StartLocalAsync("limits.max-pending-requests = 32"));
         using var retries = new Measurements(plugins.JournalId);
         IActorRef[] actors = [.. Enumerable.Range(0, 500).Select(i => plugins.Start($"a{i}"))];

@@ -25,16 +25,20 @@ public sealed class HostingTests
         akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.harmony"
         """;
 
-    [Fact]
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     [Trait("Speed", "Slow")]
-    public async Task SeveralJournalsAndDatabases_KeepTheirDataApart_AndTheFirstIsTheDefault()
+    public async Task SeveralJournalsAndDatabases_KeepTheirDataApart_AndTheFirstIsTheDefault(bool isConnected)
     {
-        await using var nodes = new TestNodes();
+        await using var nodes = new TestNodes { IsConnected = isConnected };
+        Action<HarmonyDbOptions> unnamed = await nodes.DatabaseAsync("a", journals: "audit");
+        Action<HarmonyDbOptions> named = await nodes.DatabaseAsync("b", name: "archive", journals: "old");
         ActorSystem system = await nodes.StartAsync(akka => akka
             .WithHarmonyPersistence(
                 journalBuilder: j => j.WithHealthCheck().AddEventAdapter<WordsAdapter>("words", [typeof(string)]))
-            .WithHarmonyDb(nodes.In("a"))
-            .WithHarmonyDb(nodes.In("b", name: "archive"))
+            .WithHarmonyDb(unnamed)
+            .WithHarmonyDb(named)
             .WithHarmonyPersistence(PersistenceMode.Journal, pluginIdentifier: "audit")
             .WithHarmonyPersistence(pluginIdentifier: "old", database: "archive")
             .WithHarmonyPersistence(
@@ -58,17 +62,22 @@ public sealed class HostingTests
         Assert.IsType<FormatException>(Assert.IsType<WriteMessageRejected>(ofTheNamedSerializer[0]).Cause);
     }
 
-    [Fact]
-    public async Task HealthChecks_AskTheDatabase()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Speed", "Slow")]
+    public async Task HealthChecks_AskTheDatabase(bool isConnected)
     {
-        await using var nodes = new TestNodes();
+        await using var nodes = new TestNodes { IsConnected = isConnected };
         ActorSystem system = await nodes.StartLocalAsync();
         var checks = nodes.HostOf(system).Services.GetRequiredService<HealthCheckService>();
         await Poll.UntilAsync("they are healthy", () => AreAsync(HealthStatus.Healthy));
 
-        await HarmonyDb.Get(system).StopAsync();
+        await HarmonyDb.Get(nodes.Server ?? system).StopAsync();
 
-        await Poll.UntilAsync("they are unhealthy", () => AreAsync(HealthStatus.Unhealthy));
+        // A server may come back.
+        HealthStatus expected = isConnected ? HealthStatus.Degraded : HealthStatus.Unhealthy;
+        await Poll.UntilAsync($"they are {expected}", () => AreAsync(expected));
 
         async Task<bool> AreAsync(HealthStatus status) =>
             await checks.CheckHealthAsync() is var report

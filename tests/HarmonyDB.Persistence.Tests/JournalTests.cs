@@ -241,4 +241,7 @@ public abstract class JournalTests(ActorSystem system)
     public sealed class OnAFollower(SharedNodes nodes) : JournalTests(nodes.Follower);
 
     public sealed class WithoutData(SharedNodes nodes) : JournalTests(nodes.Dataless);
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedHost host) : JournalTests(host.System), IClassFixture<ConnectedHost>;
 }

@@ -20,11 +20,16 @@ public sealed class MainFeaturesTests
     private static readonly byte[] Key = "key"u8.ToArray();
 
     [Fact]
-    public async Task EachFeature_WorksBeforeAndAfterTheLeadersCrash()
+    public Task EachFeature_WorksBeforeAndAfterTheLeadersCrash() => UseEachAsync(new() { NodesWithoutData = 1 });
+
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public Task EachFeature_DoesSoOnAConnectedNode() => UseEachAsync(new() { ConnectedNodes = 1 });
+
+    private static async Task UseEachAsync(TestClusterOptions options)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
+        await using TestCluster cluster = await TestCluster.StartAsync(options with
         {
-            NodesWithoutData = 1,
             Hocon = """
                 harmony.limits.request-timeout = 1m
                 akka.persistence.journal.plugin = akka.persistence.journal.harmony

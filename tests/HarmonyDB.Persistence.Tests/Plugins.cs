@@ -54,6 +54,11 @@ public sealed class Plugins(ActorSystem system, string identifier = "harmony")
                 : $"{For(plugins.Identifier)}\n{plugins.JournalId} {{\n{journalSettings}\n}}"));
         }
 
+        if (system.Settings.Setup.Get<LoginSetup>() is { HasValue: true } login)
+        {
+            login.Value.Grant(PluginSettings.From(system, plugins.JournalId).JournalName);
+        }
+
         return plugins;
     }
 

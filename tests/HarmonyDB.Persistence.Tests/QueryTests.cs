@@ -195,4 +195,7 @@ public abstract class QueryTests(ActorSystem system)
     public sealed class OnAFollower(SharedNodes nodes) : QueryTests(nodes.Follower);
 
     public sealed class WithoutData(SharedNodes nodes) : QueryTests(nodes.Dataless);
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedHost host) : QueryTests(host.System), IClassFixture<ConnectedHost>;
 }

@@ -17,14 +17,16 @@ namespace HarmonyDB.Persistence.Tests;
 /// <summary>A member is restored or recovered, while nodes without data keep their actors and queries.</summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
 [Trait("Speed", "Slow")]
-public sealed class RestoreTests : IAsyncLifetime
+public class RestoreTests : IAsyncLifetime
 {
     private readonly TestNodes _nodes = new();
-    private readonly IReadOnlyList<int> _ports = FreePorts.Take(3);
+    private readonly IReadOnlyList<int> _ports = FreePorts.Take(4);
     private ActorSystem _member = null!;
     private int _files;
 
     private string Address => $"127.0.0.1:{_ports[0]}";
+
+    private string Url => $"http://127.0.0.1:{_ports[3]}";
 
     private string DataDirectory => Path.Combine(_nodes.Root, "0");
 
@@ -35,7 +37,7 @@ public sealed class RestoreTests : IAsyncLifetime
     [Fact]
     public async Task Restore_KeepsPositionsUnique_AndFencesWhatOutlivedIt()
     {
-        var app = new Plugins(await StartAsync(1));
+        var app = new Plugins(await StartApplicationAsync());
         IEventStreams later = HarmonyDb.Connect(app.System).Streams("later");
         IActorRef behind = app.Start("behind");
         IActorRef overtaken = app.Start("overtaken");
@@ -83,7 +85,7 @@ public sealed class RestoreTests : IAsyncLifetime
     [Fact]
     public async Task Restore_BetweenTwoStepsOfAnActor_FencesTheSecond()
     {
-        var app = new Plugins(await StartAsync(1));
+        var app = new Plugins(await StartApplicationAsync());
         await app.WriteAsync("a", 1, "kept");
         string backup = await SaveAsync();
         await app.WriteAsync("a", 2, "lost");
@@ -199,10 +201,21 @@ public sealed class RestoreTests : IAsyncLifetime
         return await text.Task.WaitAsync(Plugins.Timeout);
     }
 
-    private Task<ActorSystem> StartAsync(int node) => _nodes.StartAsync(akka => akka
+    private async Task<ActorSystem> StartApplicationAsync()
+    {
+        using ApplicationLogin? login = this is Connected ? await ApplicationLogin.AddAsync(Url, "later") : null;
+        return await StartAsync(1);
+    }
+
+    private AkkaConfigurationBuilder WithDatabase(AkkaConfigurationBuilder akka, int node) =>
+        this is Connected && node > 0
+            ? akka.WithHarmonyDb(TestNodes.On(Url))
+            : (this is Connected ? akka.WithEtcdApi(Url) : akka)
+                .WithRemoting("127.0.0.1", _ports[node])
+                .WithHarmonyDb(_nodes.In($"{node}") + (db => db.Members = [Address]));
+
+    private Task<ActorSystem> StartAsync(int node) => _nodes.StartAsync(akka => WithDatabase(akka, node)
         .AddHocon("akka { loglevel = WARNING, loggers = [] }", HoconAddMode.Prepend)
-        .WithRemoting("127.0.0.1", _ports[node])
-        .WithHarmonyDb(_nodes.In($"{node}") + (db => db.Members = [Address]))
         .WithHarmonyPersistence());
 
     private async Task<string> SaveAsync()
@@ -236,4 +249,6 @@ public sealed class RestoreTests : IAsyncLifetime
             }
         }
     }
+
+    public sealed class Connected : RestoreTests;
 }

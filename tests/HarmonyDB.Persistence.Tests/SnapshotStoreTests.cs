@@ -187,4 +187,7 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     public sealed class OnAFollower(SharedNodes nodes) : SnapshotStoreTests(nodes.Follower);
 
     public sealed class WithoutData(SharedNodes nodes) : SnapshotStoreTests(nodes.Dataless);
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedHost host) : SnapshotStoreTests(host.System), IClassFixture<ConnectedHost>;
 }

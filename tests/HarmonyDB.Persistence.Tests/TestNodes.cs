@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using HarmonyDB.Client;
+using HarmonyDB.Dataless;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -30,6 +31,7 @@ internal sealed class TestNodes : IAsyncDisposable
         """;
 
     private readonly List<IHost> _hosts = [];
+    private readonly List<ApplicationLogin> _logins = [];
     private IReadOnlyList<int>? _ports;
 
     /// <summary>With HARMONY_FULL_SIZE=1 the tests of scale take minutes instead of seconds.</summary>
@@ -41,6 +43,17 @@ internal sealed class TestNodes : IAsyncDisposable
 
     /// <summary>How many warnings about a changed Akka.NET the test provokes. Any other number fails it.</summary>
     public int ExpectedAkkaChanges { get; init; }
+
+    /// <summary>Whether the local node, and node 3 of the cluster, use a connection string.</summary>
+    public bool IsConnected { get; init; }
+
+    /// <summary>The last server that <see cref="DatabaseAsync"/> has started; null if none.</summary>
+    public ActorSystem? Server { get; private set; }
+
+    /// <summary>The options of a database on servers, for the user of <see cref="ApplicationLogin"/>.</summary>
+    public static Action<HarmonyDbOptions> On(string servers, string hocon = "", string? name = null) =>
+        db => (db.ConnectionString, db.Hocon, db.Name) =
+            (ApplicationLogin.For(servers), $"limits.request-timeout = 30s\n{hocon}", name);
 
     /// <summary>The index of the member that leads, once all of them agree.</summary>
     public static async Task<int> LeaderAsync(params ActorSystem[] members)
@@ -86,14 +99,44 @@ internal sealed class TestNodes : IAsyncDisposable
     public Action<HarmonyDbOptions> In(string directory, string hocon = "", string? name = null) =>
         db => (db.DataDirectory, db.Hocon, db.Name) = (Path.Combine(Root, directory), $"{Settings}\n{hocon}", name);
 
-    public Task<ActorSystem> StartLocalAsync(string hocon = "") =>
-        StartAsync(akka => akka.WithHarmonyDb(In("local", hocon)).WithHarmonyPersistence());
+    /// <summary>As <see cref="In"/>. If the nodes are connected, it starts a server there, with logins.</summary>
+    public async Task<Action<HarmonyDbOptions>> DatabaseAsync(
+        string directory, string hocon = "", string? name = null, params string[] journals)
+    {
+        if (!IsConnected)
+        {
+            return In(directory, hocon, name);
+        }
+
+        string url = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
+        Server = await StartAsync(akka => akka.WithHarmonyDb(In(directory, hocon)).WithEtcdApi(url));
+        _logins.Add(await ApplicationLogin.AddAsync(url, journals));
+        return On(url, hocon, name);
+    }
+
+    public async Task<ActorSystem> StartLocalAsync(string hocon = "")
+    {
+        Action<HarmonyDbOptions> database = await DatabaseAsync("local", hocon);
+        return await StartAsync(akka => (IsConnected ? akka.AddSetup(new LoginSetup(_logins[^1])) : akka)
+            .WithHarmonyDb(database)
+            .WithHarmonyPersistence());
+    }
 
     /// <summary>Starts a node of a cluster whose members are 0 to 2. Node 3 holds no data.</summary>
     public async Task<ActorSystem> StartNodeAsync(int node, string hocon = "")
     {
-        IReadOnlyList<int> ports = _ports ??= FreePorts.Take(4);
-        ActorSystem system = await Task.Run(() => StartAsync(akka => akka
+        IReadOnlyList<int> ports = _ports ??= FreePorts.Take(7);
+        string[] urls = [.. ports.Skip(4).Select(port => $"http://127.0.0.1:{port}")];
+        if (IsConnected && node == 3)
+        {
+            // Akka.Remote brings the serializer with which the members store a string.
+            return await StartAsync(akka => akka
+                .WithRemoting("127.0.0.1", ports[node])
+                .WithHarmonyDb(On(string.Join(',', urls), hocon))
+                .WithHarmonyPersistence());
+        }
+
+        ActorSystem system = await Task.Run(() => StartAsync(akka => (IsConnected ? akka.WithEtcdApi(urls[node]) : akka)
             .WithRemoting("127.0.0.1", ports[node])
             .WithHarmonyDb(
                 In($"{node}", hocon) + (db => db.Members = [.. ports.Take(3).Select(port => $"127.0.0.1:{port}")]))
@@ -107,9 +150,14 @@ internal sealed class TestNodes : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(_hosts
+        // Applications stop before their servers.
+        ILookup<bool, IHost> running = _hosts
             .Where(host => !host.Services.GetRequiredService<ActorSystem>().WhenTerminated.IsCompleted)
-            .Select(host => host.StopAsync()));
+            .ToLookup(host => DatabaseRegistry.StartedIn(host.Services.GetRequiredService<ActorSystem>())
+                .Any(database => database is DatalessDatabase { Servers: not null }));
+        _logins.ForEach(login => login.Dispose());
+        await Task.WhenAll(running[true].Select(host => host.StopAsync()));
+        await Task.WhenAll(running[false].Select(host => host.StopAsync()));
         string[] changes =
             [.. _hosts.SelectMany(host => AkkaChanges.SeenIn(host.Services.GetRequiredService<ActorSystem>()))];
         _hosts.ForEach(host => host.Dispose());
@@ -119,6 +167,12 @@ internal sealed class TestNodes : IAsyncDisposable
         Directory.Delete($"{Root}-ended", recursive: true);
         Assert.True(changes.Length == ExpectedAkkaChanges, $"Changes of Akka.NET: [{string.Join("; ", changes)}]");
     }
+}
+
+/// <summary>Lets a test grant further journals to the user of a connected system.</summary>
+internal sealed class LoginSetup(ApplicationLogin login) : Akka.Actor.Setup.Setup
+{
+    public void Grant(string journal) => Task.Run(() => login.GrantAsync(journal)).Wait();
 }
 
 /// <summary>A local node and a cluster, for the tests that stop no node. Each test has a journal of its own.</summary>

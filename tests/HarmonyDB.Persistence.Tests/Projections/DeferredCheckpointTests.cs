@@ -10,7 +10,8 @@ namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>A read model that ignores events. Unless a test sets a limit, no timer ends its deferral.</summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
-public sealed class DeferredCheckpointTests(ProjectionHost host) : IClassFixture<ProjectionHost>, IAsyncLifetime
+[Collection(nameof(DeferredCheckpointTests))]
+public class DeferredCheckpointTests(ProjectionHost host) : IClassFixture<ProjectionHost>, IAsyncLifetime
 {
     private const int Ignored = 20;
 
@@ -141,4 +142,7 @@ public sealed class DeferredCheckpointTests(ProjectionHost host) : IClassFixture
             };
         }
     }
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedHost host) : DeferredCheckpointTests(host), IClassFixture<ConnectedHost>;
 }

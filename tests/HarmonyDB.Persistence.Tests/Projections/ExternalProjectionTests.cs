@@ -7,7 +7,8 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 namespace HarmonyDB.Persistence.Tests;
 
 [Trait("Speed", "Slow")]
-public sealed class ExternalProjectionTests(ProjectionHost host) : IClassFixture<ProjectionHost>
+[Collection(nameof(ExternalProjectionTests))]
+public class ExternalProjectionTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 {
     private readonly Plugins _plugins = Plugins.Add(host.System);
     private readonly HarmonyProjections _projections = new(host.System);
@@ -118,4 +119,6 @@ public sealed class ExternalProjectionTests(ProjectionHost host) : IClassFixture
         Assert.Equal([(0, 2, 2), (3, 4, 1)], batches.Select(batch => (batch.After, batch.Through, batch.Events.Count)));
         Assert.True(batches.Last().FencingToken > batches.First().FencingToken);
     }
+
+    public sealed class Connected(ConnectedHost host) : ExternalProjectionTests(host), IClassFixture<ConnectedHost>;
 }

@@ -6,7 +6,8 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 namespace HarmonyDB.Persistence.Tests;
 
 [Trait("Speed", "Slow")]
-public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
+[Collection(nameof(OutboxTests))]
+public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 {
     private readonly Plugins _plugins = Plugins.Add(host.System);
     private readonly HarmonyProjections _projections = new(host.System);
@@ -186,4 +187,6 @@ public sealed class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionH
         Strict = true,
         Then = (e, model, _) => send(e, model.Open(Mail)),
     };
+
+    public sealed class Connected(ConnectedHost host) : OutboxTests(host), IClassFixture<ConnectedHost>;
 }

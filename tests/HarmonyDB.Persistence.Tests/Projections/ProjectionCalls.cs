@@ -47,9 +47,11 @@ internal static class ProjectionCalls
 
 /// <summary>A local node for the tests of one class. Their projections end with it.</summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
-public sealed class ProjectionHost : IAsyncLifetime
+public class ProjectionHost : IAsyncLifetime
 {
-    private readonly TestNodes _nodes = new();
+    private readonly TestNodes _nodes;
+
+    public ProjectionHost() => _nodes = new TestNodes { IsConnected = this is ConnectedHost };
 
     public ActorSystem System { get; private set; } = null!;
 
@@ -57,6 +59,9 @@ public sealed class ProjectionHost : IAsyncLifetime
 
     public async Task DisposeAsync() => await _nodes.DisposeAsync();
 }
+
+/// <summary>The same with a connection string, a server, and an application's login.</summary>
+public sealed class ConnectedHost : ProjectionHost;
 
 /// <summary>Holds a handler back until it is opened, whatever its token says.</summary>
 internal sealed class Gate

@@ -8,7 +8,8 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 namespace HarmonyDB.Persistence.Tests;
 
 [Trait("Speed", "Slow")]
-public sealed class ProjectionProgressTests(ProjectionHost host) : IClassFixture<ProjectionHost>
+[Collection(nameof(ProjectionProgressTests))]
+public class ProjectionProgressTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(300);
 
@@ -233,4 +234,6 @@ public sealed class ProjectionProgressTests(ProjectionHost host) : IClassFixture
         Activity batch = Assert.Single(spans, span => span.DisplayName == "project traced");
         Assert.Single(spans, span => span.TraceId == batch.TraceId);
     }
+
+    public sealed class Connected(ConnectedHost host) : ProjectionProgressTests(host), IClassFixture<ConnectedHost>;
 }

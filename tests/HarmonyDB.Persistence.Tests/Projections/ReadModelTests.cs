@@ -7,7 +7,8 @@ using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 namespace HarmonyDB.Persistence.Tests;
 
 [Trait("Speed", "Slow")]
-public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
+[Collection(nameof(ReadModelTests))]
+public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 {
     private static readonly DictionaryDefinition<int, string> Rows = new("rows");
     private static readonly IndexDefinition<string, string> ByText = new(Rows, "text", text => text);
@@ -418,4 +419,6 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
         return await ProjectionTerm.BeginAsync(
             context, await StoredProjection.ReadAsync(Database, context.Keys, default), default);
     }
+
+    public sealed class Connected(ConnectedHost host) : ReadModelTests(host), IClassFixture<ConnectedHost>;
 }

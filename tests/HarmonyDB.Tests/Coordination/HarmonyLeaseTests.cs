@@ -12,8 +12,9 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.Coordination;
 
 /// <summary>Akka.NET's lease on three members and a node without data.</summary>
-public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
-    : IClassFixture<HarmonyLeaseTests.Fixture>, IDisposable
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1063", Justification = "No subclass owns anything.")]
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Usage", "CA1816", Justification = "No subclass has a finalizer.")]
+public abstract class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture) : IDisposable
 {
     private const string Short = "short-lease";
 
@@ -24,7 +25,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     private readonly TaskCompletionSource<Exception> _lost = new();
     private readonly CancellationTokenSource _stopped = new();
 
-    private IHarmonyDb Database => _cluster["c1"].Database;
+    private IHarmonyDb Database => _cluster[fixture.Application].Database;
 
     private byte[] Key => Bytes($"/akka/leases/{_name}");
 
@@ -38,7 +39,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     [Fact]
     public async Task Lease_HasOneOwner_AndEachAcquisitionFencesTheOnesBefore()
     {
-        (HarmonyLease first, HarmonyLease second) = (LeaseOn("n1"), LeaseOn("c1"));
+        (HarmonyLease first, HarmonyLease second) = (LeaseOn("n1"), LeaseOn(fixture.Application));
         var neighbour = (HarmonyLease)LeaseProvider.Get(_cluster["n1"].System)
             .GetLease(_name, HarmonyLease.ConfigPath, "other");
 
@@ -62,7 +63,8 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     [Fact]
     public async Task ThousandLeases_ShareOneLeaseOfTheDatabase()
     {
-        Lease[] shards = [.. Enumerable.Range(0, 1000).Select(shard => LeaseOn("c1", suffix: $"-{shard}"))];
+        Lease[] shards =
+            [.. Enumerable.Range(0, 1000).Select(shard => LeaseOn(fixture.Application, suffix: $"-{shard}"))];
 
         Assert.All(await Task.WhenAll(shards.Select(shard => shard.Acquire())), Assert.True);
 
@@ -76,7 +78,7 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     public async Task Holder_IsPartitioned_LosesItBeforeAnotherAcquires_WhichOutlastsTheElection()
     {
         TestNode leader = await _cluster.LeaderAsync();
-        (HarmonyLease holder, HarmonyLease next) = (LeaseOn(leader.Name, Short), LeaseOn("c1"));
+        (HarmonyLease holder, HarmonyLease next) = (LeaseOn(leader.Name, Short), LeaseOn(fixture.Application));
         Assert.True(await holder.Acquire(_lost.SetResult));
 
         _cluster.Isolate(leader.Name);
@@ -92,10 +94,10 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
     [Trait("Speed", "Slow")]
     public async Task Holder_Crashes_ItsNextIncarnationIsANewOwner()
     {
-        Assert.True(await LeaseOn("c1").Acquire());
-        await _cluster.CrashAsync("c1");
-        await _cluster.RestartAsync("c1");
-        HarmonyLease restarted = LeaseOn("c1");
+        Assert.True(await LeaseOn(fixture.Application).Acquire());
+        await _cluster.CrashAsync(fixture.Application);
+        await fixture.RestartApplicationAsync();
+        HarmonyLease restarted = LeaseOn(fixture.Application);
 
         Assert.False(await restarted.Acquire());
         Assert.True(await restarted.Release());
@@ -225,14 +227,19 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
             NoLogger.Instance);
     }
 
-    public sealed class Fixture : IAsyncLifetime
+    public class Fixture : IAsyncLifetime
     {
         public TestCluster Cluster { get; private set; } = null!;
 
-        public async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(new()
+        public virtual string Application => "c1";
+
+        public virtual Task RestartApplicationAsync() => Cluster.RestartAsync(Application);
+
+        public virtual async Task InitializeAsync() => Cluster = await TestCluster.StartAsync(new()
         {
             StableLeader = true,
-            NodesWithoutData = 1,
+            NodesWithoutData = this is ConnectedFixture ? 0 : 1,
+            ConnectedNodes = this is ConnectedFixture ? 1 : 0,
             Hocon = $$"""
                 {{HarmonyLease.ConfigPath}} { heartbeat-timeout = 5m, lease-operation-timeout = 50s }
                 {{Short}} {
@@ -264,4 +271,22 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => _invoke(targetMethod!, args!);
     }
+
+    public sealed class ConnectedFixture : Fixture
+    {
+        public override string Application => "a1";
+
+        public override Task RestartApplicationAsync() => ApplicationLogin.StartNodeAsync(Cluster);
+
+        public override async Task InitializeAsync()
+        {
+            await base.InitializeAsync();
+            await ApplicationLogin.LogInAsync(Cluster);
+        }
+    }
+
+    public sealed class WithoutData(Fixture nodes) : HarmonyLeaseTests(nodes), IClassFixture<Fixture>;
+
+    [Trait("Speed", "Slow")]
+    public sealed class Connected(ConnectedFixture nodes) : HarmonyLeaseTests(nodes), IClassFixture<ConnectedFixture>;
 }

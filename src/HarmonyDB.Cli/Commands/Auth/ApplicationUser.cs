@@ -3,7 +3,6 @@ using System.Text;
 using Google.Protobuf;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
-using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 
@@ -19,16 +18,6 @@ namespace HarmonyDB.Cli.Commands.Auth;
 /// <param name="journals">The journals that it reads and writes.</param>
 internal sealed class ApplicationUser(EtcdClient client, AuthUserAddRequest user, IEnumerable<string> journals)
 {
-    // One for each feature, so that each can be revoked. Workers, jobs and reminders are collections.
-    private static readonly Permission[] Keys =
-    [
-        Prefix("/akka/leases/"u8),
-        Prefix("/harmony/cache/"u8),
-        Prefix("/harmony/collections/"u8),
-        Prefix("/harmony/data-protection/"u8),
-        Prefix("/harmony/projections/"u8),
-    ];
-
     private readonly JournalPermission[] _journals =
     [
         .. from name in journals.Distinct()
@@ -63,7 +52,7 @@ internal sealed class ApplicationUser(EtcdClient client, AuthUserAddRequest user
             await RoleJournals.ChangeAsync(client.RoleGrantJournalAsync(new() { Role = Name, Perm = journal }, token));
         }
 
-        foreach (Permission keys in Keys)
+        foreach (Permission keys in ApplicationGrants.Keys)
         {
             await client.RoleGrantPermissionAsync(new() { Name = Name, Perm = keys }, token);
         }
@@ -75,13 +64,6 @@ internal sealed class ApplicationUser(EtcdClient client, AuthUserAddRequest user
         return Report(outcome, ConnectionString(endpoints), isNew: !hasUser, isEnabled);
     }
 
-    private static Permission Prefix(ReadOnlySpan<byte> prefix) => new()
-    {
-        PermType = Permission.Types.Type.Readwrite,
-        Key = ByteString.CopyFrom(prefix),
-        RangeEnd = ByteString.CopyFrom(RangeEnd.OfPrefix(prefix).Span),
-    };
-
     // Null if an earlier run of this command can have left the role and its users as they are.
     private async Task<string?> ConflictWithRoleAsync(string[] users, CancellationToken token)
     {
@@ -90,7 +72,7 @@ internal sealed class ApplicationUser(EtcdClient client, AuthUserAddRequest user
             .. (await client.RoleGetAsync(new() { Role = Name }, token)).Perm,
             .. await RoleJournals.ListAsync(client, Name, token),
         ];
-        IMessage[] wanted = [.. Keys, .. _journals];
+        IMessage[] wanted = [.. ApplicationGrants.Keys, .. _journals];
         if (users.Contains(Name) ? !granted.SetEquals(wanted) : !granted.IsSubsetOf(wanted))
         {
             return "a role with other permissions has it";
