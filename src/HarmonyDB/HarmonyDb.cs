@@ -193,6 +193,17 @@ public sealed class HarmonyDb
     internal HarmonyDb OnBehalfOf(Func<Caller> currentCaller) =>
         new(_node, _options with { Caller = currentCaller }, this);
 
+    /// <summary>Registers a session for the caller of <see cref="OnBehalfOf"/>.</summary>
+    internal async Task<(ulong Cluster, ulong Session)> OpenSessionAsync(CancellationToken cancellationToken)
+    {
+        // At version 1 the gateway would leave out the caller.
+        await _node.Versions.RequireAsync(ClusterVersion.V7, _options.Timeout, cancellationToken).ConfigureAwait(false);
+        var register = new Command { SessionRegister = new SessionRegisterCommand() };
+        CommandResult result = await _node.Gateway
+            .WriteAsync(register, _options with { UsesSession = false }, cancellationToken).ConfigureAwait(false);
+        return (_node.View.Identity.ClusterId, result.SessionId);
+    }
+
     /// <summary>
     /// Stops the node: completes pending requests, checkpoints the store and releases the data directory.
     /// </summary>

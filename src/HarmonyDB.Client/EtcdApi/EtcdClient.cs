@@ -29,6 +29,7 @@ public sealed partial class EtcdClient : IDisposable
     private readonly GrpcTransport _transport;
     private readonly WatchCaller _watches;
     private readonly PermitGate _writes;
+    private readonly WriteSession? _session;
     private readonly TimeSpan _timeout;
     private readonly bool _ownsConnections = true;
     private readonly CancellationTokenSource _disposed;
@@ -63,13 +64,14 @@ public sealed partial class EtcdClient : IDisposable
             Login = options.Credentials is { } credentials ? login ?? new LoginSession(credentials) : null,
         };
         _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);
+        _session = options.UseSession ? new WriteSession(_transport) : null;
     }
 
     private EtcdClient(EtcdClient other, TimeSpan timeout)
     {
         (Endpoints, _http, _transport) = (other.Endpoints, other._http, other._transport);
         (_current, _disposed, _writes) = (other._current, other._disposed, other._writes);
-        (_timeout, _ownsConnections) = (timeout, false);
+        (_timeout, _ownsConnections, _session) = (timeout, false, other._session);
         _watches = new WatchCaller(_transport, Endpoints, timeout);
     }
 
@@ -534,7 +536,11 @@ public sealed partial class EtcdClient : IDisposable
             return Fail(EtcdException.NotSent(Current));
         }
 
-        Task<TResponse> call = OnAnyNodeAsync(write.Attempts(_writes, first, _transport), left, cancellationToken);
+        using SessionWrite? inSession = _session is null ? null : write.TryBeginIn(_session);
+        var attempts = write.Attempts(_writes, first, _transport, inSession);
+        Task<TResponse> call = inSession is null
+            ? OnAnyNodeAsync(attempts, left, cancellationToken)
+            : RepeatAsync(inSession, attempts, left, cancellationToken);
         await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return call.Exception?.InnerException is EtcdException failed
             ? Fail(failed)

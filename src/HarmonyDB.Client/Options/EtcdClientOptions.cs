@@ -43,6 +43,17 @@ public sealed record EtcdClientOptions
     public int MaxResponseBytes { get; init; } = 1024 * 1024 * 1024;
 
     /// <summary>
+    /// Whether writes are repeated until <see cref="RequestTimeout"/> after a lost response, a failover or a restart of
+    /// the servers, and applied once. Default: false.
+    /// </summary>
+    /// <remarks>
+    /// It covers puts, deletes, transactions, granting and revoking leases, and journal writes of up to 256 KiB except
+    /// deleting snapshots. They fail unless the endpoint is a member of HarmonyDB at cluster version 7 or later. The
+    /// outcome is still unknown after the timeout, after a restore, and if a lost result was too large to be cached.
+    /// </remarks>
+    public bool UseSession { get; init; }
+
+    /// <summary>
     /// Reads a connection string, such as <c>Endpoints=https://a:2379,https://b:2379;Username=shop;Password=secret</c>.
     /// <c>CaFile</c>, <c>CertificateFile</c> and <c>KeyFile</c> set <see cref="Tls"/>. A bare URL works too.
     /// </summary>

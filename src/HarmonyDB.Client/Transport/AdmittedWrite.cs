@@ -33,9 +33,12 @@ internal sealed class AdmittedWrite<T>(
     public Task<PermitGate.Pass?> EnterAsync(PermitGate gate, TimeSpan timeout, CancellationToken token) =>
         gate.EnterAsync(_ticket.LaneFor(_bytes), Math.Max(_bytes, Budgets.ClientCallWeight), timeout, _ticket, token);
 
+    /// <inheritdoc cref="SessionWrite.TryBegin"/>
+    public SessionWrite? TryBeginIn(WriteSession session) => SessionWrite.TryBegin(session, request);
+
     /// <summary>Gives each attempt its own permit, so that none is held during the pauses between them.</summary>
     public Func<Uri, CallDeadline, Task<T>> Attempts(
-        PermitGate gate, PermitGate.Pass? first, GrpcTransport transport) =>
+        PermitGate gate, PermitGate.Pass? first, GrpcTransport transport, SessionWrite? inSession = null) =>
         async (endpoint, deadline) =>
         {
             using PermitGate.Pass? pass =
@@ -47,8 +50,9 @@ internal sealed class AdmittedWrite<T>(
                 throw EtcdException.NotSent(endpoint);
             }
 
-            T response = await transport
-                .CallAsync(endpoint, path, request, parser, isWrite: true, deadline, needsLeader).ConfigureAwait(false);
+            Task<T> call = inSession?.SendAsync(transport, endpoint, parser, deadline)
+                ?? transport.CallAsync(endpoint, path, request, parser, isWrite: true, deadline, needsLeader);
+            T response = await call.ConfigureAwait(false);
             pass.HasSucceeded = true;
             return response;
         };

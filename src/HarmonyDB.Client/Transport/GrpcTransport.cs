@@ -32,6 +32,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
     /// <param name="isWrite">Whether the call changes the database, so a failure may leave its outcome unknown.</param>
     /// <param name="deadline">Ends the call, and is sent to the node.</param>
     /// <param name="needsLeader">Whether a node without a leader rejects the call instead of waiting.</param>
+    /// <param name="session">The value of <see cref="SessionMethods.Header"/>; null for none.</param>
     /// <exception cref="EtcdException">The call failed.</exception>
     /// <exception cref="OperationCanceledException">The caller canceled.</exception>
     public async Task<TResponse> CallAsync<TResponse>(
@@ -41,7 +42,8 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         MessageParser<TResponse> parser,
         bool isWrite,
         CallDeadline deadline,
-        bool needsLeader = false)
+        bool needsLeader = false,
+        string? session = null)
         where TResponse : class, IMessage<TResponse>
     {
         if (disposed.IsCancellationRequested)
@@ -55,10 +57,14 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             var ticket = login is null ? null
                 : await login.GetAsync(this, endpoint, deadline, needsLeader).ConfigureAwait(false);
             var outgoing = new OutgoingMessage(request);
+            var headers = Headers(needsLeader, ticket);
+            if (session is not null)
+            {
+                headers = [.. headers ?? [], new Metadata.Entry(SessionMethods.Header, session)];
+            }
 
             // The library needs a wall-clock time for the grpc-timeout header. The token is monotonic.
-            var options =
-                new CallOptions(Headers(needsLeader, ticket), DateTime.UtcNow + deadline.Remaining, deadline.Token);
+            var options = new CallOptions(headers, DateTime.UtcNow + deadline.Remaining, deadline.Token);
             try
             {
                 using var call = Channel(endpoint)

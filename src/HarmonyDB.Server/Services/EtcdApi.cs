@@ -61,7 +61,7 @@ internal static class EtcdApi
         var maintenance = new MaintenanceService(database, sendTimeout, quotaBytes, access.RequireLoginAsync);
         return new RpcMethodTable(
             [
-                .. HealthReflection.Descriptor.Services,
+                .. HealthReflection.Descriptor.Services, .. SessionReflection.Descriptor.Services,
                 .. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services,
                 .. ElectionReflection.Descriptor.Services, .. HarmonyReflection.Descriptor.Services,
                 .. Journal.JournalReflection.Descriptor.Services, .. Messages.RemoteReflection.Descriptor.Services,
@@ -114,6 +114,7 @@ internal static class EtcdApi
                 new ServerStreamingMethod<SnapshotRequest, SnapshotResponse>(
                     Snapshot, SnapshotRequest.Parser, maintenance.SnapshotAsync),
                 .. access.Methods,
+                .. SessionService.Methods(database, kv, lease, journal, responses, sendTimeout),
                 new WaitingMethod<LockRequest, LockResponse>(EtcdMethods.Lock, LockRequest.Parser, locks.LockAsync),
                 new UnaryMethod<UnlockRequest, UnlockResponse>(Unlock, UnlockRequest.Parser, locks.UnlockAsync),
                 new WaitingMethod<CampaignRequest, CampaignResponse>(

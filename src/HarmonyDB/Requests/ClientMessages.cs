@@ -24,6 +24,9 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
     /// <inheritdoc cref="RequestOptions.UsesSession"/>
     public bool UsesSession { get; init; }
 
+    /// <summary>The only cluster that may get it, if it has a <see cref="CallSession"/>.</summary>
+    public ulong? ClusterId { get; init; }
+
     /// <summary>Whether a network client sent it. Such concurrent calls have no order.</summary>
     public bool IsFromNetwork { get; init; }
 
@@ -51,6 +54,7 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
         { Ticket: { } ticket } => ticket.LaneFor(Bytes),
         { Command.Stream: { SaveSnapshot: not null } or { Import: not null } } => Lane.Bulk,
         { IsFromNetwork: true, Bytes: >= Budgets.LargeBytes } => Lane.Bulk,
+        { Command.SessionRegister: not null } => Lane.Ordinary,
         _ when OperationTable.IsPlainWrite(Command) || OperationTable.IsUserWrite(Command) => Lane.Ordinary,
         _ => Lane.Upkeep,
     };

@@ -30,6 +30,9 @@ internal sealed class PendingCommand(Command command, int commandBytes, object? 
     /// <summary>Whether it is a session request, which is retried until its deadline and applied once.</summary>
     public bool UsesSession { get; init; }
 
+    /// <summary>Whether it came with a session. It must stay in that, since another node may have sent it.</summary>
+    public bool HasCallersSession => !UsesSession && Command.Session is not null;
+
     /// <inheritdoc/>
     public override long Weight => Bytes + Budgets.CommandWeight;
 

@@ -213,7 +213,7 @@ internal sealed class PendingWrites
         PendingCommand[] waiting = TakeAllWaiting();
         foreach (PendingCommand command in waiting)
         {
-            if (command.SendCount > 0 || command.IsRegistration)
+            if (command.SendCount > 0 || command.IsRegistration || command.HasCallersSession)
             {
                 Fail(command, WriteOutcomes.Unknown());
             }
@@ -418,6 +418,10 @@ internal sealed class PendingWrites
                 if (command.SendCount > 1)
                 {
                     Fail(command, WriteOutcomes.Expired());
+                }
+                else if (command.HasCallersSession)
+                {
+                    Respond(command, WriteOutcomes.Applied(result));
                 }
                 else
                 {

@@ -92,7 +92,17 @@ internal sealed class RequestBroker
     private MemberId Committer => Node.Serving.Diverts ? MemberId.None : Node.Committer;
 
     /// <summary>Event: a write arrived. Its requester gets one <see cref="CommandResponse"/>.</summary>
-    public void Submit(SubmitCommand write, object requester) =>
+    public void Submit(SubmitCommand write, object requester)
+    {
+        // Checked here, since a request may wait in the gateway while the member joins a restored cluster.
+        if (write.ClusterId is { } cluster && cluster != Node.ClusterId)
+        {
+            _output.Reply(requester, Node.ClusterId == 0
+                ? new CommandResponse(null, WriteOutcomes.NoLeader())
+                : WriteOutcomes.Applied(new CommandResult { Refusal = CommandRefusal.SessionExpired }));
+            return;
+        }
+
         _writes.Add(new PendingCommand(write.Command, write.Bytes, requester, write.Timeout)
         {
             UsesSession = write.UsesSession,
@@ -104,6 +114,7 @@ internal sealed class RequestBroker
             Cancellation = write.Cancellation,
             Activity = write.Activity,
         });
+    }
 
     /// <summary>Event: a read arrived. Its requester gets one <see cref="ReadResponse"/>.</summary>
     public void Submit(SubmitRead read, object requester) => _reads.Add(requester, read, Now);

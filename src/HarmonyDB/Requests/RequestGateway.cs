@@ -175,6 +175,12 @@ internal sealed class RequestGateway
         Func<CommandResult, TResult> convert,
         CancellationToken cancellationToken)
     {
+        CallSession? session = options.Caller is null ? null : CallSession.Of(command);
+        if (session is not null)
+        {
+            (command.Session, options) = (session.Request, options with { UsesSession = false });
+        }
+
         if (options.Caller is { } caller)
         {
             bool hasUsers = _versions is not { KnownVersion: < ClusterVersion.V2 }
@@ -205,6 +211,7 @@ internal sealed class RequestGateway
         var request = new SubmitCommand(command, options.Timeout)
         {
             UsesSession = options.UsesSession,
+            ClusterId = session?.ClusterId,
             IsFromNetwork = options.Caller is not null,
             ClientTimeout = options.Caller is null ? null : ClientDeadline.TimeLeft,
             Ticket = options.Ticket,
@@ -215,6 +222,7 @@ internal sealed class RequestGateway
             ? Send(request, BudgetOf(request), cancellationToken)
             : SendInTurn(allowed, request, cancellationToken);
         var result = (CommandResult)(await outcome.ConfigureAwait(false))!;
+        session?.Check(command, result);
         HarmonyException? rejection = CommandRefusals.ForAuth(command, result)
             ?? CommandRefusals.ForAlarm(result) ?? CommandRefusals.ForLease(command, result);
         return rejection is null ? convert(result) : throw rejection;

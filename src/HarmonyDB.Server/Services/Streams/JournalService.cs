@@ -87,7 +87,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             () => sent);
     }
 
-    private async Task<WriteResponse> WriteAsync(WriteRequest request, CancellationToken cancellationToken)
+    /// <summary>Executes a write.</summary>
+    public async Task<WriteResponse> WriteAsync(WriteRequest request, CancellationToken cancellationToken)
     {
         IEventStreams streams = database.Streams(request.Journal);
         switch (request)

@@ -1,0 +1,53 @@
+namespace HarmonyDB.Server.Client;
+
+public sealed partial class EtcdClient
+{
+    // Unlike other calls, a write of the session is repeated after it was sent, and while no node can be reached.
+    private async Task<TResponse> RepeatAsync<TResponse>(
+        SessionWrite write,
+        Func<Uri, CallDeadline, Task<TResponse>> send,
+        TimeSpan timeout,
+        CancellationToken cancellationToken)
+    {
+        using var whole = new CallDeadline(timeout, cancellationToken);
+        int index = Volatile.Read(ref _current.Value);
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                // A node that hangs must leave time for another.
+                using var deadline = new CallDeadline(Shorter(whole.Remaining, _timeout / 2), cancellationToken);
+                TResponse response = await send(Endpoints[index], deadline).ConfigureAwait(false);
+                Volatile.Write(ref _current.Value, index);
+                return response;
+            }
+            catch (EtcdException failure)
+            {
+                if (!write.CanRepeatAfter(failure))
+                {
+                    throw write.FailureAfter(failure);
+                }
+
+                index = (index + 1) % Endpoints.Count;
+                Volatile.Write(ref _current.Value, index);
+                if (whole.Remaining < _timeout / 10)
+                {
+                    throw write.FailureAfter(failure);
+                }
+            }
+            catch (ObjectDisposedException disposed)
+            {
+                throw write.FailureAfter(CallFailure.Disposed(disposed).ToException(Endpoints[index]));
+            }
+
+            if (attempt % Endpoints.Count == 0)
+            {
+                TimeSpan pause = HarmonyDB.Client.Backoff.After(attempt / Endpoints.Count);
+                await _transport.PauseAsync(Shorter(pause, whole.Remaining / 2), cancellationToken)
+                    .ConfigureAwait(false);
+            }
+        }
+
+        static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;
+    }
+}
