@@ -68,7 +68,9 @@ internal sealed class Workload(int seed, Store store, Func<Command, CommandResul
         Mix(30);
         apply(new() { Txn = Swap(Text("counter")) });
         apply(new() { Txn = Swap(Text("counter")) });
-        apply(new() { Put = new() { Key = Text("last") }, Session = NextRequest(), Caller = new() { User = "ada" } });
+        var ada = new Caller { User = "ada", Revision = 1000 };
+        _session = apply(new() { SessionRegister = new(), Caller = ada }).SessionId;
+        apply(new() { Put = new() { Key = Text("last") }, Session = NextRequest(), Caller = ada });
     }
 
     private void AddUsers()
