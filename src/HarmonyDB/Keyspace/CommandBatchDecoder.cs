@@ -43,8 +43,7 @@ internal static class CommandBatchDecoder
 
         foreach (var command in batch.Commands)
         {
-            string? tooNew = clusterVersion < ClusterVersion.Newest
-                && ClusterVersion.RequiredBy(command) > clusterVersion
+            string? tooNew = !ClusterVersion.Allows(clusterVersion, command)
                 ? $"that cluster version {clusterVersion} does not have"
                 : null;
             if ((tooNew ?? Problem(command)) is { } problem)

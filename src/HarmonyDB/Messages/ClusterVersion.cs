@@ -37,6 +37,10 @@ internal static class ClusterVersion
     public static int RequiredBy(Command command) =>
         Math.Max(OperationTable.RuleOf(command).Version, RequiredByFields(command));
 
+    /// <summary>Whether a version has a command. From version 6 on, that needs no walk through a transaction.</summary>
+    public static bool Allows(int version, Command command) =>
+        version >= (command.Txn is null ? Newest : V6) || RequiredBy(command) <= version;
+
     /// <summary>Reads a version field. It is absent, and so 0, in what release 0.1.0 writes.</summary>
     public static int FromWire(uint field) => (int)Math.Clamp(field, V1, int.MaxValue);
 

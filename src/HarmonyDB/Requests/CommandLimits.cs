@@ -43,8 +43,7 @@ internal static class CommandLimits
         return batch.CalculateSize()
             != payload.Length ? $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}."
             : batch.Commands.Count is 0 or > BatchCommandsMaximum ? $"It has {batch.Commands.Count} commands."
-            : clusterVersion < ClusterVersion.Newest
-                && batch.Commands.Any(c => ClusterVersion.RequiredBy(c) > clusterVersion)
+            : !batch.Commands.All(c => ClusterVersion.Allows(clusterVersion, c))
                 ? $"It needs a newer cluster version than {clusterVersion}."
             : batch.Commands.Select(c => Problem(c, limits)?.Message).FirstOrDefault(p => p is not null);
     }

@@ -198,11 +198,9 @@ internal sealed class RequestGateway
             throw problem;
         }
 
-        Task allowed = _versions is { KnownVersion: < ClusterVersion.Newest and var known }
-            && ClusterVersion.RequiredBy(command) is var required
-            && required > known
-                ? _versions.RequireAsync(required, options.Timeout, cancellationToken)
-                : Task.CompletedTask;
+        Task allowed = _versions is not null && !ClusterVersion.Allows(_versions.KnownVersion, command)
+            ? _versions.RequireAsync(ClusterVersion.RequiredBy(command), options.Timeout, cancellationToken)
+            : Task.CompletedTask;
         if (!options.UsesSession)
         {
             await allowed.ConfigureAwait(false);
