@@ -139,11 +139,9 @@ internal sealed class CommandApplier(
         var unawaited = AreResultsAwaited ? null : new CommandResult { Stream = new() };
         for (var i = 0; AppendFastPath.TryTake(ref entry, out var append); i++)
         {
-            if (Recall(append.Session, null, index) is not { } result)
+            if (Recall(append.Session, NameOf(append.Caller), index) is not { } result)
             {
-                result = unawaited ?? new CommandResult { Stream = new() };
-                Streams.Apply(append, result.Stream);
-                result.Revision = writer.Revision;
+                result = ApplyAppend(append, unawaited);
                 writer.Sessions.Keep(append.Session, result);
             }
 
@@ -155,6 +153,19 @@ internal sealed class CommandApplier(
 
         EndEntry(index, count);
         return responses;
+    }
+
+    private CommandResult ApplyAppend(in PlainAppend append, CommandResult? reused)
+    {
+        if (RightsOf(append.Caller)?.CheckJournal(append.Journal, writes: true) is { } refusal)
+        {
+            return Refused(refusal);
+        }
+
+        var result = reused ?? new CommandResult { Stream = new() };
+        Streams.Apply(append, result.Stream);
+        result.Revision = writer.Revision;
+        return result;
     }
 
     private CommandResult ApplyTxn(in PlainCommand command, ulong index)

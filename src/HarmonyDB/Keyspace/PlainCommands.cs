@@ -88,7 +88,7 @@ internal static class PlainCommands
     public static bool TryReadSession(ReadOnlySpan<byte> fields, out SessionSequence session)
     {
         session = new SessionSequence(
-            TakeNumber(ref fields, SessionId),
+            TakeUnsigned(ref fields, SessionId),
             TakeNumber(ref fields, Sequence),
             TakeNumber(ref fields, AnsweredThrough));
         return fields.IsEmpty && session.IsPossible;

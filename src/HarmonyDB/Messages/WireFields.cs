@@ -34,6 +34,25 @@ internal static class WireFields
         return 0;
     }
 
+    /// <summary>The same for a varint that may have its 64th bit set.</summary>
+    public static ulong TakeUnsigned(scoped ref ReadOnlySpan<byte> rest, byte tag)
+    {
+        const int Last = NumberBytesMax + 1;
+        if (rest.Length <= Last || rest[0] != tag || rest[Last] != 1 || rest[1..Last].ContainsAnyInRange<byte>(0, 0x7F))
+        {
+            return TakeNumber(ref rest, tag);
+        }
+
+        ulong number = 0;
+        for (var i = Last; i > 0; i--)
+        {
+            number = (number << 7) | (rest[i] & 0x7FUL);
+        }
+
+        rest = rest[(Last + 1)..];
+        return number;
+    }
+
     /// <summary>Takes bytes or a message, unless it is empty.</summary>
     public static bool TryTakeField(scoped ref ReadOnlySpan<byte> rest, byte tag, out ReadOnlySpan<byte> field)
     {

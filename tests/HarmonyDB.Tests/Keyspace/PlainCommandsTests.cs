@@ -21,7 +21,7 @@ public sealed class PlainCommandsTests : IDisposable
         ["a session without an id"] = OfSession(0, 1, 0),
         ["a request without a sequence"] = OfSession(1, 0, 0),
         ["a request that was answered already"] = OfSession(1, 5, 5),
-        ["a number beyond 63 bits"] = OfSession(ulong.MaxValue, 1, 0),
+        ["a sequence beyond 63 bits"] = OfSession(1, ulong.MaxValue, 0),
         ["a delete"] = new Command { DeleteRange = new DeleteRangeCommand { Key = ByteString.CopyFromUtf8("k") } },
         ["nothing"] = new Command(),
     };

@@ -6,6 +6,7 @@ using HarmonyDB.Streams;
 using HarmonyDB.Tests.Keyspace;
 using Xunit;
 using static HarmonyDB.Messages.StreamResult.Types;
+using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;
 
 namespace HarmonyDB.Tests.Streams;
 
@@ -22,15 +23,21 @@ public sealed class AppendFastPathTests
         var commands = new RandomCommands(seed, Register(inPlace));
         Register(decoded);
         HashSet<Outcome?> outcomes = [];
+        HashSet<CommandRefusal> ofClients = [];
         for (int i = 0; i < 600; i++)
         {
+            if (i == 300)
+            {
+                Array.ForEach([inPlace, decoded], EnableAuth);
+            }
+
             CommandBatch entry = commands.NextEntry();
 
-            // A caller rules out the fast path, and changes nothing while auth is off.
-            CommandBatch withCaller = entry.Clone();
-            withCaller.Commands[0].Caller = new Caller();
-            Assert.Equal(0, AppendFastPath.Count(withCaller.ToByteArray()));
-            List<CommandResult> expected = decoded.Apply([withCaller]);
+            // A class rules out the fast path, and changes nothing.
+            CommandBatch withClass = entry.Clone();
+            withClass.Commands[0].WorkClass = 1;
+            Assert.Equal(0, AppendFastPath.Count(withClass.ToByteArray()));
+            List<CommandResult> expected = decoded.Apply([withClass]);
 
             if (i % 50 == 0)
             {
@@ -49,16 +56,21 @@ public sealed class AppendFastPathTests
             if (AppendFastPath.Count(entry.ToByteArray()) > 0)
             {
                 outcomes.UnionWith(expected.Select(result => result.Stream?.Outcome));
+                ofClients.UnionWith(
+                    expected.Where((_, at) => entry.Commands[at] is { Caller.User: "ada", Session.Id: > long.MaxValue })
+                        .Select(result => result.Refusal));
             }
         }
 
         Assert.Equal([null, Outcome.Done, Outcome.Conflict, Outcome.Malformed], outcomes.Order());
+        Assert.Equal(
+            [CommandRefusal.NotRefused, CommandRefusal.SessionExpired, CommandRefusal.AuthRefused], ofClients.Order());
     }
 
     [Fact]
     public void Entry_WithAChangedByte_IsTakenOnlyAsTheDecoderReadsIt()
     {
-        var commands = new RandomCommands(seed: 1, session: 300);
+        var commands = new RandomCommands(seed: 1, sessions: [300, SessionRules.ClientBit | 300]);
         var random = new Random(1);
         int taken = 0;
         for (int i = 0; i < 20_000; i++)
@@ -72,6 +84,7 @@ public sealed class AppendFastPathTests
                 Assert.True(AppendFastPath.TryTake(ref rest, out PlainAppend append));
                 Assert.Equal(SessionSequence.Of(command.Session), append.Session);
                 Assert.Equal(command.Stream, ToCommand(append));
+                Assert.Equal(command.Caller, ToMessage(append.Caller));
                 taken++;
             }
         }
@@ -93,14 +106,40 @@ public sealed class AppendFastPathTests
         },
     };
 
-    private static ulong Register(KeyspaceFixture keyspace)
+    private static Caller? ToMessage(PlainCaller caller) => caller.IsPresent
+        ? new() { User = System.Text.Encoding.UTF8.GetString(caller.User), Revision = caller.Revision }
+        : null;
+
+    // Ada may write one journal, and read the other.
+    private static void EnableAuth(KeyspaceFixture keyspace)
+    {
+        KeyPermission write = new() { Kind = KeyPermission.Types.Kind.Write, Key = ByteString.CopyFromUtf8("other") };
+        AuthCommand[] changes =
+        [
+            new() { Action = AuthAction.UserAdd, User = "root" },
+            new() { Action = AuthAction.UserGrantRole, User = "root", Role = "root" },
+            new() { Action = AuthAction.RoleAdd, Role = "app" },
+            new() { Action = AuthAction.RoleGrantJournal, Role = "app", Permission = write },
+            new() { Action = AuthAction.RoleGrantJournal, Role = "app", Permission = new() },
+            new() { Action = AuthAction.UserAdd, User = "ada" },
+            new() { Action = AuthAction.UserGrantRole, User = "ada", Role = "app" },
+            new() { Action = AuthAction.Enable },
+        ];
+        Assert.All(changes, change => Assert.Equal(default, keyspace.Apply(new Command { Auth = change }).Refusal));
+    }
+
+    private static ulong[] Register(KeyspaceFixture keyspace)
     {
         keyspace.RaiseClusterVersion();
-        return keyspace.Apply(new Command { SessionRegister = new() }).SessionId;
+        return
+        [
+            keyspace.Apply(new Command { SessionRegister = new() }).SessionId,
+            keyspace.Apply(new Command { SessionRegister = new(), Caller = new() { User = "ada" } }).SessionId,
+        ];
     }
 
     // Mostly appends that continue their streams, and everything else that changes a stream's record.
-    private sealed class RandomCommands(int seed, ulong session)
+    private sealed class RandomCommands(int seed, ulong[] sessions)
     {
         private readonly Random _random = new(seed);
         private readonly Dictionary<(ByteString, ByteString), StreamResult> _streams = [];
@@ -112,10 +151,11 @@ public sealed class AppendFastPathTests
 
         public void Learn(CommandBatch entry, List<CommandResult> results)
         {
-            foreach ((Command command, CommandResult result) in entry.Commands.Zip(results))
+            foreach ((Command command, CommandResult result) in
+                entry.Commands.Zip(results).Where(done => done.Second.Stream is not null))
             {
-                _streams[(command.Stream.Journal, command.Stream.Stream)] = result.Stream ?? new();
-                _positions[command.Stream.Journal] = result.Stream?.Position ?? 0;
+                _streams[(command.Stream.Journal, command.Stream.Stream)] = result.Stream;
+                _positions[command.Stream.Journal] = result.Stream.Position;
             }
         }
 
@@ -125,8 +165,17 @@ public sealed class AppendFastPathTests
             ulong sequence = _random.Next(15) == 0 ? _sequence - (ulong)_random.Next(8) : ++_sequence;
             return new Command
             {
-                Session = new() { Id = session, Sequence = sequence, AnsweredThrough = sequence - 3 },
+                Session = new() { Id = sessions[_random.Next(2)], Sequence = sequence, AnsweredThrough = sequence - 3 },
                 Stream = NextAction(),
+                Caller = _random.Next(10) switch
+                {
+                    0 => new(),
+                    1 => new() { User = "root" },
+                    2 => new() { User = "zoë" },
+                    3 => new() { User = "ada", Revision = 1 },
+                    < 8 => new() { User = "ada", Revision = 200 },
+                    _ => null,
+                },
             };
         }
 

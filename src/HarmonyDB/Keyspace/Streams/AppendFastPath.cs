@@ -47,7 +47,8 @@ internal static class AppendFastPath
         if (!TryTakeField(ref entry, Commands, out var command)
             || !TryTakeField(ref command, Session, out var request)
             || !PlainCommands.TryReadSession(request, out var session)
-            || !TryTakeField(ref command, StreamCommand, out var fields) || !command.IsEmpty)
+            || !TryTakeField(ref command, StreamCommand, out var fields)
+            || !PlainCaller.TryTake(ref command, out var caller) || !command.IsEmpty)
         {
             return false;
         }
@@ -65,6 +66,7 @@ internal static class AppendFastPath
         append = new PlainAppend
         {
             Session = session,
+            Caller = caller,
             Journal = journal,
             Stream = stream,
             First = (long)TakeNumber(ref range, First),
@@ -95,6 +97,8 @@ internal static class AppendFastPath
 internal readonly ref struct PlainAppend
 {
     public SessionSequence Session { get; init; }
+
+    public PlainCaller Caller { get; init; }
 
     public ReadOnlySpan<byte> Journal { get; init; }
 
