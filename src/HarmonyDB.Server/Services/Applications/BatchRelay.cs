@@ -108,6 +108,12 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
             return null;
         }
 
+        // A registration may scan all sessions when it is applied.
+        if (batch.Commands.Count(static command => command.SessionRegister is not null) > 1)
+        {
+            return null;
+        }
+
         foreach (Command command in batch.Commands)
         {
             command.Caller = _caller;
