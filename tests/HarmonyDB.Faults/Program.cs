@@ -3,6 +3,7 @@ using HarmonyDB.Faults.Applications;
 using HarmonyDB.Faults.BitFlips;
 using HarmonyDB.Faults.ClockSteps;
 using HarmonyDB.Faults.Collections;
+using HarmonyDB.Faults.Connected;
 using HarmonyDB.Faults.CrashImages;
 using HarmonyDB.Faults.Databases;
 using HarmonyDB.Faults.Dataless;
@@ -75,6 +76,9 @@ const string Usage = """
       journal       sharded actors and a projection under kills, pauses and partitions; no event may be lost,
                     repeated or skipped
                     --rounds N (30)  --seed N (random)
+      connected     two applications with a connection string, TLS and expiring tokens, under kills, cut connections,
+                    pauses and restarts; nothing may be lost or doubled, and no actor may stop
+                    --rounds N (48)  --seed N (random)
       databases     two databases in one Akka.Cluster of six under kills and partitions; no event may be lost, and
                     one must work while the other has no quorum (needs root and iproute2)
                     --rounds N (6)  --seed N (random)
@@ -196,6 +200,10 @@ try
             return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), seed, stopping.Token);
         case "journal":
             return await JournalRun.RunAsync(arguments.Number("--rounds", 30, 1, 1_000), seed, stopping.Token);
+        case "connected":
+            return await ConnectedRun.RunAsync(arguments.Number("--rounds", 48, 1, 1_000), seed, stopping.Token);
+        case ConnectedNode.Verb:
+            return await ConnectedNode.RunAsync(arguments, seed);
         case "databases":
             return await DatabasesRun.RunAsync(arguments.Number("--rounds", 6, 1, 1_000), seed, stopping.Token);
         case DatabasesNode.Verb:

@@ -36,7 +36,13 @@ public sealed class ClusterProcesses : IAsyncDisposable
         _ports = FreePorts.Take(2 * (options.Nodes + options.JoiningNodes));
         int[] all = [.. Enumerable.Range(0, options.Nodes)];
         Nodes = [.. all.Select(i => Prepare(i, joins: false, all))];
-        _observer = Client(TimeSpan.FromSeconds(1), [.. Nodes]);
+        _observer = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [.. Nodes.Select(node => node.Endpoint.ToString())],
+            RequestTimeout = TimeSpan.FromSeconds(1),
+            Tls = options.ClientTls is { } tls ? new() { TrustedCaFile = tls.TrustedCa } : null,
+            Credentials = options.Observer,
+        });
     }
 
     /// <summary>The nodes, in the order of their names: n1, n2 …</summary>
@@ -187,7 +193,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
     private string RaftAddress(int position) =>
         $"{_options.Network?.PeerAddress(position) ?? Loopback}:{_ports[2 * position]}";
 
-    private string ClientHost(int position) => _options.Network?.ClientAddress(position) ?? Loopback;
+    private string ClientUrl(int position) => $"{(_options.ClientTls is null ? "http" : "https")}://"
+        + $"{_options.Network?.ClientAddress(position) ?? Loopback}:{_ports[(2 * position) + 1]}";
 
     private NodeProcess Prepare(int position, bool joins, IReadOnlyList<int> listed)
     {
@@ -197,7 +204,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
         var configurationFile = Path.Combine(folder, "node.conf");
         var members = (_options.MembersFromAkkaCluster ? [position] : listed).Select(
             i => $$"""    { name = n{{i + 1}}, raft-address = "{{RaftAddress(i)}}", """
-                + $$"""client-urls = ["http://{{ClientHost(i)}}:{{_ports[(2 * i) + 1]}}"] }""");
+                + $$"""client-urls = ["{{ClientUrl(i)}}"] }""");
         Directory.CreateDirectory(folder);
         File.WriteAllText(configurationFile, $$"""
             harmony {
@@ -210,14 +217,19 @@ public sealed class ClusterProcesses : IAsyncDisposable
               server.insecure = {{(_options.Network is null ? "off" : "on")}}
             }
             {{(_options.MembersFromAkkaCluster ? AkkaCluster() : "")}}
+            {{ClientTls()}}
             {{_options.ExtraConfiguration}}
 
             """);
         string[] wrapper = [.. _options.Network?.Wrapper(position) ?? [], .. _options.Wrapper(folder)];
         return new NodeProcess(
-            name, folder, dataFolder, ClientHost(position), _ports[(2 * position) + 1], configurationFile,
-            _options.ProgramFolder, wrapper);
+            name, folder, dataFolder, new Uri(ClientUrl(position)), configurationFile, _options.ProgramFolder, wrapper);
     }
+
+    private string ClientTls() => _options.ClientTls is not { } tls ? "" : $"""
+        harmony.server.tls.cert-file = {HoconPath.Quote(tls.Certificate)}
+        harmony.server.tls.key-file = {HoconPath.Quote(tls.Key)}
+        """;
 
     // As in an application that already has a cluster. Failure detection is fast, so that the test would expose any
     // code that drops an unreachable member from the quorum.

@@ -1,3 +1,5 @@
+using HarmonyDB.Server.Client;
+
 namespace HarmonyDB.Testing;
 
 /// <summary>What cluster to run.</summary>
@@ -45,6 +47,12 @@ public sealed record ClusterProcessesOptions
     /// them have.
     /// </summary>
     public bool MembersFromAkkaCluster { get; init; }
+
+    /// <summary>The PEM files for the client ports, which ask for no client certificate; null for no TLS.</summary>
+    public (string Certificate, string Key, string TrustedCa)? ClientTls { get; init; }
+
+    /// <summary>The user who reads the nodes' status once authentication is on.</summary>
+    public UserCredentials? Observer { get; init; }
 
     /// <summary>How long the cluster may take to have a leader, and a node to come back.</summary>
     public TimeSpan ReadyTimeout { get; init; } = TimeSpan.FromSeconds(60);

@@ -19,8 +19,7 @@ public sealed class NodeProcess : IDisposable
         string name,
         string folder,
         string dataFolder,
-        string host,
-        int clientPort,
+        Uri endpoint,
         string configurationFile,
         string programFolder,
         IReadOnlyList<string> wrapper)
@@ -29,8 +28,7 @@ public sealed class NodeProcess : IDisposable
         Name = name;
         Folder = folder;
         DataFolder = dataFolder;
-        Host = host;
-        ClientPort = clientPort;
+        Endpoint = endpoint;
         LogFile = Path.Combine(folder, "output.log");
         ConfigurationFile = configurationFile;
         Wrapper = wrapper;
@@ -49,13 +47,13 @@ public sealed class NodeProcess : IDisposable
     public string DataFolder { get; }
 
     /// <summary>The address at which it serves clients: the loopback, unless it has a network of its own.</summary>
-    public string Host { get; }
+    public string Host => Endpoint.Host;
 
     /// <summary>The port at which it serves clients.</summary>
-    public int ClientPort { get; }
+    public int ClientPort => Endpoint.Port;
 
     /// <summary>The same as a URL.</summary>
-    public Uri Endpoint => new($"http://{Host}:{ClientPort}");
+    public Uri Endpoint { get; }
 
     /// <summary>A command and its arguments that it is run under the next time it is started; empty for none.</summary>
     public IReadOnlyList<string> Wrapper { get; set; }
@@ -69,7 +67,7 @@ public sealed class NodeProcess : IDisposable
     /// <summary>Whether it was started and has not ended.</summary>
     public bool IsRunning => _process is { IsRunning: true };
 
-    /// <summary>Whether it ended without having been killed here.</summary>
+    /// <summary>Whether it ended without having been killed or stopped here.</summary>
     public bool HasEnded => _process is { IsRunning: false } && !_wasKilled;
 
     /// <summary>Its process id in this life, or in the last one.</summary>
@@ -100,6 +98,14 @@ public sealed class NodeProcess : IDisposable
     {
         _wasKilled |= IsRunning;
         _process?.Kill();
+    }
+
+    /// <summary>Sends SIGTERM, and returns the exit code.</summary>
+    public Task<int> StopAsync(CancellationToken cancellationToken)
+    {
+        _wasKilled = true;
+        Started.Signal("TERM");
+        return EndedAsync(cancellationToken);
     }
 
     /// <inheritdoc cref="ChildProcess.PauseAsync(TimeSpan, CancellationToken)"/>

@@ -18,7 +18,8 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
     private const string ProjectionName = "chain";
     private static readonly DictionaryDefinition<int, string> Hashes = new("hashes");
     private static readonly DictionaryDefinition<int, long> FirstEnqueued = new("first-enqueued");
-    private static readonly QueueDefinition<string> Outbox = new("outbox");
+
+    public static QueueDefinition<string> Outbox { get; } = new("outbox");
 
     public static string Fold(string hash, object name) =>
         Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes($"{hash} {name}")), 0, 8);
@@ -53,13 +54,19 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
         }
     }
 
-    /// <summary>Reports the hash once the projection has all events, and the outbox after a rebuild.</summary>
-    public static async Task ReportFinalAsync(HarmonyProjections projections, IHarmonyDb database)
+    /// <summary>Reports the hash once the projection has all events.</summary>
+    public static async Task ReportModelAsync(HarmonyProjections projections)
     {
         await projections.WaitAsync(ProjectionName);
         ICollectionScope model = projections.ReadModel(ProjectionName);
         JournalNode.Report($"final-chain {await ReadAsync(model)}");
         JournalNode.Report($"first-enqueued {(await model.Open(FirstEnqueued).TryGetAsync(0)).Value}");
+    }
+
+    /// <summary>The same, and then the outbox after a rebuild.</summary>
+    public static async Task ReportFinalAsync(HarmonyProjections projections, IHarmonyDb database)
+    {
+        await ReportModelAsync(projections);
         await projections.DropAsync(ProjectionName, 1);
         await projections.WaitAsync(ProjectionName);
 

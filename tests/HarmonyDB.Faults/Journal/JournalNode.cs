@@ -33,6 +33,9 @@ internal static class JournalNode
     /// <summary>The input line that makes it print every entity's state and the whole tag.</summary>
     public const string Dump = "dump";
 
+    /// <summary>The message that stops an entity after its write in flight.</summary>
+    public const string Close = "close";
+
     private const string Tag = "entity";
     private const int Writers = 16;
 
@@ -74,17 +77,7 @@ internal static class JournalNode
         var cluster = new ClusterOptions { SeedNodes = seeds, Roles = [index < Members ? "harmony" : "web"] };
         using IHost host = await ApplicationHost.StartAsync("faults", Settings, akka => akka
             .WithJournalNode(addresses[index], cluster, directory, transport)
-            .WithHarmonyProjection(_ => new HashChain { Tag = Tag })
-            .WithShardRegion<Entity>(
-                "entities",
-                id => Props.Create(() => new Entity(id)),
-                HashCodeMessageExtractor.Create(20, _ => null),
-                new ShardOptions
-                {
-                    RememberEntities = true,
-                    RememberEntitiesStore = RememberEntitiesStore.Eventsourced,
-                    StateStoreMode = StateStoreMode.Persistence,
-                }));
+            .WithEntities());
         var system = host.GetSystem();
         Cluster.Get(system).RegisterOnMemberUp(() => Report("up"));
         IActorRef region = ClusterSharding.Get(system).ShardRegion("entities");
@@ -107,6 +100,23 @@ internal static class JournalNode
         .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, $"{DatabaseSettings}, transport = {transport}"))
         .WithHarmonyPersistence();
 
+    /// <summary>Adds the sharded entities and their projection.</summary>
+    /// <param name="stopMessage">What stops an entity whose shard moves; null for a PoisonPill.</param>
+    public static AkkaConfigurationBuilder WithEntities(
+        this AkkaConfigurationBuilder akka, string? stopMessage = null) => akka
+        .WithHarmonyProjection(_ => new HashChain { Tag = Tag })
+        .WithShardRegion<Entity>(
+            "entities",
+            id => Props.Create(() => new Entity(id)),
+            HashCodeMessageExtractor.Create(20, _ => null),
+            new ShardOptions
+            {
+                RememberEntities = true,
+                RememberEntitiesStore = RememberEntitiesStore.Eventsourced,
+                StateStoreMode = StateStoreMode.Persistence,
+                HandOffStopMessage = stopMessage,
+            });
+
     /// <summary>Prints a report for <see cref="JournalProcess"/>.</summary>
     public static void Report(string line) => Console.WriteLine($"@{line} .");
 
@@ -118,6 +128,12 @@ internal static class JournalNode
             : [ReadAsync(system, queries, new Random(seed)), ReportVersionAsync(HarmonyDb.Connect(system)),
                 HashChain.SampleAsync(HarmonyDb.Connect(system)),
                 .. Enumerable.Range(0, Writers).Select(i => WriteAsync(region, index, seed, i))];
+        ReportFailures(system, started);
+    }
+
+    /// <summary>Reports an error for each task that fails before the system stops.</summary>
+    public static void ReportFailures(ActorSystem system, IEnumerable<Task> started)
+    {
         foreach (Task task in started)
         {
             task.ContinueWith(
@@ -131,7 +147,7 @@ internal static class JournalNode
     }
 
     // No command is sent twice, so an event that is stored twice is the journal's fault.
-    private static async Task WriteAsync(IActorRef region, int index, int seed, int writer)
+    public static async Task WriteAsync(IActorRef region, int index, int seed, int writer)
     {
         var random = new Random(unchecked((seed * Writers) + writer));
 
@@ -150,7 +166,7 @@ internal static class JournalNode
         }
     }
 
-    private static async Task ReadAsync(ActorSystem system, HarmonyReadJournal queries, Random random)
+    public static async Task ReadAsync(ActorSystem system, HarmonyReadJournal queries, Random random)
     {
         // From the end first, which also is a random offset.
         EventEnvelope newest =
@@ -187,12 +203,16 @@ internal static class JournalNode
     private static async Task DumpAsync(ActorSystem system, IActorRef region, HarmonyReadJournal queries)
     {
         await DumpEntitiesAsync(region, Entities);
-        await queries.CurrentEventsByTag(Tag).RunForeach(
-            e => Report($"event {((Sequence)e.Offset).Value} {e.PersistenceId} {e.SequenceNr} {e.Event}"),
-            system.Materializer());
+        await DumpTagAsync(system, queries);
         await HashChain.ReportFinalAsync(new HarmonyProjections(system), HarmonyDb.Connect(system));
         Report("dumped");
     }
+
+    /// <summary>Reports all events in the order of their tag.</summary>
+    public static Task DumpTagAsync(ActorSystem system, HarmonyReadJournal queries) =>
+        queries.CurrentEventsByTag(Tag).RunForeach(
+            e => Report($"event {((Sequence)e.Offset).Value} {e.PersistenceId} {e.SequenceNr} {e.Event}"),
+            system.Materializer());
 
     /// <summary>Reports the state of each entity.</summary>
     public static Task DumpEntitiesAsync(IActorRef region, int count, string prefix = "e") =>
@@ -254,6 +274,10 @@ internal static class JournalNode
             if (message is Dump)
             {
                 Sender.Tell(_state);
+            }
+            else if (message is Close)
+            {
+                Context.Stop(Self);
             }
             else if (message is string name)
             {

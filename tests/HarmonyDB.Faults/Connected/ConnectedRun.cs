@@ -1,0 +1,204 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using HarmonyDB.Faults.Journal;
+using HarmonyDB.Testing;
+
+namespace HarmonyDB.Faults.Connected;
+
+/// <summary><c>connected</c>: two applications with a connection string, and three servers under faults.</summary>
+internal sealed class ConnectedRun : IAsyncDisposable
+{
+    private const int ProgressReports = 10;
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
+
+    private readonly string _root = Directory.CreateTempSubdirectory("harmony-connected-").FullName;
+    private readonly IReadOnlyList<int> _ports = FreePorts.Take(ConnectedNode.Count);
+    private readonly Dictionary<int, JournalProcess> _applications = [];
+    private readonly JournalHistory _history = new();
+    private readonly Stopwatch _time = Stopwatch.StartNew();
+    private readonly ApplicationLogin _login;
+    private readonly ClusterProcesses _servers;
+    private readonly TcpProxy[] _direct;
+    private readonly TcpProxy _balancer;
+    private readonly Random _random;
+    private readonly CancellationToken _stopping;
+
+    private ConnectedRun(int seed, CancellationToken stopping)
+    {
+        (_random, _stopping) = (new Random(seed), stopping);
+        var authority = TestCertificate.Root("faults CA");
+        var tls = authority.Issue("server").Write(_root, authority.Pem);
+        _login = new ApplicationLogin(tls.TrustedCa);
+        _servers = new ClusterProcesses(new()
+        {
+            ClientTls = tls,
+            Observer = _login.Credentials,
+            ExtraConfiguration = $$"""
+                harmony.peer.tls.cert-file = {{HoconPath.Quote(tls.Certificate)}}
+                harmony.peer.tls.key-file = {{HoconPath.Quote(tls.Key)}}
+                harmony.peer.tls.trusted-ca-file = {{HoconPath.Quote(tls.TrustedCa)}}
+                harmony.server.auth { token-ttl = 2s, bcrypt-cost = 4 }
+                {{(seed % 2 == 0 ? "" : PrepareJwt())}}
+                """,
+        });
+        _direct = [.. _servers.Nodes.Select(server => new TcpProxy(server.ClientPort))];
+        _balancer = new TcpProxy([.. _servers.Nodes.Select(server => server.ClientPort)]);
+    }
+
+    public static async Task<int> RunAsync(int rounds, int seed, CancellationToken cancellationToken)
+    {
+        Console.WriteLine($"connected: two applications and three servers, {rounds} faults, seed {seed}");
+        await using var run = new ConnectedRun(seed, cancellationToken);
+        await run.StartAsync();
+        await run.InjectAsync(rounds);
+        return await run.CheckAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        KillApplications();
+        Array.ForEach(_direct, proxy => proxy.Dispose());
+        _balancer.Dispose();
+        await _servers.DisposeAsync();
+        Directory.Delete(_root, recursive: true);
+    }
+
+    private string PrepareJwt()
+    {
+        string file = Path.Combine(_root, "jwt-secret");
+        File.WriteAllText(file, RandomNumberGenerator.GetHexString(64));
+        return $$"""
+            harmony.server.auth.token = jwt
+            harmony.server.auth.jwt { sign-method = HS256, private-key-file = {{HoconPath.Quote(file)}} }
+            """;
+    }
+
+    private async Task StartAsync()
+    {
+        await _servers.StartAsync(_stopping);
+        await _login.CreateAsync(_servers, _stopping);
+        Start(0, isFounder: true).Send("write");
+        Start(1, isFounder: false).Send("write");
+        await ProgressAsync("all have started");
+    }
+
+    private async Task InjectAsync(int rounds)
+    {
+        var ofServers = new ServerFaults(_servers, [.. _direct, _balancer], _random, _stopping);
+        (string Name, Func<Task> Inject)[] faults = [.. ofServers.All, ("an application was killed", ReplaceAsync)];
+        for (int round = 0; round < rounds; round++)
+        {
+            if (round % faults.Length == 0)
+            {
+                _random.Shuffle(faults);
+            }
+
+            (string name, Func<Task> inject) = faults[round % faults.Length];
+            await inject();
+            await ofServers.LeaderAsync();
+            await ProgressAsync(name);
+        }
+    }
+
+    private Task ReplaceAsync()
+    {
+        Start(_random.Next(ConnectedNode.Count), isFounder: false).Send("write");
+        return Task.CompletedTask;
+    }
+
+    private async Task ProgressAsync(string fault)
+    {
+        await UntilAsync(
+            $"both applications have entities, after {fault}",
+            () => _applications.Values.All(application => application["recovered"] > 1));
+        (int[] before, long checkpoint) = (Progress(), Highest("chain"));
+        await UntilAsync(
+            $"actors, readers, the projection and the worker move, after {fault}",
+            () => Progress().Zip(before).All(count => count.First > count.Second + ProgressReports)
+                && Highest("chain") > checkpoint);
+        Console.WriteLine($"  {_time.Elapsed.TotalSeconds:F0} s: {fault}; {_history.Of("ack").Length} events, "
+            + $"longest Persist {Highest("persisted")} ms");
+        _history.Forget("persisted");
+    }
+
+    // The acknowledgements of an application include those of its actor outside sharding.
+    private int[] Progress() =>
+    [
+        .. _applications.Values
+            .SelectMany(app => new[] { app["persisted"], app["ack"] - app["persisted"], app["read"] }),
+        _applications.Values.Sum(app => app["handled"]),
+    ];
+
+    private long Highest(string kind) =>
+        _history.Of(kind).Select(report => long.Parse(report[0], provider: null)).Append(0).Max();
+
+    private async Task<int> CheckAsync()
+    {
+        KillApplications();
+        JournalProcess last = Start(_random.Next(ConnectedNode.Count), isFounder: true);
+        last.Send(JournalNode.Dump);
+        await UntilAsync("a new application has printed all states", () => last["dumped"] > 0);
+
+        var figures = new Figures();
+        figures.Add("events-acknowledged", _history.Of("ack").Length, "events");
+        figures.Add("events-recovered", _history.Of("event").Length, "events");
+        figures.Add("events-read-by-tag", _history.Of("read").Length, "events");
+        figures.Add("projection-samples", _history.Of("chain").Length, "samples");
+        figures.Add("items-counted", Highest("outbox"), "items");
+        figures.Add("responses-dropped", _direct.Append(_balancer).Sum(proxy => proxy.DroppedBytes), "bytes");
+        figures.Print(Console.Out);
+        string[] violations = [.. _history.Violations().Take(20)];
+        Array.ForEach(violations, violation => Console.WriteLine($"VIOLATION: {violation}"));
+        Console.WriteLine(violations is []
+            ? "ok: every acknowledged event was stored, projected and handled once; no actor stopped"
+            : "FAILED");
+        return violations is [] ? 0 : 1;
+    }
+
+    private async Task UntilAsync(string what, Func<bool> condition)
+    {
+        var waited = Stopwatch.StartNew();
+        do
+        {
+            await Task.Delay(100, _stopping);
+            if ((Problem() ?? (waited.Elapsed > Limit ? "Timed out." : null)) is { } problem)
+            {
+                IEnumerable<string> logs = _applications.Select(app => $"\n--- application {app.Key}\n{app.Value.Log}")
+                    .Concat(_servers.Nodes.Select(server => $"\n--- {server.Name}\n{server.LastOutput()}"));
+                throw new InvalidOperationException($"While waiting until {what}: {problem}{string.Concat(logs)}");
+            }
+        }
+        while (!condition());
+    }
+
+    private string? Problem() => _applications.Values.Select(application => application switch
+    {
+        { IsRunning: false } => "An application has ended.",
+        _ when application["error"] > 0 => string.Join(' ', _history.Of("error")[0]),
+        _ when application["fenced"] > 0 => "An actor was fenced, although it was the only writer.",
+        _ when application["stopping"] > 0 => "An application or its database is stopping.",
+        _ => null,
+    }).FirstOrDefault(problem => problem is not null);
+
+    private void KillApplications()
+    {
+        _applications.Values.ToList().ForEach(application => application.Dispose());
+        _applications.Clear();
+    }
+
+    private JournalProcess Start(int index, bool isFounder)
+    {
+        _applications.GetValueOrDefault(index)?.Dispose();
+        TcpProxy[] proxies = index == 0 ? _direct : [_balancer];
+        string[] command =
+        [
+            "dotnet", typeof(ConnectedRun).Assembly.Location, ConnectedNode.Verb,
+            "--members", string.Join(',', _ports),
+            "--nodes", $"{index}",
+            "--case", isFounder ? "founder" : "joiner",
+            "--settings", _login.ConnectionString(proxies.Select(proxy => proxy.Endpoint)),
+            "--seed", $"{_random.Next()}",
+        ];
+        return _applications[index] = new JournalProcess(command, _history.Record);
+    }
+}

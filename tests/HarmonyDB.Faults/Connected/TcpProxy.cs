@@ -1,0 +1,97 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+
+namespace HarmonyDB.Faults.Connected;
+
+/// <summary>A load balancer on loopback: each connection goes to the next port in turn, even if that is down.</summary>
+internal sealed class TcpProxy : IDisposable
+{
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly ConcurrentDictionary<Socket, bool> _clients = new();
+    private volatile bool _dropsResponses;
+    private long _droppedBytes;
+
+    public TcpProxy(params int[] ports)
+    {
+        _listener.Start();
+        Endpoint = new Uri($"https://{_listener.LocalEndpoint}");
+        _ = AcceptAsync(ports);
+    }
+
+    public Uri Endpoint { get; }
+
+    public long DroppedBytes => Interlocked.Read(ref _droppedBytes);
+
+    /// <summary>Passes only requests on, until the next <see cref="Cut"/>.</summary>
+    public void DropResponses() => _dropsResponses = true;
+
+    /// <summary>Closes all connections, and keeps accepting new ones.</summary>
+    public void Cut()
+    {
+        foreach (Socket client in _clients.Keys)
+        {
+            client.Dispose();
+        }
+
+        _dropsResponses = false;
+    }
+
+    public void Dispose()
+    {
+        _listener.Dispose();
+        Cut();
+    }
+
+    private async Task AcceptAsync(int[] ports)
+    {
+        try
+        {
+            for (int turn = 0; ; turn++)
+            {
+                _ = ForwardAsync(await _listener.AcceptSocketAsync(), ports[turn % ports.Length]);
+            }
+        }
+        catch (Exception e) when (e is SocketException or InvalidOperationException)
+        {
+            // The proxy was disposed.
+        }
+    }
+
+    private async Task ForwardAsync(Socket client, int port)
+    {
+        using var server = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        _clients[client] = true;
+        try
+        {
+            client.NoDelay = server.NoDelay = true;
+            await server.ConnectAsync(IPAddress.Loopback, port);
+            await Task.WhenAny(CopyAsync(client, server, mayDrop: false), CopyAsync(server, client, mayDrop: true));
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // The server is down, or the connection was cut.
+        }
+        finally
+        {
+            _clients.TryRemove(client, out _);
+            client.Dispose();
+        }
+    }
+
+    private async Task CopyAsync(Socket source, Socket target, bool mayDrop)
+    {
+        Memory<byte> buffer = new byte[16 << 10];
+        while (await source.ReceiveAsync(buffer) is var count and > 0)
+        {
+            if (mayDrop && _dropsResponses)
+            {
+                Interlocked.Add(ref _droppedBytes, count);
+            }
+            else
+            {
+                await target.SendAsync(buffer[..count]);
+            }
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using HarmonyDB.Server.Client;
+
+namespace HarmonyDB.Testing;
+
+/// <summary>The user as whom applications connect to a test's servers.</summary>
+/// <param name="caFile">The CA of the servers; null without TLS.</param>
+public sealed class ApplicationLogin(string? caFile)
+{
+    private const string User = "shop";
+
+    private readonly string _password = Guid.NewGuid().ToString("N");
+
+    public UserCredentials Credentials => new(User, _password);
+
+    /// <summary>Creates the user and turns authentication on, with the commands that an operator uses.</summary>
+    public async Task CreateAsync(ClusterProcesses servers, CancellationToken cancellationToken)
+    {
+        NodeProcess leader = await servers.LeaderAsync(servers.Nodes, cancellationToken);
+        Run(leader, "user", "add", "root", "--no-password");
+        Run(leader, "user", "add", $"{User}:{_password}", "--application");
+        Run(leader, "auth", "enable");
+    }
+
+    public string ConnectionString(IEnumerable<Uri> endpoints) =>
+        $"Endpoints={string.Join(',', endpoints)};Username={User};Password={_password}"
+        + (caFile is null ? "" : $";CaFile={caFile}");
+
+    private void Run(NodeProcess server, params string[] command)
+    {
+        string program = Path.Combine(server.ProgramFolder, NodeProcess.ProgramName);
+        string[] trust = caFile is null ? [] : ["--cacert", caFile];
+        SystemCommand.Run("dotnet", [program, .. command, "--endpoints", $"{server.Endpoint}", .. trust]);
+    }
+}
