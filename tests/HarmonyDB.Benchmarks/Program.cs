@@ -5,6 +5,7 @@ using HarmonyDB.Benchmarks.Bursts;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Collections;
+using HarmonyDB.Benchmarks.Connected;
 using HarmonyDB.Benchmarks.Cost;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
@@ -23,8 +24,8 @@ const string Usage = """
     usage: HarmonyDB.Benchmarks VERB [OPTION VALUE] ...
 
     With --check, the exit code is 1 if a figure misses its target.
-    clients, collections, cost, journal, projections and reads take --transport sockets|dotnetty (sockets) and
-    --tls on|off (off).
+    clients, collections, connected, cost, journal, projections and reads take --transport sockets|dotnetty (sockets)
+    and --tls on|off (off).
 
       summary   measures all figures of the performance page and the README, and writes their tables and the chart
                 (about two hours, as root, in the repository's root; DESIGN.md lists the packages that it needs)
@@ -86,6 +87,10 @@ const string Usage = """
                 --seconds N (3) per measurement  --rounds N (9)  --events N (100000) for recovery and bytes
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
                 --peer postgres|none (postgres)  --warm-up N (180) seconds at most  --dir DIR (temporary)  --check
+      connected an application with a connection string and three servers, against the same peer with two standbys
+                --seconds N (3)  --rounds N (9), and as many kills  --events N (100000) for recovery
+                --only idle,persist,recovery,failover  --peer postgres|none (postgres)  --warm-up N (180) at most
+                --dir DIR (temporary)  --check
       sizes     space and speed for values from 100 bytes to 100 KB, against the same peer (30 GiB of disk)
                 --only event-space,key-space,reads,persist,recover,compression  --of SHAPE,... such as 2000,mix,json
                 --rounds N (5)  --warm-up N (75)  --peer postgres|none (postgres)  --dir DIR (temporary)  --check
@@ -251,6 +256,12 @@ try
             StopGracefully();
             return await new JournalBenchmark(arguments, only, network, stopping.Token)
                 .RunAsync(args.Contains(Check));
+        case ConnectedBenchmark.Verb:
+            StopGracefully();
+            return await new ConnectedBenchmark(arguments, only, network, stopping.Token)
+                .RunAsync(args.Contains(Check));
+        case ConnectedNode.Verb:
+            return await ConnectedNode.RunAsync(arguments.Text("--of", ""));
         case SizesBenchmark.Verb:
             StopGracefully();
             return await new SizesBenchmark(arguments, only, network, stopping.Token)

@@ -23,6 +23,7 @@ internal sealed class ActorLoads(ActorSystem system)
         ["json-rate", var actors, var ms] => [await RateAsync((int)Number(actors), Number(ms), null, isJson: true)],
         ["random", var actors, var inFlight, var ms] =>
             [await RandomRateAsync((int)Number(actors), (int)Number(inFlight), Number(ms))],
+        ["longest", var ms] => [await LongestMillisecondsAsync(Number(ms))],
         ["shape", var shape] => [EventShape.Of(_shape = shape).MeanBytes],
         [JitTime.Command] => [Environment.ProcessId],
         ["recover", var events] => [await RecoveryRateAsync(Number(events))],
@@ -80,6 +81,21 @@ internal sealed class ActorLoads(ActorSystem system)
         double rate = events.Sum() / Stopwatch.GetElapsedTime(started).TotalSeconds;
         Stop(actors);
         return rate;
+    }
+
+    private async Task<double> LongestMillisecondsAsync(long milliseconds)
+    {
+        IActorRef[] writer = await StartAsync(1);
+        double longest = 0;
+        for (var clock = Stopwatch.StartNew(); clock.ElapsedMilliseconds < milliseconds;)
+        {
+            TimeSpan started = clock.Elapsed;
+            await AskAsync(writer[0], new EventWriter.Write(1));
+            longest = Math.Max(longest, (clock.Elapsed - started).TotalMilliseconds);
+        }
+
+        Stop(writer);
+        return longest;
     }
 
     // The actors stay alive between rounds. Each write goes to a random one.

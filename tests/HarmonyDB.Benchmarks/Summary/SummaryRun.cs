@@ -16,6 +16,7 @@ internal sealed record SummaryRun(string Name, string Command)
         new("journal", $"{Journal},replicated-1000,recovery,1n-1"),
         new("journal-dotnetty", $"{Journal},1n-1 --transport dotnetty"),
         new("journal-tls", $"{Journal} --tls on"),
+        new("connected", $"connected {Rounds} --tls on"),
         new("reads", $"{Reads},local-1"),
         new("reads-dotnetty", $"{Reads} --transport dotnetty"),
         new("reads-tls", $"{Reads} --tls on"),
