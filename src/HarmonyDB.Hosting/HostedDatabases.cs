@@ -67,6 +67,9 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <summary>A database's name, for messages.</summary>
     public static string Describe(string? name) => name is null ? "the unnamed database" : $"the database \"{name}\"";
 
+    /// <summary>Where an embedded database is, unless its settings say otherwise.</summary>
+    public static string DefaultDirectoryOf(string? name) => name is null ? "harmony-data" : $"harmony-data-{name}";
+
     /// <summary>The problem of a database that requires a connection string, and has none.</summary>
     public static string LacksConnectionString(string? name) =>
         $"A connection string is required for {Describe(name)}, and none is set. Set the key or the environment "
@@ -219,9 +222,8 @@ internal sealed class HostedDatabases : Setup, IExtension
 
         foreach (string? name in Names)
         {
-            string directory = ConnectionStrings.Of(system.Settings.Config, name) is not null ? ""
-                : name is null ? "harmony-data"
-                : $"harmony-data-{name}";
+            string directory =
+                ConnectionStrings.Of(system.Settings.Config, name) is null ? DefaultDirectoryOf(name) : "";
             system.Settings.InjectTopLevelFallback(HarmonyConfig.Parse($$"""
                 {{HarmonyDbOptions.SectionOf(name)}} {
                   data-dir = "{{directory}}"

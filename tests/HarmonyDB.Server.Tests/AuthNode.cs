@@ -25,6 +25,8 @@ public sealed class AuthNode : IAsyncLifetime
     /// <summary>The node whose cluster this one joins; null to found one.</summary>
     public AuthNode? Joins { get; init; }
 
+    public int MaxRequestBytes { get; init; } = 256 << 10;
+
     public string RaftAddress => $"127.0.0.1:{_ports[0]}";
 
     public Uri Url => new($"http://127.0.0.1:{_ports[1]}");
@@ -65,7 +67,7 @@ public sealed class AuthNode : IAsyncLifetime
               cluster.members = [{{(Joins is null ? Member : $"{Joins.Member}, {Member}")}}]
               cluster.join = {{(Joins is null ? "off" : "on")}}
               slow-operation-threshold = 1ms
-              limits { max-request-bytes = 256KiB, request-timeout = 30s }
+              limits { max-request-bytes = {{MaxRequestBytes}}, request-timeout = 30s }
               log { segment-bytes = 1MiB, retain-bytes = 1MiB, retain-for-followers-bytes = 1MiB }
               store.checkpoint-bytes = 1MiB
               raft { election-timeout-min = 1s, election-timeout-max = 1300ms }

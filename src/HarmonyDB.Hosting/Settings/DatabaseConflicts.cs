@@ -33,6 +33,11 @@ internal static class DatabaseConflicts
            where same.Count() > 1
            select $"There is one archive for {string.Join(" and ", same)}, and it can serve only one of them. Give "
                + "each its own URL, such as a prefix with its name.",
+        .. from setup in setups
+           let directory = Path.GetFullPath(HostedDatabases.DefaultDirectoryOf(setup.Settings.DatabaseName))
+           where setup.IsConnected && Directory.Exists(directory)
+           select $"There is a connection string for {NameOf(setup)}, so the data in {directory} is not used. Move it "
+               + "to the servers (docs/guide/connection-string.md), or remove the directory.",
         .. from archived in setups.Where(setup => setup.Settings.Archive is not null).Take(1)
            from setup in setups
            where setup is { IsConnected: false, Settings: { Archive: null, IsTemporary: false } }

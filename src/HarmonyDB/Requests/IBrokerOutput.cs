@@ -49,9 +49,11 @@ internal interface IBrokerObserver
 /// <param name="ClusterVersion">The cluster version at the end of its log.</param>
 /// <param name="Committer">This member, if it takes part in delegated commits; otherwise none.</param>
 /// <param name="WhyNoLeader">Why the node reaches no leader, if it knows.</param>
+/// <param name="ReceivedAt">When its batches were last known to be still arriving at a server.</param>
 internal readonly record struct NodeFacts(
     ulong ClusterId,
     ServingState Serving,
     int ClusterVersion = Messages.ClusterVersion.Newest,
     MemberId Committer = default,
-    string? WhyNoLeader = null);
+    string? WhyNoLeader = null,
+    TimeSpan ReceivedAt = default);

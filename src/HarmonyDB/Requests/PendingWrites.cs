@@ -55,6 +55,9 @@ internal sealed class PendingWrites
     /// <summary>Why there is none, for errors; null if that is not known.</summary>
     public string? WhyNoLeader { get; set; }
 
+    /// <summary>When batches were last known to be still arriving at a server. Silence counts from then.</summary>
+    public TimeSpan ReceivedAt { get; set; }
+
     /// <summary>How the node serves, for errors that name its damage.</summary>
     public ServingState Serving { get; set; } = ServingState.Current;
 
@@ -252,7 +255,8 @@ internal sealed class PendingWrites
         {
             // A batch is only queued for as long as earlier ones are applied.
             bool isQueued = _lastApplied.BatchId < batchId && _lastApplied.At > batch.SentAt;
-            TimeSpan silence = now - (isQueued ? _lastApplied.At : batch.SentAt);
+            TimeSpan since = isQueued ? _lastApplied.At : batch.SentAt;
+            TimeSpan silence = now - (ReceivedAt > since ? ReceivedAt : since);
             if (silence >= batch.MaxSilence && batch.State == InflightState.Repeatable)
             {
                 _order.End(batchId);

@@ -255,7 +255,7 @@ internal sealed class RequestBroker
     /// <summary>Event: time has passed.</summary>
     public void Tick()
     {
-        _writes.WhyNoLeader = Node.WhyNoLeader;
+        (_writes.WhyNoLeader, _writes.ReceivedAt) = (Node.WhyNoLeader, Node.ReceivedAt);
         _writes.Expire(Now);
         _received.Expire(Now);
         _observer?.Waiting(_writes.Lines, Now);

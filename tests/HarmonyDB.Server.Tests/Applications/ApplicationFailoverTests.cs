@@ -52,6 +52,53 @@ public sealed class ApplicationFailoverTests(ApplicationFailoverTests.Members me
         Assert.Equal(1, await VersionAsync([2]));
     }
 
+    [Fact]
+    public async Task SlowLink_CarriesALargeWriteOnce()
+    {
+        var node = new AuthNode { MaxRequestBytes = 900 << 10 };
+        await node.StartAsync();
+        try
+        {
+            using var link = new Balancer(node.Url) { TimePerByte = TimeSpan.FromMicroseconds(3) };
+            await using var app = new ConnectedApplication(link.Url, user: null);
+
+            await app.Database.PutAsync(new(new byte[] { 3 }, new byte[900_000]));
+            await app.Database.PutAsync(new(new byte[] { 3 }, default));
+
+            Assert.InRange(link.SentBytes, 900_000, 1_500_000);
+        }
+        finally
+        {
+            await node.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task AnotherDatabase_BesideTheFirst_IsLoggedAndNeverUsed()
+    {
+        var other = new AuthNode();
+        await other.InitializeAsync();
+        try
+        {
+            using var balancer = new Balancer(members.Follower.Url);
+            await using var app = new ConnectedApplication(balancer.Url, "root");
+            await app.Database.AlarmsAsync();
+            balancer.Targets = [other.Url];
+            await app.LogsAsync("has another database");
+
+            balancer.Cut();
+            await app.LogsAsync("keeps trying");
+
+            IHarmonyDb db = app.Database.WithTimeout(TimeSpan.FromMilliseconds(500));
+            await Assert.ThrowsAsync<RequestTimeoutException>(() => db.GetAsync(new byte[] { 4 }));
+            await Assert.ThrowsAsync<RequestTimeoutException>(() => db.PutAsync(new(new byte[] { 4 }, default)));
+        }
+        finally
+        {
+            await other.DisposeAsync();
+        }
+    }
+
     private async Task<long> VersionAsync(byte[] key) => (await members.Leader.Database.GetAsync(key))!.Version;
 
     public sealed class Members : IAsyncLifetime

@@ -11,6 +11,7 @@ internal sealed class Balancer : IDisposable
     private readonly ConcurrentQueue<Socket> _open = [];
     private volatile int _accepted;
     private volatile int _mutedThrough;
+    private long _sentBytes;
 
     public Balancer(params Uri[] targets)
     {
@@ -21,6 +22,12 @@ internal sealed class Balancer : IDisposable
 
     /// <summary>Where new connections go, in turn.</summary>
     public Uri[] Targets { get; set; }
+
+    /// <summary>How long each byte takes towards a server.</summary>
+    public TimeSpan TimePerByte { get; init; }
+
+    /// <summary>The bytes that have gone towards the servers.</summary>
+    public long SentBytes => Volatile.Read(ref _sentBytes);
 
     public Uri Url => new($"http://{_listener.LocalEndpoint}");
 
@@ -41,12 +48,12 @@ internal sealed class Balancer : IDisposable
         Cut();
     }
 
-    private static async Task PumpAsync(Socket from, Socket to, Func<bool> passes)
+    private static async Task PumpAsync(Socket from, Socket to, Func<int, Task<bool>> passes)
     {
-        byte[] buffer = new byte[64 << 10];
+        byte[] buffer = new byte[8 << 10];
         while (await from.ReceiveAsync(buffer) is var count and > 0)
         {
-            await to.SendAsync(buffer.AsMemory(0, passes() ? count : 0));
+            await to.SendAsync(buffer.AsMemory(0, await passes(count) ? count : 0));
         }
     }
 
@@ -67,6 +74,14 @@ internal sealed class Balancer : IDisposable
         Uri[] targets = Targets;
         await server.ConnectAsync(IPAddress.Loopback, targets[number % targets.Length].Port);
         await Task.WhenAny(
-            PumpAsync(client, server, () => true), PumpAsync(server, client, () => number > _mutedThrough));
+            PumpAsync(client, server, PaceAsync),
+            PumpAsync(server, client, _ => Task.FromResult(number > _mutedThrough)));
+
+        async Task<bool> PaceAsync(int bytes)
+        {
+            Interlocked.Add(ref _sentBytes, bytes);
+            await Task.Delay(TimePerByte * bytes);
+            return true;
+        }
     }
 }

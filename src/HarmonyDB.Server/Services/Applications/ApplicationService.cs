@@ -45,6 +45,7 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
         var queue = new ResponseQueue(() => Describe(node));
         using var calls = new ApplicationChannel(member, caller, queue, _budgets);
         using var batches = new BatchRelay(node, caller, queue, _budgets.Batches);
+        using var upload = new BatchUpload(node, queue, _budgets.Batches);
         Task sending = SendAsync(stream, queue);
         node.LeaderChanged += queue.AddState;
         try
@@ -55,7 +56,7 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
                 AuthException.ThrowIf(node.Auth.State.RightsOf(caller).CheckLogin);
                 node.ThrowIfStopped();
                 batches.Expire();
-                if (request.Batch is { } batch)
+                if (upload.Add(request) is { } batch)
                 {
                     batches.Forward(batch);
                 }

@@ -25,6 +25,7 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
     private readonly Dictionary<ulong, (int Bytes, TimeSpan Deadline)> _inFlight = [];
     private readonly ICanTell _local;
     private (string Address, ICanTell Actor)? _remote;
+    private bool _hasLoggedLimit;
 
     /// <summary>Creates the relay, and makes it reachable for other members until it is disposed.</summary>
     public BatchRelay(LocalNode node, Caller caller, ResponseQueue responses, MemoryBudget budget)
@@ -98,6 +99,14 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
     // Null for a batch that must not reach the leader. The leader validates the others like a peer's.
     private byte[]? WithCaller(ReadOnlyMemory<byte> payload)
     {
+        // Akka.Remote would drop a larger one in silence.
+        int maxBytes = _node.Settings.Limits.RequestBytesMaximum + (LimitSettings.RequestOverheadBytes / 2);
+        if (payload.Length > maxBytes)
+        {
+            WarnOfLimit();
+            return null;
+        }
+
         CommandBatch batch;
         try
         {
@@ -119,9 +128,18 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
             command.Caller = _caller;
         }
 
-        // Akka.Remote would drop a larger one in silence.
-        int maxBytes = _node.Settings.Limits.RequestBytesMaximum + (LimitSettings.RequestOverheadBytes / 2);
         return batch.Commands.All(IsAllowed) && batch.CalculateSize() <= maxBytes ? WireWriter.ToBytes(batch) : null;
+    }
+
+    private void WarnOfLimit()
+    {
+        if (!_hasLoggedLimit)
+        {
+            _hasLoggedLimit = true;
+            _node.Log.DoubtfulSetting(
+                "An application's batch is over harmony.limits.max-request-bytes, and is rejected. Give the servers "
+                + "and the application the same limits.");
+        }
     }
 
     private ICanTell? FindLeader()

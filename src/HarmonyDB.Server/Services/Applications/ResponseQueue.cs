@@ -27,6 +27,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
     private ulong _channel;
     private ulong _sequence;
     private bool _isStateDue;
+    private bool _isReceiving;
     private bool _isClosed;
 
     /// <summary>Whether a large response must wait for <see cref="WaitForRoomAsync"/>.</summary>
@@ -57,6 +58,16 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
         {
             _isStateDue = true;
             Signal(ref _added);
+        }
+    }
+
+    /// <summary>The same, and the state says that batches are arriving.</summary>
+    public void AddProgress()
+    {
+        lock (_gate)
+        {
+            _isReceiving = true;
+            AddState();
         }
     }
 
@@ -161,11 +172,12 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
                 State = _isStateDue ? describe() : null,
                 Frames = { FrameBatch.Take(_frames) },
             };
+            response.Calls.State?.IsReceiving = _isReceiving;
             _frameBytes -= response.Calls.Frames.Sum(SizeOf);
         }
 
         _outcomes.Clear();
-        (_outcomeBytes, _isStateDue) = (0, false);
+        (_outcomeBytes, _isStateDue, _isReceiving) = (0, false, false);
         Signal(ref _taken);
         return response;
     }

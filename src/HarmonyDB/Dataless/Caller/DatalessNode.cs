@@ -22,6 +22,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     private readonly IActorRef _actor;
     private volatile MemberState _cluster = new();
     private volatile bool _awaitsRestore;
+    private TimeSpan _receivedAt;
 
     /// <summary>Starts the node.</summary>
     /// <param name="system">Where its actors run.</param>
@@ -48,7 +49,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
             Clock,
             ClientActor.Props(settings, this),
             Started: Gateway.Connect,
-            Publish: state => _cluster = state,
+            Publish: state => (_cluster, _receivedAt) = (state, state.IsReceiving ? Clock() : _receivedAt),
             Stopped: failure =>
             {
                 Gateway.Stop(new NodeStoppedException("The node has stopped.", failure));
@@ -101,7 +102,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     public TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
 
     NodeFacts IClientHost.Describe(TimeSpan now) =>
-        new(_cluster.ClusterId, ServingState.Current, WhyNoLeader: Servers?.Problem);
+        new(_cluster.ClusterId, ServingState.Current, WhyNoLeader: Servers?.Problem, ReceivedAt: _receivedAt);
 
     ICanTell IClientHost.Locate(string address) => _clients(address);
 

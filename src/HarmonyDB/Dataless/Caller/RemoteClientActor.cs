@@ -115,7 +115,8 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
 
         channel.Receive(message);
-        if (channel.State is { Leader: not 0 } state && message.State is not null)
+        if (channel.State is { Leader: not 0 } state && message.State is not null
+            && _settings.Servers?.Admits(state.ClusterId, _channels.Values) != false)
         {
             Follow(state);
         }
@@ -269,7 +270,9 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
             return _preferred;
         }
 
-        MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true })];
+        // An endpoint may lead to another database, which must serve no read either.
+        MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true } state
+            && (_settings.Servers is null || _cluster.ClusterId == 0 || state.ClusterId == _cluster.ClusterId))];
         Random.Shared.Shuffle(serving);
         return serving.FirstOrDefault(IsCurrent)
             ?? (serving.Contains(_preferred) ? _preferred : serving.FirstOrDefault());

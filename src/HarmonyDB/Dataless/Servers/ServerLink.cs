@@ -1,9 +1,9 @@
 using System.Threading.Channels;
 using Akka.Actor;
+using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Server.Client;
-using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Dataless;
 
@@ -14,8 +14,7 @@ namespace HarmonyDB.Dataless;
 /// <remarks>Thread-safe. Each stream has a connection of its own, which a balancer may give to any member.</remarks>
 /// <param name="name">Unique among the node's links.</param>
 /// <param name="options">With the link's only endpoint.</param>
-/// <param name="log">Gets the failures that need an operator.</param>
-internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog log) : ActorRefBase
+internal sealed class ServerLink(string name, EtcdClientOptions options) : ActorRefBase
 {
     // In keep-alives. The channel gives up much sooner, but a stream that is only slow must not be cut.
     private const int MaxSilence = 20;
@@ -33,7 +32,6 @@ internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog
     private long _generation;
     private int _failures;
     private int _pause;
-    private string? _logged;
 
     /// <summary>No actor has this path: only the reference reaches the link.</summary>
     public override ActorPath Path { get; } = new RootActorPath(Address.AllSystems) / $"harmony-link-{name}";
@@ -45,7 +43,7 @@ internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog
     public string Route => $"{name}/{Volatile.Read(ref _generation)}";
 
     /// <summary>Why the last stream failed; null once a server has responded.</summary>
-    public string? Problem { get; private set; }
+    public LinkFailure? Failure { get; private set; }
 
     /// <summary>The name of the link that has a <see cref="Route"/>.</summary>
     public static string NameIn(string route) => route[..route.IndexOf('/', StringComparison.Ordinal)];
@@ -77,7 +75,7 @@ internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog
             if (message is not ClientFrames frames)
             {
                 _writer = sender;
-                _attempt?.Send(new() { Batch = PeerSerializer.ToWire((ForwardedBatch)message) });
+                _attempt?.Send((ForwardedBatch)message);
                 return;
             }
 
@@ -87,7 +85,7 @@ internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog
                 Tick();
             }
 
-            _attempt?.Send(new() { Calls = frames });
+            _attempt?.Send(new ConnectRequest { Calls = frames });
         }
     }
 
@@ -132,15 +130,10 @@ internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog
             failure = attempt.End.IsCancellationRequested ? null : LinkFailure.Of(e, options);
         }
 
-        if (failure is { NeedsOperator: true } && failure.Text != _logged)
-        {
-            log.ServerRejected(Endpoint, _logged = failure.Text);
-        }
-
         lock (_gate)
         {
             attempt.Unsent.Writer.Complete();
-            (_attempt, Problem) = (null, failure?.Text);
+            (_attempt, Failure) = (null, failure);
             _pause = Math.Min(_failures++, failure is { NeedsOperator: true } ? MaxPauseAfterRejection : MaxPause);
             _generation++;
 
@@ -181,7 +174,7 @@ internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog
         IActorRef caller, writer;
         lock (_gate)
         {
-            (attempt.Silence, _failures, Problem, _logged) = (0, 0, null, null);
+            (attempt.Silence, _failures, Failure) = (0, 0, null);
             (caller, writer) = (_caller, _writer);
         }
 
@@ -210,5 +203,16 @@ internal sealed class ServerLink(string name, EtcdClientOptions options, NodeLog
         public int Silence { get; set; }
 
         public void Send(ConnectRequest request) => Unsent.Writer.TryWrite(request);
+
+        public void Send(ForwardedBatch batch)
+        {
+            const int PartBytes = FrameBatch.MaxPieceBytes;
+            for (; batch.Payload.Length > PartBytes; batch = batch with { Payload = batch.Payload[PartBytes..] })
+            {
+                Send(new ConnectRequest { BatchPart = UnsafeByteOperations.UnsafeWrap(batch.Payload[..PartBytes]) });
+            }
+
+            Send(new ConnectRequest { Batch = PeerSerializer.ToWire(batch) });
+        }
     }
 }

@@ -5,7 +5,7 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Dataless;
 
 /// <summary>The links to the servers of a connection string: looks for the leader, and reports outages.</summary>
-/// <remarks><see cref="Report"/> and <see cref="Tick"/> are for <see cref="RemoteClientActor"/>'s thread.</remarks>
+/// <remarks>What takes channels is for <see cref="RemoteClientActor"/>'s thread. The rest is thread-safe.</remarks>
 internal sealed class ServerLinks
 {
     // In keep-alives. The least is longer than an election.
@@ -13,11 +13,16 @@ internal sealed class ServerLinks
     private const int MaxSearchPause = 48;
     private const int TicksUntilWarning = 16;
 
+    private const int MaxRivals = 64;
+
     // No request waits for a link longer than its own timeout, and a cold process needs time for TLS and the login.
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, ServerLink> _links = [];
+    private readonly Queue<ulong> _rivals = [];
     private readonly NodeLog _log;
+    private (string Endpoint, string Text)[] _rejections = [];
+    private ulong _cluster;
     private volatile string? _problem;
     private volatile string? _compactionCause;
     private bool _hasWarnedOfCompaction;
@@ -36,7 +41,7 @@ internal sealed class ServerLinks
         foreach (string endpoint in options.Endpoints is [var only] ? [only, only] : options.Endpoints)
         {
             string name = $"{_links.Count}";
-            _links.Add(name, new ServerLink(name, options with { Endpoints = [endpoint] }, log));
+            _links.Add(name, new ServerLink(name, options with { Endpoints = [endpoint] }));
         }
 
         _problem = $"No server has responded yet: {string.Join(", ", options.Endpoints)}.";
@@ -55,6 +60,24 @@ internal sealed class ServerLinks
     /// <param name="cause">The call of the application that rewrites keys all the time.</param>
     public void NeedCompaction(string cause) => _compactionCause ??= cause;
 
+    /// <summary>Whether the node may follow a cluster that has just reported a leader.</summary>
+    /// <remarks>One that has served beside the current one is another database, and not its restore.</remarks>
+    public bool Admits(ulong cluster, IEnumerable<MemberChannel> channels)
+    {
+        foreach (MemberChannel channel in cluster == _cluster ? channels : [])
+        {
+            if (channel.State is { Leader: not 0, ClusterId: var other } && other != cluster
+                && !_rivals.Contains(other))
+            {
+                _rivals.Enqueue(other);
+                _ = _rivals.Count > MaxRivals ? _rivals.Dequeue() : 0;
+                _log.ServerRejected(_links[channel.Address].Endpoint, Describe(channel, pinnedClusterId: 0));
+            }
+        }
+
+        return !_rivals.Contains(cluster);
+    }
+
     /// <summary>Takes the state of the channels.</summary>
     /// <param name="channels">All channels.</param>
     /// <param name="route">The one that carries the writes; null if none can.</param>
@@ -71,7 +94,14 @@ internal sealed class ServerLinks
             return;
         }
 
-        (_problem, _ticksWithoutRoute) = (null, 0);
+        if (_cluster != 0 && _cluster != state.ClusterId)
+        {
+            _log.DoubtfulSetting(
+                $"The servers now have cluster {state.ClusterId:x16} instead of {_cluster:x16}. That is expected after "
+                + "a restore. Otherwise correct Endpoints; ClusterId keeps an application with one database.");
+        }
+
+        (_problem, _ticksWithoutRoute, _cluster) = (null, 0, state.ClusterId);
         if (!_hasLoggedConnection)
         {
             _hasLoggedConnection = true;
@@ -91,6 +121,7 @@ internal sealed class ServerLinks
     /// <summary>Counts a keep-alive. While no link ends at the leader, the spare ones reconnect with backoff.</summary>
     public void Tick(bool reachesLeader, IEnumerable<MemberChannel> spare)
     {
+        LogNewRejections();
         if (_problem is { } problem && ++_ticksWithoutRoute == TicksUntilWarning)
         {
             _hasLoggedConnection = false;
@@ -120,9 +151,30 @@ internal sealed class ServerLinks
         }
     }
 
+    private void LogNewRejections()
+    {
+        (string Endpoint, string Text)[] current =
+        [
+            .. from link in _links.Values
+               let failure = link.Failure
+               where failure is { NeedsOperator: true }
+               select (link.Endpoint, failure.Text),
+        ];
+        foreach ((string endpoint, string text) in current.Except(_rejections))
+        {
+            _log.ServerRejected(endpoint, text);
+        }
+
+        _rejections = current;
+    }
+
     private string Describe(MemberChannel channel, ulong pinnedClusterId) => channel.State switch
     {
-        null => _links[channel.Address].Problem ?? "No response.",
+        null => _links[channel.Address].Failure?.Text
+            ?? "No response. The server or the network may be down, or this process's thread pool blocked.",
+        MemberState { ClusterId: var id } when _rivals.Contains(id) =>
+            $"The server has another database: cluster {id:x16}, while this application uses {_cluster:x16}. List "
+            + "only the members of one in Endpoints, and restart the application.",
         MemberState { ClusterId: not 0 and var id } when pinnedClusterId != 0 && id != pinnedClusterId =>
             $"The server has cluster {id:x16}, but cluster.id is {pinnedClusterId:x16}. Correct that, or Endpoints.",
         _ => "The server knows no leader. A majority of the members must run: see harmony status.",
