@@ -31,7 +31,7 @@ internal sealed class ConnectedBenchmark(
     private readonly int _events = arguments.Number("--events", 100_000, 100, 100_000_000);
     private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
     private readonly RateComparison _comparison = new(arguments, "events/s", defaultWarmUp: 180);
-    private readonly ApplicationLogin _login = new(network.Tls?.TrustedCa);
+    private readonly SecuredServers _login = new(network.Tls?.TrustedCa);
     private readonly Figures _figures = new();
 
     /// <returns>The exit code.</returns>

@@ -16,7 +16,7 @@ internal sealed class ConnectedRun : IAsyncDisposable
     private readonly Dictionary<int, JournalProcess> _applications = [];
     private readonly JournalHistory _history = new();
     private readonly Stopwatch _time = Stopwatch.StartNew();
-    private readonly ApplicationLogin _login;
+    private readonly SecuredServers _login;
     private readonly ClusterProcesses _servers;
     private readonly TcpProxy[] _direct;
     private readonly TcpProxy _balancer;
@@ -28,7 +28,7 @@ internal sealed class ConnectedRun : IAsyncDisposable
         (_random, _stopping) = (new Random(seed), stopping);
         var authority = TestCertificate.Root("faults CA");
         var tls = authority.Issue("server").Write(_root, authority.Pem);
-        _login = new ApplicationLogin(tls.TrustedCa);
+        _login = new SecuredServers(tls.TrustedCa);
         _servers = new ClusterProcesses(new()
         {
             ClientTls = tls,

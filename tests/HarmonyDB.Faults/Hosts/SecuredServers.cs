@@ -4,7 +4,7 @@ namespace HarmonyDB.Testing;
 
 /// <summary>The user as whom applications connect to a test's servers.</summary>
 /// <param name="caFile">The CA of the servers; null without TLS.</param>
-public sealed class ApplicationLogin(string? caFile)
+public sealed class SecuredServers(string? caFile)
 {
     private const string User = "shop";
 
