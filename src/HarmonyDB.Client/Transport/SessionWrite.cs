@@ -10,7 +10,7 @@ namespace HarmonyDB.Server.Client;
 internal sealed class SessionWrite(WriteSession session, string path, IMessage request) : IDisposable
 {
     private readonly (ulong Sequence, ulong AnsweredThrough) _number = session.Begin();
-    private OpenSessionResponse? _sentIn;
+    private Journal.OpenSessionResponse? _sentIn;
     private bool _mayHaveHappened;
 
     /// <summary>Numbers a write; null if it is of a kind that sessions do not carry.</summary>

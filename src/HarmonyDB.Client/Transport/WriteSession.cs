@@ -1,4 +1,4 @@
-using HarmonyDB.Server.Etcd;
+using HarmonyDB.Server.Journal;
 
 namespace HarmonyDB.Server.Client;
 

@@ -61,7 +61,7 @@ internal static class EtcdApi
         var maintenance = new MaintenanceService(database, sendTimeout, quotaBytes, access.RequireLoginAsync);
         return new RpcMethodTable(
             [
-                .. HealthReflection.Descriptor.Services, .. SessionReflection.Descriptor.Services,
+                .. HealthReflection.Descriptor.Services, .. Journal.SessionReflection.Descriptor.Services,
                 .. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services,
                 .. ElectionReflection.Descriptor.Services, .. HarmonyReflection.Descriptor.Services,
                 .. Journal.JournalReflection.Descriptor.Services, .. Messages.RemoteReflection.Descriptor.Services,

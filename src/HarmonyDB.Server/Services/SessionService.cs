@@ -23,9 +23,9 @@ internal static class SessionService
         Db.AnswerBudget responses,
         TimeSpan sendTimeout) => database is not HarmonyDb member ? [] :
     [
-        new UnaryMethod<OpenSessionRequest, (ulong Cluster, ulong Session), OpenSessionResponse>(
+        new UnaryMethod<Journal.OpenSessionRequest, (ulong Cluster, ulong Session), Journal.OpenSessionResponse>(
             SessionMethods.Open,
-            OpenSessionRequest.Parser,
+            Journal.OpenSessionRequest.Parser,
             (_, token) => member.OpenSessionAsync(token),
             opened => new() { ClusterId = opened.Cluster, SessionId = opened.Session }),
         new InSession(new UnaryMethod<PutRequest, Db.PutResult, PutResponse>(

@@ -52,7 +52,7 @@ internal sealed class SessionWriter
             Remove(evicted);
         }
 
-        // An entry has at most 2^16 commands. The sum stays below the clients' bit for 2^46 entries and 60,000 restores.
+        // An entry has at most 2^16 commands. The sum stays below ClientBit for 2^46 entries and 60,000 restores.
         var id = (ulong)checked((long)((index << 16) + offset + _registered++));
         id |= owner is null ? 0 : SessionRules.ClientBit;
         var session = new Session(id, new SessionRecord(index, 0, 0, 0, owner ?? ""));
