@@ -39,6 +39,6 @@ internal static class CollectionLayout
     {
         ReadOnlySpan<byte> rest = key.StartsWith(Root) ? key[Root.Length..] : [];
         int nameBytes = rest.IndexOf((byte)'/');
-        return nameBytes > 0 && rest[nameBytes..].StartsWith("/q/"u8);
+        return nameBytes > 0 && (rest[nameBytes..].StartsWith("/q/"u8) || rest[nameBytes..].StartsWith("/o/"u8));
     }
 }

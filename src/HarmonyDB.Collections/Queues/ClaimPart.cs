@@ -3,7 +3,7 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>The nested transaction that claims an item, or without a claim makes it a dead letter.</summary>
-internal sealed record ClaimPart(TxnRequest Request, QueueRecord Record, Demand? Demand, Claim? Claim)
+internal sealed record ClaimPart(TxnRequest Request, KeyValue Stored, QueueRecord Record, Demand? Demand, Claim? Claim)
 {
     /// <summary>The part for a choice. It succeeds only if the item is still stored as it was read.</summary>
     public static ClaimPart Of(QueueStore store, KeyValue stored, Choice choice, bool isWorker, long now)
@@ -11,7 +11,7 @@ internal sealed record ClaimPart(TxnRequest Request, QueueRecord Record, Demand?
         QueueRecord record = choice.Item;
         if (choice.Demand is not { } demand)
         {
-            return new ClaimPart(Bury(store, stored, record with { Due = now }), record, null, null);
+            return new ClaimPart(Bury(store, stored, record with { Due = now }), stored, record, null, null);
         }
 
         long until = now + demand.ClaimFor.Ticks + (choice.IsPrefetched ? demand.BufferFor.Ticks : 0);
@@ -20,7 +20,7 @@ internal sealed record ClaimPart(TxnRequest Request, QueueRecord Record, Demand?
             stored,
             new PutRequest(claim.Record.Key(store.Keys), claim.Record.ToBytes()) { IsImmutable = true },
             new PutRequest(store.Keys.Entry(record.Id), claim.Receipt) { IsImmutable = true });
-        return new ClaimPart(request, record, demand, claim with { Permit = choice.Permit });
+        return new ClaimPart(request, stored, record, demand, claim with { Permit = choice.Permit });
     }
 
     private static TxnRequest Bury(QueueStore store, KeyValue item, QueueRecord record) => Replace(

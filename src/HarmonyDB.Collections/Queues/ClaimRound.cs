@@ -91,7 +91,10 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
             return next;
         }
 
+        List<ClaimPart> passed = parts.FindAll(part => part.Claim is null && store.PassesDeadLetter(part.Record));
+        parts.RemoveAll(passed.Contains);
         await DeliverAsync(await RaceAsync(parts, _descriptor!).ConfigureAwait(false), now).ConfigureAwait(false);
+        await Task.WhenAll(passed.Select(part => BuryAndPromoteAsync(part, token).AsTask())).ConfigureAwait(false);
         return _descriptor is null || parts.Count < due.Length
             ? 0
             : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
@@ -189,6 +192,23 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
                 .ForEach(part => part.Claim!.Permit!.Dispose());
         }
     }
+
+    // A promotion must read first, so this burial is a transaction of its own.
+    private ValueTask<bool> BuryAndPromoteAsync(ClaimPart part, CancellationToken token) => store.Runner.RunAsync(
+        async tx =>
+        {
+            byte[] key = part.Stored.Key.ToArray();
+            await store.Stored.OpenAsync(tx, null, token).ConfigureAwait(false);
+            if ((await tx.GetAsync(key, token).ConfigureAwait(false))?.ModRevision != part.Stored.ModRevision)
+            {
+                return false;
+            }
+
+            await store.BuryAsync(tx, part.Record with { Due = store.Now }, token).ConfigureAwait(false);
+            store.Delete(tx, key, part.Record.Id);
+            return true;
+        },
+        token);
 
     private async Task<TxnResult> SendAsync(TxnRequest request)
     {

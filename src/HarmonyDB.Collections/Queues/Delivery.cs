@@ -24,7 +24,10 @@ public class QueueItem<T>
     /// <exception cref="CollectionDecodeException">The item cannot be decoded.</exception>
     public T Item => _stored.Decode(_codec, _record.Id, _record.Payload.Span);
 
-    /// <summary>When it can next be claimed; for a dead letter, when it became one.</summary>
+    /// <summary>Its key in an ordered queue; null if it has none.</summary>
+    public string? OrderKey => _record.Place is { } place ? _stored.DecodeKey<string>(place.Key) : null;
+
+    /// <summary>When it can next be claimed, if its key allows; for a dead letter, when it became one.</summary>
     public DateTimeOffset Due => _record.DueTime;
 
     /// <summary>How often it was claimed. A delivery counts itself, so the first has 1.</summary>

@@ -7,7 +7,8 @@ namespace HarmonyDB.Collections;
 /// <remarks>
 /// Items are delivered at least once, in about the order of their due times. Writes in the transaction that
 /// acknowledges an item happen exactly once. Clocks that differ change timing, never safety. Thread-safe. See
-/// <see cref="HarmonyCollections"/> for durability and errors.
+/// <see cref="HarmonyCollections"/> for durability and errors, and <see cref="QueueDefinition{T}.OrderedBy"/> for a
+/// strict order.
 /// </remarks>
 /// <typeparam name="T">The type of the items.</typeparam>
 public sealed class HarmonyQueue<T>
@@ -15,12 +16,14 @@ public sealed class HarmonyQueue<T>
     private readonly Scope _scope;
     private readonly QueueStore _store;
     private readonly IValueCodec<T> _codec;
+    private readonly Func<T, string?>? _orderedBy;
     private readonly Batcher<Claim>? _acknowledgements;
     private readonly Lock _claiming = new();
     private Claimer? _claimer;
 
-    internal HarmonyQueue(Scope scope, QueueStore store, IValueCodec<T> codec)
+    internal HarmonyQueue(Scope scope, QueueStore store, IValueCodec<T> codec, Func<T, string?>? orderedBy = null)
     {
+        _orderedBy = orderedBy;
         _scope = scope;
         _store = store;
         _codec = codec;
@@ -36,8 +39,10 @@ public sealed class HarmonyQueue<T>
     /// <param name="due">The earliest time of delivery; null for now.</param>
     /// <param name="id">
     /// 1 to 1,024 characters; null for a new one. It replaces the item with this id, whose delivery is then lost.
+    /// In an ordered queue the new item goes to the end of its key.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="ArgumentException">The item, its id or its key is too long. Nothing was written.</exception>
     public ValueTask<string> EnqueueAsync(
         T item, DateTimeOffset? due = null, string? id = null, CancellationToken cancellationToken = default)
     {
@@ -54,21 +59,19 @@ public sealed class HarmonyQueue<T>
         var record = new QueueRecord(Encode(chosen), due?.UtcTicks ?? _store.Now, 0, "", payload)
         {
             Notes = QueueSpans.OfCaller(isDelayed: due?.UtcTicks > _store.Now),
+            Place = PlaceOf(item),
         };
-        return _scope.RunAsync(
-            async tx =>
-            {
-                await _store.Stored.OpenBlindAsync(tx, cancellationToken).ConfigureAwait(false);
-                if (id is not null)
-                {
-                    await _store.RemoveAsync(tx, record.Id, cancellationToken).ConfigureAwait(false);
-                }
+        return record.Place is { } place
+            ? _scope.UpdateAsync(place.TailKey(_store.Keys), AddAsync, cancellationToken)
+            : _scope.RunAsync(AddAsync, cancellationToken);
 
-                _store.Put(tx, record);
-                _store.Count(tx, "enqueued");
-                return chosen;
-            },
-            cancellationToken);
+        async ValueTask<string> AddAsync(Transaction tx)
+        {
+            await _store.Stored.OpenBlindAsync(tx, cancellationToken).ConfigureAwait(false);
+            await _store.AddAsync(tx, record, replaces: id is not null, cancellationToken).ConfigureAwait(false);
+            _store.Count(tx, "enqueued");
+            return chosen;
+        }
     }
 
     /// <summary>Removes an item, even a claimed one, and returns whether it existed.</summary>
@@ -104,7 +107,7 @@ public sealed class HarmonyQueue<T>
     /// <param name="prefetch">
     /// The most items to claim at once, 1 to 64. Each is delivered with its whole claim. Those that wait for 5 seconds,
     /// for half a claim's time, or until the consumer leaves, are given back without counting the attempt. One that
-    /// is cancelled or replaced meanwhile is still delivered; with 1, none waits.
+    /// is cancelled or replaced meanwhile is still delivered; with 1, none waits. An ordered queue always takes 1.
     /// </param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
     /// <exception cref="InvalidOperationException">The handle belongs to a transaction.</exception>
@@ -116,7 +119,7 @@ public sealed class HarmonyQueue<T>
         ArgumentOutOfRangeException.ThrowIfLessThan(prefetch, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(prefetch, QueueLimits.MaxBatchItems);
         return _scope.Standalone is not null
-            ? ReceiveAllAsync(claimFor, prefetch, cancellationToken)
+            ? ReceiveAllAsync(claimFor, _orderedBy is null ? prefetch : 1, cancellationToken)
             : throw new InvalidOperationException("Receive outside the transaction, and acknowledge inside it.");
     }
 
@@ -144,7 +147,9 @@ public sealed class HarmonyQueue<T>
                 }
                 else
                 {
-                    await RemoveAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
+                    byte[] key = await FindAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
+                    await _store.PromoteAsync(tx, claim.Record, cancellationToken).ConfigureAwait(false);
+                    Remove(tx, key, delivery);
                 }
 
                 _store.Count(tx, "acknowledged");
@@ -191,18 +196,17 @@ public sealed class HarmonyQueue<T>
 
         async ValueTask<bool> RescheduleAsync(Transaction tx)
         {
+            byte[] key = await FindAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
             bool isLast = record.Attempts >= _store.Retries.MaxAttempts;
-            bool isIdTaken = isLast
-                && await tx.GetAsync(_store.DeadLetterKey(record.Id), cancellationToken).ConfigureAwait(false) != null;
-            await RemoveAsync(tx, delivery, cancellationToken).ConfigureAwait(false);
-            tx.Committed += () => (delivery.Original ?? delivery).ReportedError = text;
             if (isLast)
             {
-                byte[] key = _store.DeadLetterKey(isIdTaken ? DeadLetterIds.Unique(record.Id) : record.Id);
-                tx.Put(key, (record with { LastAttempt = attempt }).ToBytes());
-                tx.Committed += () => _store.ReportBuried(record);
+                await _store.BuryAsync(tx, record with { LastAttempt = attempt }, cancellationToken)
+                    .ConfigureAwait(false);
             }
-            else
+
+            Remove(tx, key, delivery);
+            tx.Committed += () => (delivery.Original ?? delivery).ReportedError = text;
+            if (!isLast)
             {
                 _store.Put(tx, record with { Due = record.Due + _store.Retries.TicksAfter(record.Attempts) });
                 _store.Count(tx, "retried");
@@ -227,11 +231,12 @@ public sealed class HarmonyQueue<T>
             cancellationToken).Select(found => found.Item);
 
     /// <summary>Moves a dead letter back into the queue under its item's id, due now and with no attempts.</summary>
+    /// <remarks>One that holds its key returns to its old place.</remarks>
     /// <returns>False if there is no such dead letter, or if the queue has a newer item with its id.</returns>
     public ValueTask<bool> RequeueAsync(string id, CancellationToken cancellationToken = default) =>
         RemoveDeadLetterAsync(id, requeues: true, cancellationToken);
 
-    /// <summary>Deletes a dead letter, and returns whether it existed.</summary>
+    /// <summary>Deletes a dead letter, and returns whether it existed. A key that it held goes on.</summary>
     public ValueTask<bool> DiscardAsync(string id, CancellationToken cancellationToken = default) =>
         RemoveDeadLetterAsync(id, requeues: false, cancellationToken);
 
@@ -311,6 +316,16 @@ public sealed class HarmonyQueue<T>
         return KeyEncoding.Encode(id);
     }
 
+    private Place? PlaceOf(T item) => _orderedBy?.Invoke(item) switch
+    {
+        null => null,
+        { Length: <= QueueLimits.MaxOrderKeyChars } key => new Place(KeyEncoding.Encode(key)),
+        var key => throw new ArgumentException(
+            $"The item's key has {key.Length} characters; the queue \"{_store.Stored.Name}\" takes at most "
+            + $"{QueueLimits.MaxOrderKeyChars}. Let OrderedBy return an id or a hash.",
+            nameof(item)),
+    };
+
     private async IAsyncEnumerable<Delivery<T>> ReceiveAllAsync(
         TimeSpan claimFor, int prefetch, [EnumeratorCancellation] CancellationToken token)
     {
@@ -364,18 +379,23 @@ public sealed class HarmonyQueue<T>
         _scope.RunAsync(
             async tx =>
             {
-                await RemoveAsync(tx, delivery, token).ConfigureAwait(false);
+                Remove(tx, await FindAsync(tx, delivery, token).ConfigureAwait(false), delivery);
                 then(tx);
                 return true;
             },
             token);
 
-    private async ValueTask RemoveAsync(Transaction tx, Delivery<T> delivery, CancellationToken token)
+    // The stored key of an item that its consumer begins to settle.
+    private async ValueTask<byte[]> FindAsync(Transaction tx, Delivery<T> delivery, CancellationToken token)
     {
         delivery.IsSettling = true;
-        tx.Delete(await _store.FindAsync(tx, delivery.Claim, token).ConfigureAwait(false)
-            ?? throw await NotFoundAsync(delivery, token).ConfigureAwait(false));
-        tx.Delete(_store.Keys.Entry(delivery.Record.Id));
+        return await _store.FindAsync(tx, delivery.Claim, token).ConfigureAwait(false)
+            ?? throw await NotFoundAsync(delivery, token).ConfigureAwait(false);
+    }
+
+    private void Remove(Transaction tx, byte[] key, Delivery<T> delivery)
+    {
+        _store.Delete(tx, key, delivery.Record.Id);
         tx.Committed += () => Settled(delivery);
     }
 
@@ -389,8 +409,15 @@ public sealed class HarmonyQueue<T>
     {
         long removed = 0;
         List<string> ids = [];
+        HashSet<string> keys = [];
         await foreach (QueueItem<T> dead in DeadLettersAsync(token).ConfigureAwait(false))
         {
+            // Those of one key are requeued one after the other, by id.
+            while (requeues && dead.OrderKey is { } key && !keys.Add(key))
+            {
+                removed += await RemoveSomeAsync().ConfigureAwait(false);
+            }
+
             ids.Add(dead.Id);
             removed += ids.Count == QueueLimits.MaxBatchItems ? await RemoveSomeAsync().ConfigureAwait(false) : 0;
         }
@@ -402,6 +429,7 @@ public sealed class HarmonyQueue<T>
             bool[] done = await Task.WhenAll(ids.Select(id => RemoveDeadLetterAsync(id, requeues, token).AsTask()))
                 .ConfigureAwait(false);
             ids.Clear();
+            keys.Clear();
             return done.Count(isDone => isDone);
         }
     }
@@ -425,7 +453,12 @@ public sealed class HarmonyQueue<T>
                 if (requeues)
                 {
                     var record = QueueRecord.Parse(_store.Stored.Name, itemId, dead.Value);
-                    _store.Put(tx, record with { Due = _store.Now, Attempts = 0, LastAttempt = null, Notes = notes });
+                    record = record with { Due = _store.Now, Attempts = 0, LastAttempt = null, Notes = notes };
+                    await _store.RequeueAsync(tx, record, token).ConfigureAwait(false);
+                }
+                else if (_store.Stored.IsOrdered)
+                {
+                    await _store.PromoteAsync(tx, ItemOf(itemId, dead).Record, token).ConfigureAwait(false);
                 }
 
                 tx.Delete(key);

@@ -29,9 +29,11 @@ internal sealed record ItemNotes(
     /// <summary>Whether its handler has failed on two nodes.</summary>
     public bool HasFailedElsewhere { get; init; }
 
-    public static ItemNotes Parse(ReadOnlySpan<byte> receipt) => receipt.Length > 2 * EndBytes
-        && Encoding.UTF8.GetString(receipt[EndBytes..^EndBytes]).Split('\n')
-            is [var holder, var lost, var parent, var state, .. var more]
+    public static ItemNotes Parse(ReadOnlySpan<byte> receipt) =>
+        receipt.Length > 2 * EndBytes ? FromBytes(receipt[EndBytes..^EndBytes]) : None;
+
+    public static ItemNotes FromBytes(ReadOnlySpan<byte> notes) => !notes.IsEmpty
+        && Encoding.UTF8.GetString(notes).Split('\n') is [var holder, var lost, var parent, var state, .. var more]
         && int.TryParse(lost, CultureInfo.InvariantCulture, out int count)
             ? new(holder, count, parent, state)
             {

@@ -33,13 +33,40 @@ public sealed class QueueDefinition<T>(string name, IValueCodec<T>? codec = null
         init => field = QueueLimits.ValidDelay(value, nameof(MaxRetryDelay));
     } = TimeSpan.FromMinutes(5);
 
+    /// <summary>
+    /// Gives each item a key of at most 1,024 characters, or null for no order. An item is not delivered until all
+    /// items of its key that were committed before it have ended. Default: null, for an ordinary queue.
+    /// </summary>
+    /// <remarks>
+    /// It runs once, on the thread that enqueues, and its result is stored. Its exception fails that enqueue. Whether a
+    /// queue is ordered is stored too: the other kind of definition gets a <see cref="CollectionDefinitionException"/>.
+    /// </remarks>
+    public Func<T, string?>? OrderedBy
+    {
+        get;
+        init
+        {
+            int format = value is null ? Descriptor.CurrentFormat : Descriptor.OrderedFormat;
+            (field, Descriptor) = (value, Descriptor with { Format = format });
+        }
+    }
+
+    /// <summary>
+    /// With <see cref="OrderedBy"/>: whether a new dead letter holds its key until it is discarded, or requeued in its
+    /// old place. If not, the key goes on, and a requeue puts the item at its end. Default: true.
+    /// </summary>
+    public bool DeadLettersHoldKeys { get; init; } = true;
+
     internal IValueCodec<T> Codec { get; } = codec ?? ValueCodec.Json<T>();
 
     // Reminders decide by what they read, and a second handle would have its own claimer.
     internal override bool IsAlwaysLinearizable => true;
 
+    private RetryPolicy Retries =>
+        new(MaxAttempts, RetryDelay, MaxRetryDelay) { DeadLettersHoldKeys = DeadLettersHoldKeys };
+
     internal override HarmonyQueue<T> Open(Scope scope, StoredCollection stored) => scope.Runner is { } runner
-        ? new HarmonyQueue<T>(scope, new QueueStore(stored, runner, new(MaxAttempts, RetryDelay, MaxRetryDelay)), Codec)
+        ? new HarmonyQueue<T>(scope, new QueueStore(stored, runner, Retries), Codec, OrderedBy)
         : throw new NotSupportedException(
             $"A read model cannot hold the queue \"{Name}\". Open it from HarmonyCollections.");
 }

@@ -7,6 +7,8 @@ internal static class QueueLimits
     public const int MaxItemBytes = 64 * 1024;
 
     public const int MaxIdChars = 1024;
+
+    public const int MaxOrderKeyChars = 1024;
     public const int MaxErrorChars = 1024;
 
     /// <summary>The most items that one request claims or acknowledges.</summary>
@@ -25,6 +27,9 @@ internal static class QueueLimits
 /// <summary>When a queue delivers an item again.</summary>
 internal sealed record RetryPolicy(int MaxAttempts, TimeSpan Delay, TimeSpan MaxDelay)
 {
+    /// <inheritdoc cref="QueueDefinition{T}.DeadLettersHoldKeys"/>
+    public bool DeadLettersHoldKeys { get; init; } = true;
+
     /// <summary>The delay in ticks after an attempt, counted from 1, has failed.</summary>
     public long TicksAfter(int attempt) =>
         (long)Math.Min(MaxDelay.Ticks, Delay.Ticks * Math.Pow(2, Math.Min(attempt - 1, 62)));

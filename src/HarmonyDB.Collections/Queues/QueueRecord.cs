@@ -27,11 +27,16 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
     /// <summary>For a worker's dead letter, its last attempt. It is stored behind the error.</summary>
     public FailedAttempt? LastAttempt { get; init; }
 
-    /// <summary>Decodes the value of an item or a dead letter.</summary>
+    /// <summary>Its place in an ordered queue; null if it has no key.</summary>
+    public Place? Place { get; init; }
+
+    /// <summary>Decodes the value of an item or a dead letter. A waiting item has its id in the value.</summary>
     public static QueueRecord Parse(string queue, byte[] id, ReadOnlyMemory<byte> value)
     {
         try
         {
+            var order = PlaceHeader.Read(value.Span);
+            (value, id) = (value[(order?.Bytes ?? 0)..], order?.Id is [_, ..] own ? own : id);
             ReadOnlySpan<byte> header = value.Span[..HeaderBytes];
             int errorBytes = BinaryPrimitives.ReadUInt16BigEndian(header[ErrorLengthOffset..]);
             (string error, FailedAttempt? attempt) =
@@ -44,6 +49,8 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
                 value[(HeaderBytes + errorBytes)..])
             {
                 LastAttempt = attempt,
+                Place = order?.Place,
+                Notes = ItemNotes.FromBytes(order?.Notes),
             };
         }
         catch (Exception e) when (e is ArgumentOutOfRangeException or OverflowException)
@@ -59,7 +66,8 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     /// <summary>Whether the value of an item says that it was ever claimed.</summary>
     public static bool HasAttempts(ReadOnlySpan<byte> value) =>
-        value.Length >= HeaderBytes && BinaryPrimitives.ReadInt32BigEndian(value[AttemptsOffset..]) > 0;
+        value[(PlaceHeader.Read(value)?.Bytes ?? 0)..] is { Length: >= HeaderBytes } header
+        && BinaryPrimitives.ReadInt32BigEndian(header[AttemptsOffset..]) > 0;
 
     /// <summary>The encoded id in the key of an item.</summary>
     public static byte[] IdOf(CollectionKeys keys, KeyValue item) =>
@@ -77,7 +85,8 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     /// <summary>The key of the item that a receipt belongs to.</summary>
     public static byte[] ItemKey(string queue, CollectionKeys keys, byte[] id, ReadOnlySpan<byte> receipt) =>
-        receipt.Length > DueKeyBytes
+        receipt is [Place.ReceiptMark, .. { Length: > DueKeyBytes } place] ? [.. keys.Waiting, .. place]
+        : receipt.Length > DueKeyBytes
             ? [.. keys.Due, .. receipt[..DueKeyBytes], .. id]
             : throw new CollectionDecodeException(
                 queue, KeyEncoding.Describe(id), new FormatException("They are not the receipt of an item."));
@@ -130,17 +139,20 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
         .. renewed?.Receipt[^DueKeyBytes..] ?? KeyEncoding.Encode(Random.Shared.NextInt64()),
     ];
 
-    public byte[] ToBytes()
+    public byte[] ToBytes(bool isWaiting = false)
     {
+        PlaceHeader? order = Place is null ? null : isWaiting ? new(Place, Id, Notes.ToBytes()) : new(Place, [], []);
         string error = LastAttempt?.AppendTo(Error) ?? Error;
         int errorBytes = Encoding.UTF8.GetByteCount(error);
-        byte[] value = new byte[HeaderBytes + errorBytes + Payload.Length];
+        byte[] stored = new byte[(order?.Bytes ?? 0) + HeaderBytes + errorBytes + Payload.Length];
+        order?.Write(stored);
+        Span<byte> value = stored.AsSpan(order?.Bytes ?? 0);
         BinaryPrimitives.WriteInt64BigEndian(value, Due);
-        BinaryPrimitives.WriteInt32BigEndian(value.AsSpan(AttemptsOffset), Attempts);
-        BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(ErrorLengthOffset), (ushort)errorBytes);
-        Encoding.UTF8.GetBytes(error, value.AsSpan(HeaderBytes));
-        Payload.Span.CopyTo(value.AsSpan(HeaderBytes + errorBytes));
-        return value;
+        BinaryPrimitives.WriteInt32BigEndian(value[AttemptsOffset..], Attempts);
+        BinaryPrimitives.WriteUInt16BigEndian(value[ErrorLengthOffset..], (ushort)errorBytes);
+        Encoding.UTF8.GetBytes(error, value[HeaderBytes..]);
+        Payload.Span.CopyTo(value[(HeaderBytes + errorBytes)..]);
+        return stored;
     }
 }
 

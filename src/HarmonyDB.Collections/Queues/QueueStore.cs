@@ -46,6 +46,58 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         return receipt;
     }
 
+    /// <summary>Stores a new item, behind the others of its key.</summary>
+    /// <param name="tx">The transaction.</param>
+    /// <param name="record">The item.</param>
+    /// <param name="replaces">Whether an item may have its id already.</param>
+    /// <param name="token">Cancels the reads, which precede all writes.</param>
+    public async ValueTask AddAsync(Transaction tx, QueueRecord record, bool replaces, CancellationToken token)
+    {
+        byte[]? tailKey = record.Place?.TailKey(Keys);
+        long last = tailKey is null ? 0 : SequenceIn(await tx.GetAsync(tailKey, token).ConfigureAwait(false));
+        if (replaces)
+        {
+            await RemoveAsync(tx, record.Id, token).ConfigureAwait(false);
+        }
+
+        if (tailKey is null)
+        {
+            Put(tx, record);
+            return;
+        }
+
+        // The replaced item may have been the only one of this key.
+        bool isFirst = last == 0 || tx.Writes.Find(tailKey) is { Value: null };
+        Place place = record.Place! with { Sequence = last + 1 };
+        record = record with { Place = place };
+        tx.Put(tailKey, KeyEncoding.Encode(place.Sequence));
+        tx.ContendFor(tailKey, Keys.Lines);
+        if (isFirst)
+        {
+            Put(tx, record);
+        }
+        else
+        {
+            tx.Put(place.WaitingKey(Keys), record.ToBytes(isWaiting: true));
+            tx.Put(Keys.Entry(record.Id), place.Receipt);
+        }
+    }
+
+    /// <summary>Stores a dead letter as an item again: in its old place if it has held its key.</summary>
+    public ValueTask RequeueAsync(Transaction tx, QueueRecord record, CancellationToken token)
+    {
+        if (record.Place is not { HoldsKey: true })
+        {
+            return AddAsync(tx, record, replaces: false, token);
+        }
+
+        Put(tx, record);
+        return default;
+    }
+
+    /// <summary>The sequence number in the tail of a key; 0 if the key has no items.</summary>
+    public long SequenceIn(KeyValue? tail) => tail is null ? 0 : stored.DecodeKey<long>(tail.Value.Span);
+
     /// <summary>The key of the item with an id; null if there is none.</summary>
     public async ValueTask<byte[]?> FindAsync(Transaction tx, byte[] id, CancellationToken token) =>
         await stored.GetAsync(tx, id, token).ConfigureAwait(false) is { } receipt
@@ -60,9 +112,42 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
             return false;
         }
 
+        if (stored.IsOrdered && key.AsSpan().StartsWith(Keys.Due)
+            && await tx.PeekAsync(key, token).ConfigureAwait(false) is { } first)
+        {
+            await PromoteAsync(tx, QueueRecord.ParseItem(stored.Name, Keys, first), token).ConfigureAwait(false);
+        }
+
+        Delete(tx, key, id);
+        return true;
+    }
+
+    /// <summary>Deletes an item's stored key and its receipt.</summary>
+    public void Delete(Transaction tx, byte[] key, byte[] id)
+    {
         tx.Delete(key);
         tx.Delete(Keys.Entry(id));
-        return true;
+    }
+
+    /// <summary>Lets the key of an item that ends go on. It reads, so call it before the item's own writes.</summary>
+    public async ValueTask PromoteAsync(Transaction tx, QueueRecord ended, CancellationToken token) =>
+        (await Promotion.ReadAsync(this, tx, ended, token).ConfigureAwait(false))?.Write(this, tx);
+
+    /// <summary>Whether an item's key goes on when the item becomes a dead letter.</summary>
+    public bool PassesDeadLetter(QueueRecord record) => record.Place is not null && !retries.DeadLettersHoldKeys;
+
+    /// <summary>Stores an item as a dead letter. The caller then deletes the item.</summary>
+    public async ValueTask BuryAsync(Transaction tx, QueueRecord record, CancellationToken token)
+    {
+        bool isIdTaken = await tx.GetAsync(DeadLetterKey(record.Id), token).ConfigureAwait(false) is not null;
+        if (PassesDeadLetter(record))
+        {
+            await PromoteAsync(tx, record, token).ConfigureAwait(false);
+            record = record with { Place = new Place(record.Place!.Key) };
+        }
+
+        tx.Put(DeadLetterKey(isIdTaken ? DeadLetterIds.Unique(record.Id) : record.Id), record.ToBytes());
+        tx.Committed += () => ReportBuried(record);
     }
 
     /// <summary>The key of a claim's item; null if the claim no longer holds it.</summary>
@@ -92,20 +177,27 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
     /// <summary>Removes claimed items in one request. A lost claim fails only its own part.</summary>
     public async Task<Func<int, bool>> AcknowledgeAsync(IReadOnlyList<Claim> claims)
     {
-        IEnumerable<TxnOperation> parts = claims.Select(claim =>
+        if (stored.IsOrdered)
         {
-            byte[] receiptKey = Keys.Entry(claim.Record.Id);
-            return new TxnRequest
-            {
-                Compares = [TxnCompare.Value(receiptKey, TxnCompareResult.Equal, claim.Receipt)],
-                Success = [new DeleteRangeRequest(receiptKey), new DeleteRangeRequest(claim.Record.Key(Keys))],
-            };
-        });
-        TxnResult result = await runner.Database.TxnAsync(new TxnRequest { Success = [.. parts] })
+            return await OrderedAcknowledgements.SendAsync(this, claims).ConfigureAwait(false);
+        }
+
+        TxnResult result = await runner.Database.TxnAsync(new() { Success = [.. claims.Select(Acknowledgement)] })
             .ConfigureAwait(false);
 
         // Comparisons precede all writes, so only the count reveals a second acknowledgement in this request.
         return i => result.Results[i] is TxnResult { Results: [DeleteRangeResult { Deleted: 1 }, _] };
+    }
+
+    /// <summary>The nested transaction that removes an item, if it is still stored as it was claimed.</summary>
+    public TxnRequest Acknowledgement(Claim claim)
+    {
+        byte[] receiptKey = Keys.Entry(claim.Record.Id);
+        return new TxnRequest
+        {
+            Compares = [TxnCompare.Value(receiptKey, TxnCompareResult.Equal, claim.Receipt)],
+            Success = [new DeleteRangeRequest(receiptKey), new DeleteRangeRequest(claim.Record.Key(Keys))],
+        };
     }
 
     /// <summary>Gives back items without counting the attempt.</summary>

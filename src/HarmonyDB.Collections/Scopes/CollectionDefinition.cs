@@ -18,7 +18,7 @@ public abstract partial class CollectionDefinition
     public string Name { get; }
 
     /// <summary>What the stored descriptor must match, apart from its indexes.</summary>
-    internal Descriptor Descriptor { get; }
+    internal Descriptor Descriptor { get; private protected init; }
 
     /// <summary>The indexes that are part of the type.</summary>
     internal virtual IEnumerable<IndexDefinition> OwnIndexes => [];

@@ -30,6 +30,12 @@ internal sealed class CollectionKeys
     /// <summary>The prefix of a queue's items, by due time.</summary>
     public byte[] Due => field ??= [.. Prefix, .. "q/"u8];
 
+    /// <summary>The prefix of the last sequence number of each key that has items in an ordered queue.</summary>
+    public byte[] Tails => field ??= [.. Prefix, .. "k/"u8];
+
+    /// <summary>The prefix of an ordered queue's items that wait for an earlier one, by key and sequence.</summary>
+    public byte[] Waiting => field ??= [.. Prefix, .. "o/"u8];
+
     /// <summary>The key of a queue's list of workers. It sorts just after the items.</summary>
     public byte[] Workers => field ??= [.. Prefix, .. "roster"u8];
 

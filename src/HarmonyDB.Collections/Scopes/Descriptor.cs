@@ -60,6 +60,9 @@ internal sealed record Descriptor(CollectionKind Kind, string Key = "", string V
 {
     public const int CurrentFormat = 1;
 
+    /// <summary>The format of an ordered queue. Releases before 0.8.0 reject it, and so never write there.</summary>
+    public const int OrderedFormat = 2;
+
     private static readonly JsonSerializerOptions Options = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
@@ -77,6 +80,9 @@ internal sealed record Descriptor(CollectionKind Kind, string Key = "", string V
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Dropping { get; init; }
 
+    [JsonIgnore]
+    public bool IsOrdered => Kind == CollectionKind.Queue && Format == OrderedFormat;
+
     /// <summary>Decodes the descriptor of a collection.</summary>
     public static Descriptor Parse(string collection, ReadOnlySpan<byte> bytes)
     {
@@ -85,7 +91,7 @@ internal sealed record Descriptor(CollectionKind Kind, string Key = "", string V
             Descriptor? parsed = JsonSerializer.Deserialize<Descriptor>(bytes, Options);
             return parsed is null || parsed.Indexes.Any(index => index is null)
                 ? throw new JsonException("The definition or one of its indexes is null.")
-                : parsed.Format == CurrentFormat ? parsed
+                : parsed.Format == CurrentFormat || parsed.IsOrdered ? parsed
                 : throw new JsonException($"It has format {parsed.Format}, which needs a later release.");
         }
         catch (JsonException e)

@@ -15,6 +15,8 @@ internal sealed class StoredCollection(
 
     public CollectionKeys Keys => keys;
 
+    public bool IsOrdered => definition.Descriptor.IsOrdered;
+
     public Strictness Strictness => strictness;
 
     /// <summary>The program's indexes, built or not.</summary>
@@ -177,6 +179,14 @@ internal sealed class StoredCollection(
                 key,
                 $"it is stored as ({stored}), but this program defines it as ({own}). Correct the definition, or "
                 + "use another name.");
+        }
+
+        if (stored.IsOrdered != own.IsOrdered)
+        {
+            throw Mismatch(key, stored.IsOrdered
+                ? "it is an ordered queue, but this program's definition lacks OrderedBy. Add that."
+                : "it is stored without an order, but this program's definition has OrderedBy. Give the ordered queue "
+                    + "another name, and keep a worker for the old one until that is empty.");
         }
 
         var copy = new KeyValue(
