@@ -37,12 +37,9 @@ internal sealed class PaymentOutbox() : ReadModelProjection("payments")
     }
 }
 
-/// <summary>Marks an order as paid, and sends its receipt. A crash in between repeats the call.</summary>
+/// <summary>Marks an order as paid. A crash before the acknowledgement repeats the call.</summary>
 internal sealed class Cashier(Shop shop) : IQueueHandler<long>
 {
-    public async Task HandleAsync(Delivery<long> delivery, CancellationToken cancellationToken)
-    {
-        await shop.PayAsync(delivery.Item);
-        Console.WriteLine($"Mail: thank you for paying order {delivery.Item}.");
-    }
+    public Task HandleAsync(Delivery<long> delivery, CancellationToken cancellationToken) =>
+        shop.PayAsync(delivery.Item);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
 using HarmonyDB.Hosting;
@@ -9,8 +10,9 @@ using Microsoft.Extensions.Hosting;
 
 using var nodes = new SampleNodes();
 string directory = nodes.DirectoryOf(nodes.Ports[0]);
+ConcurrentQueue<Mail> sent = [];
 
-using (IHost first = await StartAsync(directory))
+using (IHost first = await StartAsync())
 {
     Shop shop = first.Services.GetRequiredService<Shop>();
     IActorRef payments = first.Services.GetRequiredService<ActorSystem>().ActorOf<Payments>("payments");
@@ -26,7 +28,7 @@ using (IHost first = await StartAsync(directory))
 }
 
 // The events, the queues and the reminder are in the database, so the next start resumes them.
-using IHost second = await StartAsync(directory);
+using IHost second = await StartAsync();
 Shop restarted = second.Services.GetRequiredService<Shop>();
 using var stopping = new CancellationTokenSource(TimeSpan.FromMinutes(1));
 List<KeyValuePair<long, Order>> orders;
@@ -35,19 +37,23 @@ do
     await Task.Delay(100, stopping.Token);
     orders = await restarted.OrdersOf("ada").Concat(restarted.OrdersOf("bob")).ToListAsync();
 }
-while (orders.Exists(order => order.Value.State is OrderState.Placed or OrderState.Paid));
+while (orders.Exists(order => order.Value.State is OrderState.Placed or OrderState.Paid)
+    || sent.Distinct().Count() < 5);
 
 orders.ForEach(order => Console.WriteLine($"{order.Key}: {order.Value}"));
 await second.StopAsync();
 OrderState[] expected = [OrderState.Shipped, OrderState.Cancelled, OrderState.Shipped];
-return orders.Select(order => order.Value.State).SequenceEqual(expected) ? 0 : 1;
+List<string> texts = [.. sent.Select(mail => mail.Text)];
+bool isInOrder = texts.IndexOf("Order 1: Paid") < texts.IndexOf("Order 1: Shipped");
+return isInOrder && orders.Select(order => order.Value.State).SequenceEqual(expected) ? 0 : 1;
 
-static async Task<IHost> StartAsync(string directory)
+async Task<IHost> StartAsync()
 {
     HostApplicationBuilder builder = SampleNodes.CreateBuilder();
-    builder.Services.AddSingleton<Shop>();
+    builder.Services.AddSingleton<Shop>().AddSingleton(sent);
     builder.Services.AddHarmonyWorker<long, Cashier>(PaymentOutbox.Paid);
     builder.Services.AddHarmonyWorker<long, Shipper>(Shop.Shipping);
+    builder.Services.AddHarmonyWorker<Mail, Mailer>(Shop.Mails);
 
     // The first request waits for the node's start, which can take more than the default 5 s on a busy machine.
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)

@@ -19,6 +19,7 @@ internal sealed class Shop(HarmonyCollections collections, HarmonyReminders remi
     public static readonly DictionaryDefinition<long, Order> Orders = new("orders");
     public static readonly IndexDefinition<Order, string> ByCustomer = new(Orders, "customer", o => o.Customer);
     public static readonly QueueDefinition<long> Shipping = new("shipping");
+    public static readonly QueueDefinition<Mail> Mails = new("mail") { OrderedBy = mail => mail.Customer };
 
     /// <summary>Stores an order together with its deadline, and returns its number.</summary>
     public async Task<long> PlaceAsync(Order order, TimeSpan payWithin)
@@ -50,7 +51,7 @@ internal sealed class Shop(HarmonyCollections collections, HarmonyReminders remi
     public IAsyncEnumerable<KeyValuePair<long, Order>> OrdersOf(string customer) =>
         collections.Open(Orders).FindAsync(ByCustomer, customer);
 
-    /// <summary>Changes the state of an order, and returns whether it had the expected one.</summary>
+    /// <summary>Changes an order's state and tells its customer, if it has the expected one.</summary>
     public static async Task<bool> TryMoveAsync(ICollectionScope scope, long id, OrderState from, OrderState to)
     {
         (bool found, Order order) = await scope.Open(Orders).TryGetAsync(id);
@@ -60,6 +61,7 @@ internal sealed class Shop(HarmonyCollections collections, HarmonyReminders remi
         }
 
         await scope.Open(Orders).SetAsync(id, order with { State = to });
+        await scope.Open(Mails).EnqueueAsync(new Mail(order.Customer, $"Order {id}: {to}"));
         return true;
     }
 }

@@ -180,6 +180,42 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         Assert.Equal(0, await _collections.Open(Mail).CountAsync());
     }
 
+    [Fact]
+    public async Task OrderedQueue_DeliversInTheOrderOfEvents_BesideAConsumerAndARebuild()
+    {
+        var ordered = new QueueDefinition<string>(Name) { OrderedBy = _ => "a", RetryDelay = TimeSpan.Zero };
+        HarmonyQueue<string> queue = _collections.Open(ordered);
+        Task<List<string>> received = ReceiveAsync();
+        _projections.Start(new Chain(Name)
+        {
+            JournalPluginId = _plugins.JournalId,
+            Then = (e, model, token) => model.Open(ordered).EnqueueAsync($"{e}", cancellationToken: token).AsTask(),
+        });
+        foreach (int first in (int[])[1, 11, 21])
+        {
+            await _plugins.WriteAsync("a", first, [.. Enumerable.Range(first, 10).Select(i => $"{i}")]);
+            await _projections.WaitForAsync(Name);
+            await (first == 11 ? _projections.DropAsync(Name, 1) : Task.CompletedTask);
+        }
+
+        Assert.Equal(Enumerable.Range(1, 30).Select(i => $"{i}"), await received.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Equal(0, await queue.CountAsync());
+
+        // Every other item fails once.
+        async Task<List<string>> ReceiveAsync()
+        {
+            List<string> items = [];
+            await foreach (Delivery<string> next in queue.ReceiveAsync(TimeSpan.FromHours(1)).Take(45))
+            {
+                bool fails = next.Attempts == 1 && items.Count % 2 == 0;
+                items.AddRange(fails ? [] : [next.Item]);
+                await (fails ? queue.RetryAsync(next) : queue.AckAsync(next));
+            }
+
+            return items;
+        }
+    }
+
     private Chain Sender(int version, Func<object, HarmonyQueue<string>, Task> send) => new(Name, version)
     {
         JournalPluginId = _plugins.JournalId,
