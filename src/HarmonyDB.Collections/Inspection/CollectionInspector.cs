@@ -25,6 +25,9 @@ public sealed record InspectionRange
 /// </remarks>
 public sealed class CollectionInspector
 {
+    // Begins the position of a waiting item, which so sorts after all due times.
+    private const byte WaitingMark = 0xFF;
+
     private readonly string _root;
     private readonly ICollectionReader _reader;
 
@@ -75,7 +78,7 @@ public sealed class CollectionInspector
     public Task<CollectionSummary?> DescribeAsync(string name, CancellationToken cancellationToken = default) =>
         DescribeAsync(name, counts: true, cancellationToken);
 
-    private async Task<CollectionSummary?> DescribeAsync(string name, bool counts, CancellationToken cancellationToken)
+    internal async Task<CollectionSummary?> DescribeAsync(string name, bool counts, CancellationToken cancellationToken)
     {
         Transaction tx = BeginRead();
         var keys = new CollectionKeys(_root, name);
@@ -92,6 +95,7 @@ public sealed class CollectionInspector
                 Key = descriptor.Key,
                 Value = descriptor.Value,
                 Indexes = descriptor.Indexes,
+                IsOrdered = descriptor.IsOrdered,
                 Problem = descriptor.Dropping ? "It is being dropped." : null,
                 Count = await NumberAsync(tx, name, descriptor, cancellationToken).ConfigureAwait(false)
                     ?? await CountAsync(KeyRange.Of(keys.Entries)).ConfigureAwait(false),
@@ -110,7 +114,7 @@ public sealed class CollectionInspector
         ValueTask<long> CountAsync(KeyRange range) => counts ? tx.CountAsync(range, cancellationToken) : default;
     }
 
-    /// <summary>Reads entries by key, or a queue's items by due time.</summary>
+    /// <summary>Reads entries by key, or a queue's items by due time and then those that wait, by their key.</summary>
     /// <remarks>An entry that cannot be decoded is returned with its bytes and its problem.</remarks>
     /// <exception cref="KeyNotFoundException">There is no such collection.</exception>
     /// <exception cref="FormatException">The range does not suit the collection.</exception>
@@ -144,28 +148,71 @@ public sealed class CollectionInspector
             && await tx.GetAsync(keys.Entry(key), cancellationToken).ConfigureAwait(false) is { } receipt
                 ? QueueRecord.ItemKey(name, keys, key, receipt.Value.Span)
                 : [.. under, .. key];
-        KeyRange selected = range.After is null
-            ? KeyRange.Of(start)
-            : KeyRange.Of(start).Past([.. under, .. Base64Url.DecodeFromChars(range.After)], descending: false);
-        var cursor = new RangeCursor(tx, selected);
-        while (await cursor.NextAsync(cancellationToken).ConfigureAwait(false) is { } next)
+        byte[]? after = range.After is null ? null : Base64Url.DecodeFromChars(range.After);
+        byte[][] prefixes = isByDue && descriptor.IsOrdered && key.Length == 0 ? [start, keys.Waiting] : [start];
+        foreach (byte[] prefix in prefixes)
         {
-            var following = cursor.Following.Select(other => other.Key[under.Length..]);
-            if (await keys.HasExpiredAsync(tx, next, following, cancellationToken).ConfigureAwait(false))
+            bool isWaiting = prefix.AsSpan().StartsWith(keys.Waiting);
+            var cursor = new RangeCursor(tx, (isWaiting, after) switch
             {
-                continue;
+                (false, { } last) => KeyRange.Of(prefix).Past([.. under, .. last], descending: false),
+                (true, [WaitingMark, .. var last]) =>
+                    KeyRange.Of(prefix).Past([.. keys.Waiting, .. last], descending: false),
+                _ => KeyRange.Of(prefix),
+            });
+            while (await cursor.NextAsync(cancellationToken).ConfigureAwait(false) is { } next)
+            {
+                var following = cursor.Following.Select(other => other.Key[under.Length..]);
+                if (isWaiting)
+                {
+                    byte[] place = next.Key[keys.Waiting.Length..].ToArray();
+                    byte[] id = PlaceHeader.Read(next.Value.Span)?.Id ?? place;
+                    InspectedEntry item = Decode(name, descriptor, [WaitingMark, .. place], id, next.Value);
+                    yield return item with { IsWaiting = true };
+                }
+                else if (!await keys.HasExpiredAsync(tx, next, following, cancellationToken).ConfigureAwait(false))
+                {
+                    byte[] position = next.Key[under.Length..].ToArray();
+                    byte[] own = isByDue ? position[Math.Min(position.Length, QueueRecord.DueKeyBytes)..] : position;
+                    yield return Decode(name, descriptor, position, own, next.Value);
+                }
             }
-
-            byte[] position = next.Key[under.Length..].ToArray();
-            byte[] own = isByDue ? position[Math.Min(position.Length, QueueRecord.DueKeyBytes)..] : position;
-            yield return Decode(name, descriptor, Base64Url.EncodeToString(position), own, next.Value);
         }
     }
 
-    private static InspectedEntry Decode(
-        string name, Descriptor descriptor, string position, byte[] key, ReadOnlyMemory<byte> value)
+    /// <summary>Reads the keys of an ordered queue that a dead letter, a retry or a delay holds.</summary>
+    /// <remarks>
+    /// Those of dead letters come first. It reads the dead letters and all items that do not wait, and skips what it
+    /// cannot decode. The reader's clock decides what is delayed.
+    /// </remarks>
+    /// <exception cref="KeyNotFoundException">There is no such collection.</exception>
+    /// <exception cref="FormatException">It is not an ordered queue.</exception>
+    /// <exception cref="CollectionException">Its definition cannot be decoded.</exception>
+    public async IAsyncEnumerable<HeldKey> HeldKeysAsync(
+        string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var entry = new InspectedEntry(position, null);
+        Descriptor descriptor = await DescriptorAsync(BeginRead(), name, cancellationToken).ConfigureAwait(false)
+            ?? throw new KeyNotFoundException($"There is no collection \"{name}\".");
+        if (!descriptor.IsOrdered)
+        {
+            throw new FormatException($"\"{name}\" is not an ordered queue, so it has no held keys.");
+        }
+
+        var scan = new HeldKeyScan(BeginRead(), name, new(_root, name), DateTime.UtcNow.Ticks);
+        await foreach (HeldKey held in scan.ReadAsync(isSample: false, cancellationToken).ConfigureAwait(false))
+        {
+            yield return held;
+        }
+    }
+
+    /// <summary>The held keys among a bounded number of an ordered queue's records.</summary>
+    internal IAsyncEnumerable<HeldKey> SampleHeldKeysAsync(string name, DateTimeOffset now, CancellationToken token) =>
+        new HeldKeyScan(BeginRead(), name, new(_root, name), now.UtcTicks).ReadAsync(isSample: true, token);
+
+    private static InspectedEntry Decode(
+        string name, Descriptor descriptor, byte[] position, byte[] key, ReadOnlyMemory<byte> value)
+    {
+        var entry = new InspectedEntry(Base64Url.EncodeToString(position), null);
         try
         {
             entry = entry with { Key = KeyEncoding.ToJson(key) };
@@ -179,6 +226,7 @@ public sealed class CollectionInspector
                     Attempts = record.Attempts,
                     Error = error,
                     LastAttempt = record.LastAttempt,
+                    OrderKey = record.Place is { } place ? KeyEncoding.ToJson(place.Key).GetString() : null,
                 };
                 value = record.Payload;
             }

@@ -27,11 +27,25 @@ public sealed record CollectionSummary(string Name, string Kind)
     /// <summary>For a queue, the number of dead letters.</summary>
     public long? DeadLetters { get; init; }
 
+    /// <summary>Whether it is a queue with <see cref="QueueDefinition{T}.OrderedBy"/>.</summary>
+    public bool IsOrdered { get; internal init; }
+
     /// <summary>Why programs cannot use it: a drop is unfinished, or something cannot be decoded. Else null.</summary>
     public string? Problem { get; init; }
 
     /// <summary>The summary as the command line prints it, with 64-bit numbers as strings.</summary>
-    public JsonObject ToJson() => new()
+    public JsonObject ToJson()
+    {
+        JsonObject json = CommonJson();
+        if (IsOrdered)
+        {
+            json["ordered"] = true;
+        }
+
+        return json;
+    }
+
+    private JsonObject CommonJson() => new()
     {
         ["name"] = Name,
         ["kind"] = Kind,
@@ -74,6 +88,12 @@ public sealed record InspectedEntry(string Position, JsonElement? Key)
     /// <inheritdoc cref="QueueItem{T}.LastAttempt"/>
     public FailedAttempt? LastAttempt { get; internal init; }
 
+    /// <inheritdoc cref="QueueItem{T}.OrderKey"/>
+    public string? OrderKey { get; internal init; }
+
+    /// <summary>Whether an item waits for an earlier one of its <see cref="OrderKey"/>.</summary>
+    public bool IsWaiting { get; internal init; }
+
     /// <summary>Why the key or the value cannot be decoded, with the collection and the key; else null.</summary>
     public string? Problem { get; init; }
 
@@ -85,7 +105,8 @@ public sealed record InspectedEntry(string Position, JsonElement? Key)
         [
             ("key", Key), ("value", Value), ("base64", Bytes), ("due", Due?.UtcDateTime), ("attempts", Attempts),
             ("error", Error), ("node", LastAttempt?.Node), ("duration_seconds", LastAttempt?.Duration?.TotalSeconds),
-            ("stack_trace", LastAttempt?.StackTrace), ("problem", Problem),
+            ("stack_trace", LastAttempt?.StackTrace), ("order_key", OrderKey), ("waiting", IsWaiting ? true : null),
+            ("problem", Problem),
         ];
         foreach ((string name, object? value) in properties.Where(property => property.Value is not null))
         {
