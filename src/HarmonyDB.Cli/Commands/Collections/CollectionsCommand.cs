@@ -30,6 +30,7 @@ internal abstract class CollectionsCommand(CommandHost host, GlobalOptions globa
     [
         new CollectionsListCommand(host, globals),
         new CollectionsGetCommand(host, globals),
+        new CollectionsHeldCommand(host, globals),
         new CollectionsExportCommand(host, globals),
         new DeadLetterCommand(host, globals, requeues: true),
         new DeadLetterCommand(host, globals, requeues: false),

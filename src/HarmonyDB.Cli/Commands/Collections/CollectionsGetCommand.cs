@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Errors;
@@ -36,7 +37,9 @@ internal sealed class CollectionsGetCommand(CommandHost host, GlobalOptions glob
     public override string Notes =>
         "Each line has the key and the value as JSON, separated by a tab. An item of a queue also has its due time, "
         + "its attempts and its last error. A value in an application's own format is printed as Base64. With "
-        + "-w json, a worker's dead letter also has the node, duration and stack trace of its last attempt.";
+        + "-w json, a worker's dead letter also has the node, duration and stack trace of its last attempt. In an "
+        + "ordered queue, an item also has its order_key. Those behind an earlier item are marked as waiting, and come "
+        + "last, in the order of each key.";
 
     protected override Command DescribeOwn()
     {
@@ -85,6 +88,8 @@ internal sealed class CollectionsGetCommand(CommandHost host, GlobalOptions glob
             entry.Due?.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture),
             entry.Attempts?.ToString(CultureInfo.InvariantCulture),
             entry.Error,
+            entry.OrderKey is { } key ? $"order_key={JsonSerializer.Serialize(key, ValueCodec.JsonOptions)}" : null,
+            entry.IsWaiting ? "waiting" : null,
         ];
         return string.Join('\t', fields.OfType<string>().Select(field => ByteText.ForLine(field)));
     }

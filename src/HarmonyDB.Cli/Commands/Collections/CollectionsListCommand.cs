@@ -39,14 +39,25 @@ internal sealed class CollectionsListCommand(CommandHost host, GlobalOptions glo
             ["NAME", "KIND", "KEY", ">COUNT", ">DUE", ">DEAD", "INDEXES"],
             all.Select(summary => (string[])
             [
-                summary.Name, summary.Kind, summary.Key, Number(summary.Count), Number(summary.Due),
+                summary.Name, KindOf(summary), summary.Key, Number(summary.Count), Number(summary.Due),
                 Number(summary.DeadLetters), string.Join(", ", summary.Indexes.Select(Describe)),
             ]));
         foreach (CollectionSummary summary in all.Where(summary => summary.Problem is not null))
         {
             Host.Terminal.WriteRemark($"warning: {summary.Name}: {ByteText.ForLine(summary.Problem!)}");
         }
+
+        foreach (string name in all.Where(summary => summary.IsOrdered).Select(summary => summary.Name))
+        {
+            var held = inspector.SampleHeldKeysAsync(name, DateTimeOffset.UtcNow, cancellationToken);
+            if (await held.AnyAsync(cancellationToken))
+            {
+                Host.Terminal.WriteRemark($"{name} has held keys; see harmony collections held {name}");
+            }
+        }
     }
+
+    private static string KindOf(CollectionSummary summary) => summary.Kind + (summary.IsOrdered ? " (ordered)" : "");
 
     private static string Number(long? number) => number is null ? "" : ByteText.Number(number.Value);
 

@@ -24,7 +24,8 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
     /// <inheritdoc/>
     public string Notes => requeues
         ? "Each becomes due now, with no attempts. A dead letter stays while the queue has another item with its id; "
-            + "the command then fails after it has requeued the others."
+            + "the command then fails after it has requeued the others. In an ordered queue, one that holds its key "
+            + "returns to its old place. Others go to the end of their key: in the given order, or with --all by id."
         : "This cannot be undone. To keep a copy, run harmony collections export first.";
 
     private string Verb => requeues ? "requeue" : "discard";
@@ -49,25 +50,22 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
         }
 
         using HarmonyDbClient client = globals.Connect(arguments);
-        if (await new CollectionInspector(client).DescribeAsync(name, cancellationToken)
-            is not { DeadLetters: not null, Problem: null } summary)
-        {
-            throw new CommandException(
+        HarmonyQueue<byte[]> queue = await UntypedQueue.OpenAsync(client, name, cancellationToken)
+            ?? throw new CommandException(
                 ExitCode.NotFound, $"there is no queue {ByteText.Excerpt(name)}", "harmony collections list");
-        }
-
-        var queue = new HarmonyCollections(client).Open(new QueueDefinition<byte[]>(name, new RawCodec(summary.Value)));
         await RejectUnknownOptionsAsync(queue, optionLike, cancellationToken);
-        IAsyncEnumerable<string> chosen = ids.Length > 0
-            ? ids.Distinct().ToAsyncEnumerable()
-            : queue.DeadLettersAsync(cancellationToken).Select(dead => dead.Id);
+
+        // The keys of named dead letters are not read, so they count as one.
+        IAsyncEnumerable<Letter> chosen = ids.Length > 0
+            ? ids.Distinct().Select(id => new Letter(id, queue.Store.Stored.IsOrdered ? "" : null)).ToAsyncEnumerable()
+            : queue.DeadLettersAsync(cancellationToken).Select(dead => new Letter(dead.Id, dead.OrderKey));
         Func<string, CancellationToken, ValueTask<bool>> remove = requeues ? queue.RequeueAsync : queue.DiscardAsync;
         long removed = 0;
         long skipped = 0;
         List<string> named = [];
         try
         {
-            await foreach (string[] some in chosen.Chunk(ConcurrentRequests))
+            await foreach (string[] some in BatchesAsync(chosen))
             {
                 bool[] done = await Task.WhenAll(some.Select(id => remove(id, cancellationToken).AsTask()));
                 removed += done.Count(isDone => isDone);
@@ -92,6 +90,24 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
             $"harmony collections get {name} --dead");
     }
 
+    // The ids of a batch are handled at once, so it has each key only once.
+    private static async IAsyncEnumerable<string[]> BatchesAsync(IAsyncEnumerable<Letter> letters)
+    {
+        List<Letter> batch = [];
+        await foreach (Letter next in letters)
+        {
+            if (batch.Count == ConcurrentRequests || (next.Key is { } key && batch.Exists(other => other.Key == key)))
+            {
+                yield return [.. batch.Select(letter => letter.Id)];
+                batch.Clear();
+            }
+
+            batch.Add(next);
+        }
+
+        yield return [.. batch.Select(letter => letter.Id)];
+    }
+
     // The parser takes an unknown option, such as --dry-run, for an id. It is one only if such a dead letter exists.
     private async Task RejectUnknownOptionsAsync(HarmonyQueue<byte[]> queue, string[] words, CancellationToken token)
     {
@@ -108,13 +124,5 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
         $"{ByteText.Excerpt(word)} is neither an option nor a dead letter; nothing was {Done}",
         $"harmony collections {Verb} --help");
 
-    // The queue checks the name of its codec.
-    private sealed class RawCodec(string name) : IValueCodec<byte[]>
-    {
-        public string Name => name;
-
-        public byte[] Encode(byte[] value) => value;
-
-        public byte[] Decode(ReadOnlySpan<byte> bytes) => bytes.ToArray();
-    }
+    private sealed record Letter(string Id, string? Key);
 }

@@ -36,6 +36,11 @@ internal sealed record CollectionTable(
                     row.Add(entry.Due?.UtcDateTime).Add(entry.Attempts).Add(entry.Error).Add(isDead ? 1 : 0);
                 }
 
+                if (Summary.IsOrdered)
+                {
+                    row.Add(entry.OrderKey).Add(entry.IsWaiting ? 1 : 0);
+                }
+
                 endRow();
             }
         }
@@ -50,7 +55,8 @@ internal sealed record CollectionTable(
         "string" => "key TEXT",
         "guid" => "key TEXT COLLATE NOCASE",
         _ => "key",
-    } + (summary.Kind == Queue ? ", value, due TEXT, attempts INTEGER, error TEXT, dead INTEGER" : ", value");
+    } + (summary.Kind == Queue ? ", value, due TEXT, attempts INTEGER, error TEXT, dead INTEGER" : ", value")
+        + (summary.IsOrdered ? ", order_key TEXT, waiting INTEGER" : "");
 
     // A reminder has its serialized message in Base64.
     private static JsonElement WithPlainMessage(JsonElement reminder, AkkaJson json)
