@@ -125,3 +125,19 @@ tests:
         exp_samples:
           - { labels: '{alertname="HarmonyDBBackupTooOld",database="billing"}', value: 1 }
           - { labels: '{alertname="HarmonyDBClusterUnreachable",database="billing"}', value: 1 }
+
+  # One item behind a dead letter is too many. Behind a retry or a delay, a few are normal.
+  - interval: 1m
+    input_series:
+      - { series: 'harmonydb_queue_held_items{queue="a",reason="dead_letter",instance="1"}', values: 1x30 }
+      - { series: 'harmonydb_queue_held_items{queue="a",reason="dead_letter",instance="2"}', values: 1x30 }
+      - { series: 'harmonydb_queue_held_items{queue="a",reason="retry"}', values: 50x30 }
+      - { series: 'harmonydb_queue_held_items{queue="b",reason="dead_letter"}', values: 0x30 }
+      - { series: 'harmonydb_queue_held_items{queue="b",reason="retry"}', values: 2000x30 }
+      - { series: 'harmonydb_queue_held_items{queue="b",reason="delay"}', values: 0x25 2000x5 }
+    promql_expr_test:
+      - expr: count by (alertname, queue, reason) (ALERTS{alertstate="firing"})
+        eval_time: 28m
+        exp_samples:
+          - { labels: '{alertname="HarmonyDBKeysHeld",queue="a",reason="dead_letter"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBKeysHeld",queue="b",reason="retry"}', value: 1 }

@@ -207,3 +207,14 @@ groups:
         annotations:
           summary: "The queue {{ $labels.queue }} has {{ $value }} dead letters."
           description: harmony collections get NAME --dead shows their errors. Requeue or discard them.
+
+      # Retries and delays end by themselves, so they count only if much waits.
+      - alert: HarmonyDBKeysHeld
+        expr: >-
+          max by (job, database, queue, reason)
+          (harmonydb_queue_held_items{reason="dead_letter"} > 0 or harmonydb_queue_held_items > 1000)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} items of the queue {{ $labels.queue }} wait behind held keys ({{ $labels.reason }})."
+          description: harmony collections held NAME shows the keys and their errors. Requeue or discard dead letters.

@@ -65,6 +65,10 @@ internal sealed class WorkTelemetry : IDisposable
         {
             _gauges.Enqueue($"{instrument.Name} {value}");
         }
+        else if (tags is [{ Value: Sampled }, var queue, { Key: "reason" } reason] && _name.Equals(queue.Value))
+        {
+            _gauges.Enqueue($"{instrument.Name} {reason.Value} {value}");
+        }
         else if (tags is [.., var name, { Key: "outcome" } outcome] && _name.Equals(name.Value))
         {
             _recorded.Enqueue($"{instrument.Name} {outcome.Value} {value}");

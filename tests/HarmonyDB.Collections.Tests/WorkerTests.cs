@@ -378,6 +378,31 @@ public class WorkerTests(SharedCluster shared)
         Assert.Equal(0, requests);
     }
 
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Gauges_OfAnOrderedQueue_CountWaitingItems_AndABoundedNumberOfHeldKeys()
+    {
+        const int Bound = HeldKeyScan.MaxSampleRecords;
+        _jobs = new(_jobs.Name) { MaxAttempts = 1, OrderedBy = item => $"{item}" };
+        await Task.WhenAll(Enumerable.Repeat(1, 3).Select(i => Jobs.EnqueueAsync(i).AsTask()));
+        await Jobs.RetryAsync(await Jobs.ReceiveAsync(Limit).FirstAsync());
+
+        // A worker's first attempt holds no key, but is one of the records that are read.
+        await Task.WhenAll(Enumerable.Repeat(2, 2).Select(i => Jobs.EnqueueAsync(i).AsTask()));
+        Assert.Equal([2], await ClaimAsync(Jobs));
+        DateTimeOffset later = _time.GetUtcNow().AddDays(1);
+        await Task.WhenAll(Enumerable.Range(3, Bound).Select(i => Jobs.EnqueueAsync(i, later).AsTask()));
+
+        using var telemetry = new WorkTelemetry(_jobs.Name);
+        Assert.Equal(
+            [
+                "dead_letters 1", $"depth {Bound + 4}", "due.age 0",
+                "held.items dead_letter 2", "held.items delay 0", "held.items retry 0",
+                "held.keys dead_letter 1", $"held.keys delay {Bound - 1}", "held.keys retry 0",
+            ],
+            await telemetry.GaugesAsync(Collections, "harmonydb.queue."));
+    }
+
     // What one round claims for a lone worker.
     private static async Task<List<int>> ClaimAsync(HarmonyQueue<int> queue)
     {

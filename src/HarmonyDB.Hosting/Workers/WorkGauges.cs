@@ -31,9 +31,11 @@ internal sealed class WorkGauges : IDisposable
     public WorkGauges(HarmonyCollections collections, string? database)
     {
         _collections = collections;
-        OfQueues("harmonydb.queue.depth", "{item}", "Items that are due, delayed or claimed.", queue => queue.Depth);
+        OfQueues("harmonydb.queue.depth", "{item}", "Items of a queue, without dead letters.", queue => queue.Depth);
         OfQueues("harmonydb.queue.due.age", "s", "How long the oldest due item has waited.", queue => queue.Age);
         OfQueues("harmonydb.queue.dead_letters", "{item}", "Dead letters of a queue.", queue => queue.Dead);
+        OfHolds("harmonydb.queue.held.keys", "{key}", "Held keys of an ordered queue.", hold => hold.Keys);
+        OfHolds("harmonydb.queue.held.items", "{item}", "Items that wait behind held keys.", hold => hold.Items);
         OfJobs("harmonydb.job.given_up", null, "1 after a run was given up.", job => Bit(job.IsGivenUp));
         OfJobs("harmonydb.job.overdue", null, "1 while a run is over a minute late.", job => Bit(job.IsOverdue));
         OfJobs("harmonydb.job.paused", null, "1 while a job is paused.", job => Bit(job.IsPaused));
@@ -42,6 +44,18 @@ internal sealed class WorkGauges : IDisposable
         void OfQueues(string name, string unit, string help, Func<QueueSample, double> value) =>
             _queueGauges.Add(_meter.CreateObservableGauge(
                 name, () => _queues.SelectMany(queue => Measure("queue", queue.Name, value(queue))), unit, help));
+
+        void OfHolds(string name, string unit, string help, Func<HoldSample, double> value) =>
+            _queueGauges.Add(_meter.CreateObservableGauge(
+                name,
+                () => _queues.SelectMany(queue => queue.Holds, (queue, hold) =>
+                {
+                    KeyValuePair<string, object?>[] tags =
+                        [.. WorkMetrics.TagsOf(database, "queue", queue.Name), new("reason", hold.Reason)];
+                    return new Measurement<double>(value(hold), tags);
+                }),
+                unit,
+                help));
 
         void OfJobs(string name, string? unit, string help, Func<HarmonyJobStatus, double?> value) =>
             _jobGauges.Add(_meter.CreateObservableGauge(
@@ -115,7 +129,7 @@ internal sealed class WorkGauges : IDisposable
         {
             if (found.DeadLetters is not null && !JobKeys.IsQueueOfAJob(found.Name))
             {
-                queues.Add(await ReadQueueAsync(found.Name, token).ConfigureAwait(false));
+                queues.Add(await ReadQueueAsync(found, token).ConfigureAwait(false));
             }
 
             if (++seen == MaxCollections)
@@ -128,18 +142,36 @@ internal sealed class WorkGauges : IDisposable
     }
 
     // At the newest revision, where deleted items cost nothing.
-    private async Task<QueueSample> ReadQueueAsync(string name, CancellationToken token)
+    private async Task<QueueSample> ReadQueueAsync(CollectionSummary queue, CancellationToken token)
     {
-        var keys = new CollectionKeys(CollectionKeys.Root, name);
+        var keys = new CollectionKeys(CollectionKeys.Root, queue.Name);
         RangeResult items = await HeadAsync(keys.Due).ConfigureAwait(false);
         RangeResult dead = await HeadAsync(keys.DeadLetters).ConfigureAwait(false);
         DateTimeOffset? due =
             items.KeyValues is [var first] ? new(QueueRecord.DueOf(keys, first.Key.Span), TimeSpan.Zero) : null;
-        return new QueueSample(name, items.Count, Age(due) ?? 0, dead.Count);
+        long waiting = queue.IsOrdered ? (await HeadAsync(keys.Waiting).ConfigureAwait(false)).Count : 0;
+        HoldSample[] holds = queue.IsOrdered ? await ReadHoldsAsync(queue.Name, token).ConfigureAwait(false) : [];
+        return new QueueSample(queue.Name, items.Count + waiting, Age(due) ?? 0, dead.Count, holds);
 
         Task<RangeResult> HeadAsync(byte[] prefix) => _collections.Runner.Database
             .RangeAsync(new RangeRequest(prefix, RangeEnd.OfPrefix(prefix)) { Limit = 1, KeysOnly = true }, token);
     }
 
-    private sealed record QueueSample(string Name, long Depth, double Age, long Dead);
+    private async Task<HoldSample[]> ReadHoldsAsync(string name, CancellationToken token)
+    {
+        var holds = Enum.GetValues<HoldReason>()
+            .ToDictionary(reason => reason, reason => new HoldSample(HeldKey.NameOf(reason), 0, 0));
+        await foreach (HeldKey held in new CollectionInspector(_collections.Runner.Database)
+            .SampleHeldKeysAsync(name, _collections.Runner.Time.GetUtcNow(), token).ConfigureAwait(false))
+        {
+            HoldSample sum = holds[held.Reason];
+            holds[held.Reason] = sum with { Keys = sum.Keys + 1, Items = sum.Items + held.Waiting };
+        }
+
+        return [.. holds.Values];
+    }
+
+    private sealed record QueueSample(string Name, long Depth, double Age, long Dead, HoldSample[] Holds);
+
+    private sealed record HoldSample(string Reason, long Keys, long Items);
 }
