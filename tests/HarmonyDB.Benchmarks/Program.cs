@@ -13,6 +13,7 @@ using HarmonyDB.Benchmarks.Leases;
 using HarmonyDB.Benchmarks.Links;
 using HarmonyDB.Benchmarks.Log;
 using HarmonyDB.Benchmarks.Projections;
+using HarmonyDB.Benchmarks.Queues;
 using HarmonyDB.Benchmarks.Raft;
 using HarmonyDB.Benchmarks.Reads;
 using HarmonyDB.Benchmarks.Sizes;
@@ -68,6 +69,10 @@ const string Usage = """
                 typed collections against PostgreSQL and Redis (Debian's postgresql and redis-server)
                 --seconds N (2) per measurement  --rounds N (9)  --keys N (1000000) items of the long queue
                 --only update,queue,counter,bulk,contention,depth  --dir DIR (temporary)  --check
+      ordered-queues
+                an ordered queue against an ordinary one, on three members with hosted workers
+                --seconds N (1) of enqueues per round  --rounds N (9)  --keys N (1000000) items of the held key
+                --only ordered,held,hot  --warm-up N (180) seconds at most  --dir DIR (temporary)  --check
       reads     a dictionary's reads on three members against PostgreSQL and Redis (as for collections)
                 --seconds N (1) per measurement  --rounds N (9)  --warm-up N (75) seconds at most
                 --only local-1,follower-1,leader-1,follower-100,leader-changes  --dir DIR (temporary)  --check
@@ -228,6 +233,17 @@ try
             StopGracefully();
             return await new CollectionsBenchmark(arguments, only, network, stopping.Token)
                 .RunAsync(args.Contains(Check));
+        case OrderedQueuesBenchmark.Verb:
+            StopGracefully();
+            using (var cluster = new ApplicationCluster(
+                QueueNode.Verb, 3, arguments.Text("--dir", Path.GetTempPath()), network, stopping.Token))
+            {
+                return await new OrderedQueuesBenchmark(arguments, only, cluster, stopping.Token)
+                    .RunAsync(args.Contains(Check));
+            }
+
+        case QueueNode.Verb:
+            return await QueueNode.RunAsync(arguments);
         case ReadsBenchmark.Verb:
             StopGracefully();
             return await new ReadsBenchmark(arguments, only, network, stopping.Token).RunAsync(args.Contains(Check));

@@ -82,7 +82,7 @@ internal sealed class ProjectionsBenchmark(
     }
 
     // Runs a new projection over the whole journal. Returns its events/s, and the owner's private memory in MiB.
-    private static async Task<(double Rate, double Memory)> CatchUpAsync(ProjectionCluster cluster, int events)
+    private static async Task<(double Rate, double Memory)> CatchUpAsync(ApplicationCluster cluster, int events)
     {
         string name = $"balances-{events}-{Guid.NewGuid():N}";
         await cluster.Nodes[0].AskAsync($"fill {events}");
@@ -110,11 +110,12 @@ internal sealed class ProjectionsBenchmark(
     private Task WarmUpAsync(string figure, LoadHost[] hosts, Func<int, Task> load) =>
         WarmUp.RunAsync(Prefix + figure, hosts, _maxWarmUp, load);
 
-    private async Task WithClusterAsync(int nodes, bool isWanted, Func<ProjectionCluster, Task> measure)
+    private async Task WithClusterAsync(int nodes, bool isWanted, Func<ApplicationCluster, Task> measure)
     {
         if (isWanted)
         {
-            using var cluster = new ProjectionCluster(nodes, _directory, network, cancellationToken);
+            using var cluster =
+                new ApplicationCluster(ProjectionNode.Verb, nodes, _directory, network, cancellationToken);
             await cluster.AskAllAsync("index");
             await measure(cluster);
         }
@@ -129,7 +130,7 @@ internal sealed class ProjectionsBenchmark(
         Add("catchup-peer-rate", (await marten.MeasureAsync($"catchup {_events}"))[0], "events/s");
     }
 
-    private async Task<(double Rate, double Memory)> CompareCatchUpAsync(ProjectionCluster cluster, string figure)
+    private async Task<(double Rate, double Memory)> CompareCatchUpAsync(ApplicationCluster cluster, string figure)
     {
         await WarmUpAsync(figure, cluster.Hosts, _ => CatchUpAsync(cluster, WarmUpEvents));
         (double rate, double memory) = await CatchUpAsync(cluster, _events);
@@ -142,7 +143,7 @@ internal sealed class ProjectionsBenchmark(
         return (rate, memory);
     }
 
-    private async Task MeasureOneNodeAsync(ProjectionCluster cluster)
+    private async Task MeasureOneNodeAsync(ApplicationCluster cluster)
     {
         (double rate, double memory) = await CompareCatchUpAsync(cluster, "catchup-1n");
         if (Wants("scale-rate", "scale-memory"))
@@ -154,7 +155,7 @@ internal sealed class ProjectionsBenchmark(
         }
     }
 
-    private async Task MeasureOutboxAsync(ProjectionCluster cluster)
+    private async Task MeasureOutboxAsync(ApplicationCluster cluster)
     {
         LineProcess node = cluster.Nodes[0];
         await node.AskAsync($"fill {WarmUpEvents}");
@@ -170,10 +171,10 @@ internal sealed class ProjectionsBenchmark(
         Add("outbox-rate", items / entries, "x");
     }
 
-    private Task MeasureThreeNodesAsync(ProjectionCluster cluster) => CompareCatchUpAsync(cluster, "catchup-3n");
+    private Task MeasureThreeNodesAsync(ApplicationCluster cluster) => CompareCatchUpAsync(cluster, "catchup-3n");
 
     // The node that persists and reads is not the owner.
-    private async Task MeasureLatencyAsync(ProjectionCluster cluster, bool hasPeer)
+    private async Task MeasureLatencyAsync(ApplicationCluster cluster, bool hasPeer)
     {
         using PostgresServer? postgres = hasPeer ? new(_directory, network.Tls) : null;
         using LineProcess? marten =
@@ -223,7 +224,7 @@ internal sealed class ProjectionsBenchmark(
     }
 
     // Until another node has handled a new event. The slowest round counts.
-    private async Task MeasureTakeoversAsync(ProjectionCluster cluster)
+    private async Task MeasureTakeoversAsync(ApplicationCluster cluster)
     {
         await cluster.AskAllAsync("start moving end");
         await cluster.AskAllAsync("takeover moving none");
@@ -248,7 +249,7 @@ internal sealed class ProjectionsBenchmark(
     }
 
     // A database compares hashes once after its last write, within a minute. That is not the projections' work.
-    private async Task MeasureIdleAsync(ProjectionCluster cluster)
+    private async Task MeasureIdleAsync(ApplicationCluster cluster)
     {
         foreach (string command in (string[])["start idle-{0} end", "wait idle-{0}"])
         {

@@ -1,19 +1,22 @@
 using HarmonyDB.Testing;
 
-namespace HarmonyDB.Benchmarks.Projections;
+namespace HarmonyDB.Benchmarks;
 
-/// <summary>The processes of one new database, and their directories.</summary>
-internal sealed class ProjectionCluster : IDisposable
+/// <summary>The processes of one new database, which each run a verb, and their directories.</summary>
+internal sealed class ApplicationCluster : IDisposable
 {
+    private readonly string _verb;
     private readonly IReadOnlyList<int> _ports;
     private readonly string _root;
     private readonly string _hocon;
     private readonly CancellationToken _cancellationToken;
 
-    public ProjectionCluster(int nodes, string parent, Network network, CancellationToken cancellationToken)
+    public ApplicationCluster(
+        string verb, int nodes, string parent, Network network, CancellationToken cancellationToken)
     {
+        _verb = verb;
         _ports = FreePorts.Take(nodes);
-        _root = Directory.CreateDirectory(Path.Combine(parent, $"harmony-projections-{Guid.NewGuid():N}")).FullName;
+        _root = Directory.CreateDirectory(Path.Combine(parent, $"harmony-{verb}-{Guid.NewGuid():N}")).FullName;
         _hocon = network.Section;
         _cancellationToken = cancellationToken;
         Nodes = [.. Enumerable.Range(0, nodes).Select(Start)];
@@ -43,6 +46,6 @@ internal sealed class ProjectionCluster : IDisposable
 
     private LineProcess Start(int node) => new(
         _cancellationToken,
-        typeof(ProjectionNode).Assembly.Location, ProjectionNode.Verb, "--hocon", _hocon,
+        typeof(ApplicationCluster).Assembly.Location, _verb, "--hocon", _hocon,
         "--member", $"{node}", "--ports", string.Join(',', _ports), "--dir", Path.Combine(_root, $"{node}"));
 }
