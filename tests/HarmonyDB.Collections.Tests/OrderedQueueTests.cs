@@ -226,6 +226,46 @@ public class OrderedQueueTests(SharedCluster shared)
         Assert.Equal("a2, a3", await DrainAsync());
     }
 
+    [Theory]
+    [Trait("Speed", "Slow")]
+    [InlineData(10, 4, 1)]
+    [InlineData(1, 40, 1)]
+    [InlineData(80, 2, 1)]
+    [InlineData(10, 3, 60_000)]
+    public async Task Bursts_OfRivalPrograms_LoseNothing_AndKeepTheOrderOfTheirCalls(int keys, int each, int bytes)
+    {
+        HarmonyQueue<string>[] programs =
+            [Queue, new HarmonyCollections(_database, new CollectionOptions { TimeProvider = _time }).Open(Mail)];
+        await Queue.CancelAsync(await Queue.EnqueueAsync("a"));
+        await Assert.AllAsync(programs, async program => Assert.Equal(0, await program.CountAsync()));
+        string[] items =
+        [
+            .. from i in Enumerable.Range(0, each)
+               from key in Enumerable.Range('\u0100', keys)
+               from program in "01"
+               select $"{(char)key}{program}{i}{new string('x', bytes)}",
+        ];
+
+        await Task.WhenAll(items.Select(item => programs[item[1] - '0'].EnqueueAsync(item).AsTask()));
+
+        string[] drained = (await DrainAsync()).Split([',', ' '], StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(items.OrderBy(item => (item[0], item[1])), drained.OrderBy(item => (item[0], item[1])));
+        Assert.Single(await shared.KeysAsync(_name));
+    }
+
+    [Fact]
+    public async Task Enqueue_AfterTheQueueWasReplacedByAnOrdinaryOne_WritesNothing()
+    {
+        await EnqueueAsync("a1", "a2");
+        var other = new HarmonyCollections(_database);
+        await other.DropAsync(Mail);
+        HarmonyQueue<string> ordinary = new HarmonyCollections(_database).Open(new QueueDefinition<string>(_name));
+        await ordinary.EnqueueAsync("b");
+
+        await Assert.ThrowsAsync<CollectionDefinitionException>(() => Queue.EnqueueAsync("a3").AsTask());
+        Assert.Equal(1, await ordinary.CountAsync());
+    }
+
     private async Task EnqueueAsync(params string[] items)
     {
         foreach (string item in items)

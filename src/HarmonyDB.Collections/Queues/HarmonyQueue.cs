@@ -18,6 +18,7 @@ public sealed class HarmonyQueue<T>
     private readonly IValueCodec<T> _codec;
     private readonly Func<T, string?>? _orderedBy;
     private readonly Batcher<Claim>? _acknowledgements;
+    private readonly OrderedEnqueues? _enqueues;
     private readonly Lock _claiming = new();
     private Claimer? _claimer;
 
@@ -30,6 +31,7 @@ public sealed class HarmonyQueue<T>
         _acknowledgements = scope.Standalone is null
             ? null
             : new(store.Scheduler, QueueLimits.MaxBatchItems, store.AcknowledgeAsync);
+        _enqueues = scope.Standalone is null || orderedBy is null ? null : new(store);
     }
 
     internal QueueStore Store => _store;
@@ -61,6 +63,11 @@ public sealed class HarmonyQueue<T>
             Notes = QueueSpans.OfCaller(isDelayed: due?.UtcTicks > _store.Now),
             Place = PlaceOf(item),
         };
+        if (record.Place is not null && id is null && _scope.CommitsAlone())
+        {
+            return _enqueues!.AddAsync(record, chosen, AddAsync, cancellationToken);
+        }
+
         return record.Place is { } place
             ? _scope.UpdateAsync(place.TailKey(_store.Keys), AddAsync, cancellationToken)
             : _scope.RunAsync(AddAsync, cancellationToken);

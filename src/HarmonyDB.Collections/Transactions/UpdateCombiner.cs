@@ -16,6 +16,15 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
     // Longer than a batch waits behind an abandoned ticket.
     private TimeSpan Patience => 3 * runner.TurnPatience;
 
+    /// <summary>Whether updates of a key run or wait.</summary>
+    public bool IsUpdating(byte[] key)
+    {
+        lock (_lanes)
+        {
+            return _lanes.ContainsKey(key);
+        }
+    }
+
     /// <summary>Runs an operation that reads a key and then writes it.</summary>
     public async ValueTask<T> RunAsync<T>(
         byte[] key, bool canBeWatched, Func<Transaction, ValueTask<T>> operation, CancellationToken token)
