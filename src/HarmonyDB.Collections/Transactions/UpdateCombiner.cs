@@ -50,7 +50,8 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
             await WaitInLaneAsync(lane, call).ConfigureAwait(false);
         }
 
-        if (!await call.IsServed.Task.WaitAsync(token).ConfigureAwait(false))
+        await runner.Scheduler.AfterAsync(call.IsServed.Task).WaitAsync(token).ConfigureAwait(false);
+        if (!await call.IsServed.Task.ConfigureAwait(false))
         {
             return await runner.RunAsync(operation, PlanFrom(call.Started), runner.NewTurnOwner(), token)
                 .ConfigureAwait(false);
@@ -73,7 +74,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         {
             (long attempts, int progress) = (lane.Attempts, runner.Progress);
             TimeSpan left = hasWaitedForRoom ? Patience : runner.TimeLeft(call.Started);
-            await served.WaitAsync(left < Patience ? left : Patience, call.Token)
+            await runner.Scheduler.AfterAsync(served).WaitAsync(left < Patience ? left : Patience, call.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_lanes)
             {
@@ -118,7 +119,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
         {
             if (lane.Waiting is [var next, ..])
             {
-                _ = Background.RunAsync(() => CommitAsync(lane, next.Started, turns));
+                _ = runner.Scheduler.RunAsync(() => CommitAsync(lane, next.Started, turns));
             }
             else
             {
