@@ -31,6 +31,12 @@ internal sealed class Work(string id, Does does, double seconds)
 
     public TimeSpan Due { get; init; }
 
+    /// <summary>Its key in an ordered queue.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>Whether its handler goes on after it has lost its claim.</summary>
+    public bool IgnoresCancellation { get; init; }
+
     public List<(TimeSpan Time, WorkerNode Node)> Attempts { get; } = [];
 
     public bool HasFailed { get; set; }

@@ -103,6 +103,7 @@ internal sealed class WorkerNode(WorkerWorld world, string name, HarmonyWorkerOp
 
     private async Task DoAsync(Work work, Delivery<int> delivery, CancellationToken token)
     {
+        token = work.IgnoresCancellation ? CancellationToken.None : token;
         bool hangs = work is { Does: Does.HangOnce, Attempts.Count: 1 };
         await _process.DelayAsync(TimeSpan.FromSeconds(hangs ? 3600 : work.Seconds), token);
         HarmonyQueue<int> queue = _collections!.Open(world.Definition);
@@ -126,9 +127,19 @@ internal sealed class WorkerNode(WorkerWorld world, string name, HarmonyWorkerOp
         work.Succeeded ??= world.Now;
         if (work.Does == Does.AcknowledgeInTransaction)
         {
-            await _collections.TransactAsync(scope => scope.Open(world.Definition).AckAsync(delivery).AsTask(), token);
+            await _collections.TransactAsync(scope => AcknowledgeAsync(scope, delivery), token);
             world.Check(1, ++work.Acknowledgements == 1, "an item was acknowledged twice");
         }
+    }
+
+    private async Task AcknowledgeAsync(ICollectionScope scope, Delivery<int> delivery)
+    {
+        if (world.Definition.OrderedBy is not null)
+        {
+            await scope.Open(WorkerWorld.Effects).SetAsync(delivery.Item, delivery.Item);
+        }
+
+        await scope.Open(world.Definition).AckAsync(delivery);
     }
 
     private async Task RunHostAsync()

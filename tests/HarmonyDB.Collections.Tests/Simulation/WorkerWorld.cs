@@ -5,6 +5,9 @@ namespace HarmonyDB.Collections.Tests;
 /// <summary>A queue with its nodes and one producer, and the breaches of the workers' guarantees.</summary>
 internal sealed class WorkerWorld
 {
+    /// <summary>Where a transaction that acknowledges an item of an ordered queue writes the item's number.</summary>
+    public static readonly DictionaryDefinition<int, int> Effects = new("effects");
+
     // An item that was claimed just before it was cancelled still begins.
     private static readonly TimeSpan ClaimInFlight = TimeSpan.FromMilliseconds(50);
 
