@@ -7,7 +7,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Collections;
 
 /// <summary>
-/// <c>collections</c>: random transactions and a work queue on three servers, while servers and consumers are killed,
+/// <c>collections</c>: random transactions and two queues on three servers, while servers and consumers are killed,
 /// paused and cut off. Afterwards it takes guards out of the commits, which the checker must notice.
 /// </summary>
 internal sealed class CollectionsRun : IDisposable
@@ -46,7 +46,7 @@ internal sealed class CollectionsRun : IDisposable
 
     public static async Task<int> RunAsync(int rounds, int seed, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"collections: transactions and a queue on {Nodes} nodes, {rounds} faults, seed {seed}");
+        Console.WriteLine($"collections: transactions and queues on {Nodes} nodes, {rounds} faults, seed {seed}");
         string? obstacle = NetworkNamespaces.Obstacle();
         if (obstacle is not null)
         {
@@ -65,7 +65,7 @@ internal sealed class CollectionsRun : IDisposable
         }
 
         await run.TakeGuardsOutAsync();
-        Console.WriteLine("ok: the transactions are strictly serializable, and each job took effect once");
+        Console.WriteLine("ok: the transactions are strictly serializable, and each job took effect once and in order");
         return 0;
     }
 
@@ -136,7 +136,11 @@ internal sealed class CollectionsRun : IDisposable
     private async Task<string?> FindViolationAsync()
     {
         var collections = new HarmonyCollections(_patient);
-        await UntilAsync("the queue is empty", async () => await collections.Open(QueueWorker.Jobs).CountAsync() == 0);
+        foreach (QueueDefinition<long> jobs in new[] { QueueWorker.Jobs, QueueWorker.OrderedJobs })
+        {
+            await UntilAsync($"{jobs.Name} is empty", async () => await collections.Open(jobs).CountAsync() == 0);
+        }
+
         var figures = new Figures();
         figures.Add("transactions", _transactions.Succeeded.Sum(), "transactions");
         figures.Add("outcomes-unknown", _transactions.History.Count(t => t.Succeeded is null), "transactions");

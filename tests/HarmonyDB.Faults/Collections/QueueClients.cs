@@ -32,11 +32,12 @@ internal sealed class QueueClients : IDisposable
 
     public async Task ProduceAsync(IHarmonyDb database, CancellationToken stop)
     {
-        HarmonyQueue<long> queue = new HarmonyCollections(database).Open(QueueWorker.Jobs);
+        var collections = new HarmonyCollections(database);
         for (; !stop.IsCancellationRequested; await Task.Delay(20, CancellationToken.None))
         {
             try
             {
+                HarmonyQueue<long> queue = collections.Open(QueueWorker.QueueOf(_jobs.Count));
                 await queue.EnqueueAsync(_jobs.Count, cancellationToken: CancellationToken.None);
                 _jobs.Add(true);
             }
@@ -65,7 +66,7 @@ internal sealed class QueueClients : IDisposable
         }
     }
 
-    /// <summary>Describes the first job without exactly its one effect; null if there is none.</summary>
+    /// <summary>Describes the first job without exactly its one effect, or out of order; null if none.</summary>
     public async Task<string?> FindViolationAsync(HarmonyCollections collections)
     {
         Dictionary<long, int> effects = await collections.Open(QueueWorker.Effects).ScanAsync().ToDictionaryAsync();
@@ -75,10 +76,35 @@ internal sealed class QueueClients : IDisposable
                 (true or null, 1) or (false or null, 0) => null,
                 var wrong => $"job {job} took effect {wrong.Count} times; its enqueue succeeded: {isEnqueued}",
             })
-            .FirstOrDefault(violation => violation is not null);
+            .FirstOrDefault(violation => violation is not null) ?? await FindOvertakenAsync(collections);
     }
 
     public void Dispose() => Array.ForEach(_workers, worker => worker.Dispose());
+
+    private async Task<string?> FindOvertakenAsync(HarmonyCollections collections)
+    {
+        foreach ((string key, ListDefinition<long> history) in QueueWorker.Histories)
+        {
+            long latest = -1;
+            await foreach (long job in collections.Open(history).RangeAsync())
+            {
+                // An enqueue with an unknown outcome may have committed after later ones.
+                if (job < latest && _jobs[(int)job] == true)
+                {
+                    return $"job {latest} of key {key} took effect before job {job}";
+                }
+
+                latest = Math.Max(latest, job);
+            }
+
+            if (latest < 0)
+            {
+                return $"no job of key {key} took effect";
+            }
+        }
+
+        return null;
+    }
 
     private JournalProcess Start(int worker) => new(
         [
