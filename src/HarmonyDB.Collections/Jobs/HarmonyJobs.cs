@@ -52,7 +52,7 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
     /// <summary>Reads the last 20 attempts that have ended, newest first.</summary>
     /// <exception cref="KeyNotFoundException">No node has registered the job.</exception>
     public Task<IReadOnlyList<RecordedRun>> HistoryAsync(string name, CancellationToken cancellationToken = default) =>
-        WithJobAsync(name, (scope, _) => KeysOf(name).HistoryAsync(scope, cancellationToken), cancellationToken);
+        WithJobAsync(name, scope => KeysOf(name).HistoryAsync(scope, cancellationToken), cancellationToken);
 
     /// <summary>Requests a run, even of a paused job, and returns without waiting for it.</summary>
     /// <remarks>
@@ -72,9 +72,10 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
     /// <exception cref="KeyNotFoundException">No node has registered the job.</exception>
     public Task ResumeAsync(string name, CancellationToken cancellationToken = default) => WithJobAsync(
         name,
-        async (scope, stored) =>
+        async scope =>
         {
             JobKeys keys = KeysOf(name);
+            JobSnapshot stored = await keys.ReadAsync(scope, cancellationToken).ConfigureAwait(false);
             await JobKeys.SwitchAsync(scope, keys.Paused, isOn: false).ConfigureAwait(false);
 
             // A node of any release replaces a missing item.
@@ -148,13 +149,12 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
         _collections.TransactAsync(scope => keys.ReadAsync(scope, token), token);
 
     private Task<bool> SwitchOnAsync(string name, byte[] key, CancellationToken token) =>
-        WithJobAsync(name, (scope, _) => JobKeys.SwitchAsync(scope, key, isOn: true), token);
+        WithJobAsync(name, scope => JobKeys.SwitchAsync(scope, key, isOn: true), token);
 
-    // Runs a transaction on a job that is registered.
-    private async Task<T> WithJobAsync<T>(
-        string name, Func<ICollectionScope, JobSnapshot, Task<T>> body, CancellationToken token)
+    // Runs a transaction on a job that is registered. A role may write a job's switches without reading its queue.
+    private async Task<T> WithJobAsync<T>(string name, Func<ICollectionScope, Task<T>> body, CancellationToken token)
     {
-        JobKeys keys = KeysOf(name);
+        ThrowIfInvalid(name);
         bool mayWait = Declared.Contains(name) && !IsInTransaction;
         long started = Stopwatch.GetTimestamp();
         for (int pause = 2; ; pause = NextPause(pause))
@@ -170,8 +170,8 @@ public sealed class HarmonyJobs(HarmonyCollections collections)
         }
 
         async Task<T> RunAsync(ICollectionScope scope) =>
-            await keys.ReadAsync(scope, token).ConfigureAwait(false) is { Job: not null } stored
-                ? await body(scope, stored).ConfigureAwait(false)
+            await scope.Open(JobKeys.Jobs).TryGetAsync(name, token).ConfigureAwait(false) is (_, not null)
+                ? await body(scope).ConfigureAwait(false)
                 : throw new KeyNotFoundException(NoSuchJob(name));
     }
 }
