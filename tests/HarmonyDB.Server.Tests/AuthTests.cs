@@ -82,7 +82,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         string[] allowed =
         [
             "/etcdserverpb.KV/", "/etcdserverpb.Lease/", "/etcdserverpb.Watch/", "/v3lockpb.", "/v3electionpb.",
-            "/grpc.health.", "/harmonydb.Session/",
+            "/grpc.health.", "/harmonydb.Session/", "/harmonydb.Queues/", "/harmonydb.Jobs/",
             EtcdMethods.MemberList, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.Authenticate,
             EtcdMethods.AuthStatus, EtcdMethods.NodeDatabases, EtcdMethods.Connect,
         ];

@@ -320,7 +320,7 @@ describe('web console', () => {
 
   const golden = async name => (await readFile(`../HarmonyDB.Collections.Tests/Golden/${name}`, 'utf8'))
     .trimEnd().split('\n');
-  const cells = () => page.locator('main table').evaluate(table => [...table.tBodies[0].rows]
+  const cells = (scope = page.locator('main')) => scope.locator('table').evaluate(table => [...table.tBodies[0].rows]
     .map(line => [...line.cells].map(cell => cell.textContent).join('|')));
 
   const QUEUE = '{"format":1,"kind":"queue","key":"string","value":"json","indexes":[]}';
@@ -330,8 +330,8 @@ describe('web console', () => {
   const bytes = (...parts) => Buffer.concat(parts.map(part => Buffer.from(part)));
   const integer = (number, length) => Buffer.from(number.toString(16).padStart(2 * length, '0'), 'hex');
   const ticksOf = time => (time instanceof Date ? BigInt(+time) * 10000n + 621355968000000000n : time);
-  const record = (time, error, payload) =>
-    bytes(integer(ticksOf(time), 8), integer(3, 4), integer(Buffer.byteLength(error), 2), error, payload);
+  const record = (time, error, payload, attempts = 3) =>
+    bytes(integer(ticksOf(time), 8), integer(attempts, 4), integer(Buffer.byteLength(error), 2), error, payload);
   const putItem = async (queue, id, time) => {
     const due = bytes('t', integer(ticksOf(time) + (1n << 63n), 8));
     await node.put(bytes(queue, 'q/', due, `s${id}\0\x01`), record(time, '', '1'));
@@ -389,6 +389,65 @@ describe('web console', () => {
     await node.call('kv/deleterange', under(queue));
   });
 
+  test('an ordered queue shows its held keys and what waits, and a key goes on after its dead letter', async () => {
+    const queue = '/harmony/collections/steps/';
+    const text = value => `s${value}\0\x01`;
+    const field = value => bytes(integer(Buffer.byteLength(value), 4), value);
+    const sortable = (tag, number) => bytes(tag, integer(BigInt(number) + (1n << 63n), 8));
+    const later = new Date('2127-01-02T03:04:05Z');
+    const putKey = async (key, folder, attempts, error, [first, ...others]) => {
+      const item = (sequence, id, time, tries, why) =>
+        bytes([0xff], integer(sequence, 8), ...[text(key), id, ''].map(field), record(time, why, `${sequence}`, tries));
+      const due = folder === 'q/' ? sortable('t', ticksOf(later)) : '';
+      await node.put(bytes(queue, folder, due, text(first)), item(1, '', later, attempts, error));
+      await (due && node.put(`${queue}e/${text(first)}`, bytes(due, 'i12345678')));
+      for (const [i, id] of others.entries()) {
+        const place = bytes(text(key), sortable('i', i + 2));
+        await node.put(bytes(queue, 'o/', place), item(i + 2, text(id), new Date('2020-01-01'), 0, ''));
+        await node.put(`${queue}e/${text(id)}`, bytes([0], place));
+      }
+      await node.put(`${queue}k/${text(key)}`, sortable('i', others.length + 1));
+    };
+    await node.put(`${queue}definition`, QUEUE.replace('"format":1', '"format":2'));
+    await putKey(`${MARKUP}\u202e`, 'x/', 3, MARKUP, ['payé', 'shipped', 'billed']);
+    await putKey('ada', 'q/', 2, 'Timeout', ['a1', 'a2']);
+    await putKey('', 'q/', 0, '', ['b1']);
+    const shown = JSON.stringify(MARKUP).replace(/"$/, '\\u202e"');
+    const cardOf = name => page.locator('.card', { has: page.getByRole('heading', { name }) });
+    const rowsOf = async name => {
+      const rows = await cells(cardOf(name));
+      assert.equal(await page.locator('main img, main b').count(), 0);
+      return rows;
+    };
+
+    await open('collections');
+    await row('ordered queue').getByRole('link').click();
+    const timed = ['"ada"|Retry|"a1"|Timeout|2127-01-02 03:04:05|1', '""|Delay|"b1"||2127-01-02 03:04:05|0'];
+    assert.deepEqual(await rowsOf('Held keys'), [`${shown}|Dead letter|"payé"|${MARKUP}||2`, ...timed]);
+    assert.deepEqual(await rowsOf('Items'),
+      ['"a1"|"ada"|1|2127-01-02 03:04:05|2|View', '"b1"|""|1|2127-01-02 03:04:05|0|View']);
+    await picture('ordered-queue');
+    await link('2').click();
+    assert.deepEqual(await rowsOf('Waiting items'),
+      [`"shipped"|${shown}|2|2020-01-01 00:00:00|0|View`, `"billed"|${shown}|3|2020-01-01 00:00:00|0|View`]);
+    await picture('waiting-items');
+    await open('collections?name=steps&key=a2');
+    assert.deepEqual(await rowsOf('Items'), ['"a2"|"ada"|2|2020-01-01 00:00:00|0|View']);
+
+    await link('"payé"').click();
+    await press('View "payé"');
+    await picture('ordered-dead-letter');
+    await press('Discard');
+    await confirm('Discard');
+    await see('Nothing matches');
+    await link('Show items').click();
+    assert.deepEqual(await rowsOf('Held keys'), timed);
+    assert.match((await rowsOf('Items'))[0], /^"shipped"/);
+    await link('Show waiting items').click();
+    assert.deepEqual((await rowsOf('Waiting items')).map(line => line.split('|')[0]), ['"billed"', '"a2"']);
+    await node.call('kv/deleterange', under(queue));
+  });
+
   test('jobs show their runs, and are paused, resumed and started', async () => {
     const job = JSON.parse(await readFile(new URL('../HarmonyDB.Collections.Tests/Golden/job.json', import.meta.url)));
     const seenAt = Seen => ({ ...job, Declarations: [{ ...job.Declarations[0], Seen }] });
@@ -414,6 +473,7 @@ describe('web console', () => {
     await see(MARKUP);
     await see('cannot be decoded');
     const queue = '/harmony/collections/harmony.jobs.flaky/';
+    await node.put(`${queue}definition`, QUEUE);
     await putItem(queue, 'flaky', new Date('2127-03-28T01:00:08Z'));
     await row('flaky').getByText('2127-03-28 01:00:08').waitFor();
     await picture('jobs');
@@ -439,9 +499,8 @@ describe('web console', () => {
     await press('Run now');
     await confirm('Run');
     await row('flaky').getByText('Requested').waitFor();
-    await until(async () => String(await keysUnder(queue)) === 'h/i00000001,s/requested');
+    await until(async () => String(await keysUnder(queue)) === 'definition,h/i00000001,s/requested');
 
-    await node.put(`${queue}definition`, QUEUE);
     await open('collections');
     await see('There are no collections');
     await link('Queues of jobs').click();

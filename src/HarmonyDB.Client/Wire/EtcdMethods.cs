@@ -73,5 +73,11 @@ internal static class EtcdMethods
     public const string ArchiveMark = "/harmonydb.Archive/Mark";
     public const string ArchiveBase = "/harmonydb.Archive/Base";
     public const string NodeDatabases = "/harmonydb.Node/Databases";
+    public const string QueueRequeue = "/harmonydb.Queues/Requeue";
+    public const string QueueDiscard = "/harmonydb.Queues/Discard";
+    public const string QueueHeldKeys = "/harmonydb.Queues/HeldKeys";
+    public const string JobRun = "/harmonydb.Jobs/Run";
+    public const string JobPause = "/harmonydb.Jobs/Pause";
+    public const string JobResume = "/harmonydb.Jobs/Resume";
     public const string Connect = "/harmony.remote.Application/Connect";
 }

@@ -130,6 +130,8 @@ internal static class EtcdApi
                 .. journal.Methods,
                 new ApplicationService(trusted, responses, sendTimeout).Method,
                 .. new ArchiveService(trusted).Methods,
+                .. new QueueService(database).Methods,
+                .. new JobService(database).Methods,
                 new UnaryMethod<DatabasesRequest, DatabasesResponse>(
                     NodeDatabases,
                     DatabasesRequest.Parser,

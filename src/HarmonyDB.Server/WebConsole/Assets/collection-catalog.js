@@ -8,6 +8,7 @@ import { toRequest, withPrefix, within } from './key-ranges.js';
 const COLLECTIONS = '/harmony/collections/';
 export const READ_MODELS = '/harmony/projections/data/';
 export const JOB_QUEUES = `${COLLECTIONS}harmony.jobs.`;
+const ORDERED_FORMAT = 2;
 const PLACE = new RegExp(`^(?:${COLLECTIONS}|${READ_MODELS}(?<model>[\\w.-]+/\\d+)/)(?<name>[\\w.-]+)/`);
 
 export const rootOf = model => (model ? `${READ_MODELS}${model}/` : COLLECTIONS);
@@ -55,7 +56,7 @@ export async function describe(read, place) {
   try {
     const definition = { ...JSON.parse(stored.value), ...place };
     if (!isDefinition(definition)) {
-      throw new SyntaxError('It is not a definition of format 1.');
+      throw new SyntaxError('It is not a definition of a known format.');
     }
     if (definition.kind === 'counter' || definition.kind === 'sequence') {
       const parts = [...await valuesOf(only(`${prefix}state`)), ...await valuesOf(entries)];
@@ -66,6 +67,7 @@ export async function describe(read, place) {
     const isQueue = definition.kind === 'queue';
     return {
       ...definition,
+      isOrdered: definition.format === ORDERED_FORMAT,
       total: await countOf(entries),
       due: isQueue && await countOf({ start: `${prefix}q/`, end: `${prefix}q/${dueKey(nodeTime())}` }),
       dead: isQueue && await countOf(withPrefix(`${prefix}x/`)),
@@ -78,5 +80,6 @@ export async function describe(read, place) {
   }
 }
 
-const isDefinition = ({ format, kind, key, value, indexes }) => format === 1 && Array.isArray(indexes)
+const isDefinition = ({ format, kind, key, value, indexes }) =>
+  (format === 1 || (format === ORDERED_FORMAT && kind === 'queue')) && Array.isArray(indexes)
   && [kind, key, value, ...indexes.map(index => index?.name)].every(text => typeof text === 'string');

@@ -14,17 +14,20 @@ const PAGE_ROWS = 25;
 const PREVIEW_BYTES = 4096;
 const PREVIEW_CHARACTERS = 120;
 const DUE_KEY_BYTES = 9;
+const FOLDERS = { dead: 'x', waiting: 'o' };
+const EMPTY = { dead: 'There are no dead letters.', waiting: 'No item waits behind another.' };
 
-export async function entryList(read, collection, isDead, search) {
+/** The part is "dead" for a queue's dead letters, "waiting" for the items behind others of their key, or undefined. */
+export async function entryList(read, collection, part, search) {
   const { model, name, kind } = collection;
-  const label = kind === 'queue' ? 'Search by id' : 'Search by key';
+  const label = kind === 'queue' && part !== 'waiting' ? 'Search by id' : 'Search by key';
   const placeholder = `${label}, such as ${exampleKey(collection.key)}`;
   const input = el('input.grow.mono', { placeholder, 'aria-label': label, value: search });
-  const results = el('div.stack', {}, await matches(read, collection, isDead, search));
+  const results = el('div.stack', {}, await matches(read, collection, part, search));
   const submit = async () => {
     const key = search = input.value || undefined;
-    history.replaceState(null, '', address('collections', { model, name, dead: isDead ? '' : undefined, key }));
-    const found = await matches(read, collection, isDead, key);
+    history.replaceState(null, '', address('collections', { model, name, ...part && { [part]: '' }, key }));
+    const found = await matches(read, collection, part, key);
     if (key === search) {
       fill(results, found);
     }
@@ -32,47 +35,48 @@ export async function entryList(read, collection, isDead, search) {
   return [form('row', submit, input, el('button', {}, 'Search')), results];
 }
 
-async function matches(read, collection, isDead, search) {
+async function matches(read, collection, part, search) {
   const keys = search && searchRange(collection.key, search);
   if (search && !keys) {
     return notice(visible(`Enter a key of type ${collection.key}, such as ${exampleKey(collection.key)}.`), 'warn');
   }
   const list = el('div');
-  const empty = search ? 'Nothing matches.' : isDead ? 'There are no dead letters.' : 'The collection is empty.';
+  const empty = search ? 'Nothing matches.' : EMPTY[part] ?? 'The collection is empty.';
   const pages = pager(async start => {
-    const { rows, next } = await readPage(read, collection, isDead, keys, start);
-    fill(list, entryTable(read, collection, isDead, rows, empty));
+    const { rows, next } = await readPage(read, collection, part, keys, start);
+    fill(list, entryTable(read, collection, part, rows, empty));
     return next;
   });
   await pages.reload();
   return [list, pages.element];
 }
 
-async function readPage(read, collection, isDead, keys, start) {
+async function readPage(read, collection, part, keys, start) {
   const prefix = prefixOf(collection);
   const isQueue = collection.kind === 'queue';
-  const isByDueTime = isQueue && !isDead && !keys;
-  const folder = `${prefix}${isDead ? 'x' : isByDueTime ? 'q' : 'e'}/`;
+  const isByDueTime = isQueue && !part && !keys;
+  const folder = `${prefix}${FOLDERS[part] ?? (isByDueTime ? 'q' : 'e')}/`;
   const range = keys ? { start: folder + keys.start, end: folder + keys.end } : withPrefix(folder);
   const { entries, more, header } = await read({ ...range, start: start ?? range.start }, { limit: PAGE_ROWS });
 
-  // The key of an id holds a receipt, which begins with the due time that the item is stored under.
+  // The key of an id holds a receipt, which has the place or the due time that the item is stored under.
   const itemOf = async (id, receipt) => {
-    const key = `${prefix}q/${receipt.slice(0, DUE_KEY_BYTES)}${id}`;
+    const key = prefix + (receipt[0] === '\0' ? `o/${receipt.slice(1)}` : `q/${receipt.slice(0, DUE_KEY_BYTES)}${id}`);
     return (await read(only(key), { revision: header.revision })).entries[0]?.value ?? '';
   };
   const rows = await Promise.all(entries.map(async stored => {
     const { key, value } = stored;
     const id = key.slice(folder.length + (isByDueTime ? DUE_KEY_BYTES : 0));
-    const item = isQueue ? queueItem(isDead || isByDueTime ? value : await itemOf(id, value)) : { payload: value };
-    return { ...item, stored, key: keyText(id), reminder: holdsReminders(collection) && readReminder(item.payload) };
+    const item = isQueue ? queueItem(part || isByDueTime ? value : await itemOf(id, value)) : { payload: value };
+    const reminder = holdsReminders(collection) && readReminder(item.payload);
+    return { ...item, stored, key: keyText(item.id || id), reminder };
   }));
   return { rows, next: more ? `${entries.at(-1).key}\0` : undefined };
 }
 
-function entryTable(read, collection, isDead, rows, empty) {
-  const { kind, value: codec } = collection;
-  const isQueue = kind === 'queue';
+function entryTable(read, collection, part, rows, empty) {
+  const { kind, value: codec, isOrdered } = collection;
+  const [isQueue, isDead] = [kind === 'queue', part === 'dead'];
   const list = el('div');
   let opened;
 
@@ -83,6 +87,7 @@ function entryTable(read, collection, isDead, rows, empty) {
   };
   const draw = () => fill(list, table({
     [isQueue ? 'Id.mono' : 'Key.mono']: row => shorten(row.key),
+    ...isOrdered && { 'Key.mono': row => shorten(row.orderKey ?? '') },
     ...codec && {
       [`${holdsReminders(collection) ? 'Message' : 'Value'}.mono.minor`]: row =>
         (row.reminder ? messagePreview(row.reminder.message) : preview(toBytes(row.payload))),
@@ -110,7 +115,8 @@ const attemptView = ({ Node: node, Ticks, StackTrace }) => [
   StackTrace && el('pre', { 'aria-label': 'Stack trace' }, visibleLines(String(StackTrace))),
 ];
 
-const shorten = text => visible(text.length > PREVIEW_CHARACTERS ? `${text.slice(0, PREVIEW_CHARACTERS)}…` : text);
+export const shorten = text =>
+  visible(text.length > PREVIEW_CHARACTERS ? `${text.slice(0, PREVIEW_CHARACTERS)}…` : text);
 
 const messagePreview = message => shorten(shortType(message)) || preview(message.payload);
 

@@ -81,21 +81,33 @@ export function keyText(key) {
   }
 }
 
+/** The string that a key holds; undefined if it holds anything else. */
+export function keyString(key) {
+  const text = keyText(key);
+  return key[0] === 's' && text[0] === '"' ? JSON.parse(text) : undefined;
+}
+
 const bigEndian = (number, bytes) =>
   number.toString(16).padStart(2 * bytes, '0').replace(/../g, byte => String.fromCharCode(parseInt(byte, 16)));
 
 const ticksOf = date => BigInt(date.getTime()) * 10000n + TICKS_OF_1970;
 
-/** A time in ticks as a key. */
-export const timeKey = ticks => `t${bigEndian(ticks + SIGN, 8)}`;
-
 /** The part of an item's key for a due time. */
-export const dueKey = date => timeKey(ticksOf(date));
+export const dueKey = date => `t${bigEndian(ticksOf(date) + SIGN, 8)}`;
 
-/** The value of an item that has no attempts yet. */
-export function newItem(due, error, payload) {
-  const bytes = String.fromCharCode(...new TextEncoder().encode(error));
-  return bigEndian(ticksOf(due), 8) + bigEndian(0, 4) + bigEndian(bytes.length, 2) + bytes + payload;
+// In an ordered queue, the value of an item with a key begins with its place. Only a waiting item has its id there.
+function splitPlace(stored) {
+  if (stored[0] !== '\xff') {
+    return { value: stored };
+  }
+  let end = 9;
+  const field = () => {
+    const start = end + 4;
+    end = start + Number(unsigned(stored.slice(end, start)));
+    return stored.slice(start, end);
+  };
+  const [key, id] = [field(), field(), field()];
+  return { orderKey: keyText(key), id, value: stored.slice(end) };
 }
 
 // A dead letter's last attempt follows its error.
@@ -110,16 +122,18 @@ function splitError(text) {
 }
 
 /** An item or a dead letter. If the bytes are not one, they are all payload. */
-export function queueItem(value) {
+export function queueItem(stored) {
   try {
+    const { value, ...place } = splitPlace(stored);
     const end = 14 + Number(unsigned(value.slice(12, 14)));
     return {
+      ...place,
       due: isoTime(unsigned(value.slice(0, 8))),
       attempts: Number(unsigned(value.slice(8, 12))),
       ...splitError(utf8(value.slice(14, end))),
       payload: value.slice(end),
     };
   } catch {
-    return { payload: value };
+    return { payload: stored };
   }
 }

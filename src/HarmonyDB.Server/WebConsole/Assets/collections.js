@@ -4,6 +4,7 @@ import { entryList } from './collection-entries.js';
 import { deadLetterButtons } from './dead-letters.js';
 import { address, badge, button, card, el, fill, notice, pager, table, tile } from './dom.js';
 import { visible } from './format.js';
+import { heldKeysCard } from './held-keys.js';
 import { readableRanges, withPrefix, without } from './key-ranges.js';
 
 const PAGE_ROWS = 25;
@@ -12,7 +13,7 @@ export default async function collectionsPage(signal, query) {
   const read = reader(signal);
   const [model, name, key] = ['model', 'name', 'key'].map(part => query.get(part) || undefined);
   if (name) {
-    return collectionView(read, { model, name }, query.has('dead'), key);
+    return collectionView(signal, { model, name }, query, key);
   }
   const readable = await readableRanges(signal);
   if (model) {
@@ -39,7 +40,7 @@ async function listView(read, readable, root, title, empty) {
     fill(list, table({
       'Name.mono': ({ model, name }) => el('a', { href: address('collections', { model, name }) }, name),
       ...root === READ_MODELS && { 'Projection': ({ model }) => modelLink(model) },
-      'Kind': ({ kind, dropping }) => [visible(kind), dropping && [' ', badge('dropping', 'warn')]],
+      'Kind': row => [visible(kindOf(row)), row.dropping && [' ', badge('dropping', 'warn')]],
       'Indexes.minor': ({ indexes }) => indexNames(indexes),
       'Count.number': ({ total }) => total,
       ...root === rootOf() && {
@@ -53,17 +54,19 @@ async function listView(read, readable, root, title, empty) {
   return card([...title, button('Refresh', pages.reload)], list, pages.element);
 }
 
-async function collectionView(read, { model, name }, showsDead, search) {
+async function collectionView(signal, { model, name }, query, search) {
+  const read = reader(signal);
   const back = allLink();
   const collection = await describe(read, { model, name });
   if (!collection || collection.kind === 'unreadable') {
     const problem = collection ? 'cannot be decoded' : 'does not exist';
     return card(['Collection', back], notice(`The collection ${visible(name)} ${problem}.`, 'warn'));
   }
-  const { kind, key, value, indexes, total, due, dead } = collection;
+  const { kind, key, value, indexes, total, due, dead, isOrdered } = collection;
   const isQueue = kind === 'queue';
+  const types = [kindOf(collection), key && `keys ${key}`, value && `values ${value}`];
   const tiles = el('div.tiles', {},
-    tile(name, total, visible([kind, key && `keys ${key}`, value && `values ${value}`].filter(Boolean).join(' · '))),
+    tile(name, total, visible(types.filter(Boolean).join(' · '))),
     model && tile('Read model', modelLink(model), 'written by this projection'),
     indexes.length > 0 && tile('Indexes', indexes.length, indexNames(indexes)),
     isQueue && tile('Due', due, 'can be claimed now'),
@@ -71,14 +74,22 @@ async function collectionView(read, { model, name }, showsDead, search) {
   if (!key) {
     return el('div.stack', {}, tiles, back);
   }
-  const isDead = isQueue && showsDead;
-  const other = isQueue && el('a', { href: address('collections', { name, dead: isDead ? undefined : '' }) },
-    isDead ? 'Show items' : 'Show dead letters');
-  const title = isDead ? 'Dead letters' : isQueue ? 'Items' : 'Entries';
-  const actions = isDead && dead !== '0' && el('div.row', {}, deadLetterButtons(read, collection));
-  return el('div.stack', {}, tiles,
-    card([title, other, back], actions, await entryList(read, collection, isDead, search)));
+  const lists = [
+    { title: isQueue ? 'Items' : 'Entries' },
+    isOrdered && { title: 'Waiting items', part: 'waiting' },
+    isQueue && { title: 'Dead letters', part: 'dead' },
+  ].filter(Boolean);
+  const shown = lists.findLast(({ part }) => !part || query.has(part));
+  const others = lists.filter(list => list !== shown).map(({ title, part }) =>
+    el('a', { href: address('collections', { name, ...part && { [part]: '' } }) }, `Show ${title.toLowerCase()}`));
+  const actions = shown.part === 'dead' && dead !== '0' && el('div.row', {}, deadLetterButtons(read, collection));
+  const showsOrder = isOrdered && !shown.part;
+  const hint = showsOrder && el('p.muted', {}, 'Each key has its first item here. A search finds waiting ones too.');
+  return el('div.stack', {}, tiles, showsOrder && heldKeysCard(signal, name),
+    card([shown.title, ...others, back], hint, actions, await entryList(read, collection, shown.part, search)));
 }
+
+const kindOf = ({ kind, isOrdered }) => (isOrdered ? 'ordered queue' : kind);
 
 const allLink = () => el('a', { href: address('collections') }, 'All collections');
 

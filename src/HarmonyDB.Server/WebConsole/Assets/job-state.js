@@ -1,7 +1,7 @@
-// Reads and steers jobs as HarmonyJobs does. docs/internals/format.md describes their keys.
-import { call, nodeTime } from './api.js';
+// Reads the state of jobs. docs/internals/format.md describes their keys.
+import { nodeTime } from './api.js';
 import { prefixOf } from './collection-catalog.js';
-import { keyText, queueItem, timeKey, utf8 } from './collection-format.js';
+import { keyText, queueItem, utf8 } from './collection-format.js';
 import { withPrefix } from './key-ranges.js';
 
 export const JOBS = `${prefixOf({ name: 'harmony.jobs' })}e/`;
@@ -12,13 +12,10 @@ export const TOLERANCE = 60000;
 // Nodes confirm their jobs every minute.
 const DECLARED_FOR_MILLISECONDS = 3 * 60000;
 const NO_SCHEDULE = '0 0 30 2 *';
-const NEVER_TICKS = 3155378975999999999n;
-
-const idOf = name => `s${name}\0\x01`;
 
 const queueOf = name => prefixOf({ name: `harmony.jobs.${name}` });
 
-export const keyOf = name => JOBS + idOf(name);
+export const keyOf = name => `${JOBS}s${name}\0\x01`;
 
 /** The job of a stored entry. One that cannot be decoded has only its name. */
 export async function readJob(read, { key, value }) {
@@ -66,26 +63,6 @@ export const stateOf = job => (job.isPaused ? ['Paused', 'warn']
 /** The attempts that have ended, newest first. */
 export const readHistory = async (read, name) =>
   (await read(withPrefix(`${queueOf(name)}h/`))).entries.map(({ value }) => JSON.parse(utf8(value))).reverse();
-
-export const runNow = name => change(name, { request_put: { key: btoa(`${queueOf(name)}s/requested`) } });
-
-export const pause = name => change(name, { request_put: { key: btoa(`${queueOf(name)}s/paused`) } });
-
-// A pause parks the job's item. A node of any release replaces a missing one.
-export function resume(name) {
-  const remove = rest => ({ request_delete_range: { key: btoa(queueOf(name) + rest) } });
-  const parked = `q/${timeKey(NEVER_TICKS)}${idOf(name)}`;
-  return change(name, remove('s/paused'),
-    { request_txn: { compare: [exists(queueOf(name) + parked)], success: [parked, `e/${idOf(name)}`].map(remove) } });
-}
-
-async function change(name, ...success) {
-  if (!(await call('kv/txn', { compare: [exists(keyOf(name))], success })).succeeded) {
-    throw new Error('The job was deleted.');
-  }
-}
-
-const exists = key => ({ key: btoa(key), target: 'VERSION', result: 'GREATER', version: 0 });
 
 const isLate = time => nodeTime() - Date.parse(time) > TOLERANCE;
 

@@ -1,8 +1,9 @@
 // Jobs with their last and their next run, the history of one, and the buttons that steer them.
+import { call } from './api.js';
 import { only, reader } from './collection-catalog.js';
 import { address, badge, button, card, delay, dialog, el, fill, notice, pager, table, toast } from './dom.js';
 import { duration, visible, visibleLines } from './format.js';
-import { JOBS, keyOf, pause, readHistory, readJob, resume, runNow, stateOf } from './job-state.js';
+import { JOBS, keyOf, readHistory, readJob, stateOf } from './job-state.js';
 import { readableRanges, withPrefix, within } from './key-ranges.js';
 
 const PAGE_JOBS = 25;
@@ -76,13 +77,13 @@ function jobRow(job, reload) {
 function actions({ name, isPaused }, reload) {
   const run = async () => {
     const text = el('p', {}, 'A run in progress ends first.');
-    if (await dialog(`Run ${visible(name)} now?`, text, 'Run', () => runNow(name))) {
+    if (await dialog(`Run ${visible(name)} now?`, text, 'Run', () => call('job/run', { name }))) {
       toast('Run requested.');
       await reload();
     }
   };
   const toggle = async () => {
-    await (isPaused ? resume : pause)(name);
+    await call(isPaused ? 'job/resume' : 'job/pause', { name });
     toast(isPaused ? 'Job resumed.' : 'Job paused.');
     await reload();
   };

@@ -1,0 +1,42 @@
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>Runs the collections' code for a network client.</summary>
+internal static class CollectionCalls
+{
+    /// <summary>Makes the handler of a method.</summary>
+    /// <param name="database">What is served.</param>
+    /// <param name="body">
+    /// Gets the database as the caller. It must keep no collection after the call, since a handle combines the requests
+    /// of its users.
+    /// </param>
+    public static Func<TRequest, CancellationToken, Task<TResponse>> Handler<TRequest, TResponse>(
+        IHarmonyDb database, Func<IHarmonyDb, TRequest, CancellationToken, Task<TResponse>> body) =>
+        async (request, token) =>
+        {
+            // The collections' background work leaves the execution context, so the view itself holds the caller.
+            Messages.Caller caller = CallIdentity.CurrentCaller();
+            IHarmonyDb view = database is HarmonyDb node ? node.OnBehalfOf(() => caller) : database;
+            try
+            {
+                return await body(view, request, token);
+            }
+            catch (Exception e) when (e is CollectionException or KeyNotFoundException)
+            {
+                throw new GrpcStatusException(
+                    e is KeyNotFoundException ? GrpcStatusCode.NotFound : GrpcStatusCode.FailedPrecondition,
+                    $"harmonydb: {e.Message}");
+            }
+        };
+
+    /// <summary>Rejects a name that no queue or job can have. The error does not repeat it: it may be long.</summary>
+    public static string ValidName(string name) => CollectionDefinition.IsValidName(name)
+        ? name
+        : throw new GrpcStatusException(
+            GrpcStatusCode.InvalidArgument,
+            "harmonydb: the name is empty or too long, or has more than ASCII letters, digits, '.', '-' and '_'");
+}
