@@ -82,6 +82,28 @@ public class OrderedQueueTests(SharedCluster shared)
         Assert.Single(await shared.KeysAsync(_name));
     }
 
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Transaction_WithManyKeys_ReadsTheirTailsTogether_AndGuardsEach()
+    {
+        string[] keys = [.. Enumerable.Range('一', 100).Select(letter => $"{(char)letter}")];
+        (int calls, int attempts) = (0, 0);
+        _database = ObservedDatabase.Of(_database, _ => calls++);
+        await Collections.TransactAsync(_ => EnqueueAsync(keys[..50]));
+        calls = 0;
+
+        await Collections.TransactAsync(async _ =>
+        {
+            await Task.WhenAll(keys.Select(key => Queue.EnqueueAsync(key).AsTask()));
+            await (++attempts == 1 ? Concurrently(() => EnqueueAsync(keys[^1])) : Task.CompletedTask);
+        });
+
+        Assert.Equal(2, attempts);
+        Assert.InRange(calls, 1, 60);
+        Assert.Equal(100, (await shared.KeysAsync(_name, "q/")).Count);
+        Assert.Equal(51, (await shared.KeysAsync(_name, "o/")).Count);
+    }
+
     [Theory]
     [InlineData(true, true, true, "a1, a2, a3")]
     [InlineData(true, false, true, "a1, a2, a3")]

@@ -54,6 +54,11 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
     public async ValueTask AddAsync(Transaction tx, QueueRecord record, bool replaces, CancellationToken token)
     {
         byte[]? tailKey = record.Place?.TailKey(Keys);
+        if (tailKey is not null && runner.Database is not IInPlaceDatabase)
+        {
+            await tx.ExpectReadAsync(tailKey, Keys.Tails, token).ConfigureAwait(false);
+        }
+
         long last = tailKey is null ? 0 : SequenceIn(await tx.GetAsync(tailKey, token).ConfigureAwait(false));
         if (replaces)
         {

@@ -87,8 +87,8 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, Wri
         if (IsTooLarge)
         {
             throw new TransactionTooLargeException(
-                $"The event writes more than {Transaction.MaxWrites} keys, with two for each item of a queue, or reads "
-                + $"more than {ReadSet.MaxGuards} keys of queues.");
+                $"The event writes more than {Transaction.MaxWrites} keys, with two or three for each item of a "
+                + $"queue, or reads more than {ReadSet.MaxGuards} keys of queues.");
         }
     }
 

@@ -14,6 +14,8 @@ internal sealed class ReadSet
     /// <summary>Whether more was read than a commit can guard.</summary>
     public bool IsOverLimit { get; set; }
 
+    public IEnumerable<byte[]> Keys => _keys.Keys;
+
     public bool TryGet(byte[] key, out KeyValue? found) => _keys.TryGetValue(key, out found);
 
     /// <summary>Records the version of a key, or that it is missing.</summary>

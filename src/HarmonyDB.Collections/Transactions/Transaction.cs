@@ -26,10 +26,15 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
     private const int MaxFetchedBytes = 4 << 20;
     private const int KeyOverheadBytes = 128;
+    private const int ReadsBeforePage = 16;
 
     // What was read lately, guarded or not.
     private readonly Dictionary<byte[], KeyValue?> _fetched = new(ByteOrder.Instance);
     private long _fetchedBytes;
+
+    // All of its keys that exist are in _fetched.
+    private KeyRange? _fetchedRange;
+    private int _singleReads;
     private DateTimeOffset? _now;
 
     public ICollectionReader Reader => reader;
@@ -95,7 +100,8 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>As <see cref="GetStoredAsync"/>, without a guard.</summary>
     public async ValueTask<KeyValue?> PeekStoredAsync(byte[] key, CancellationToken cancellationToken)
     {
-        if (Reads.TryGet(key, out KeyValue? found) || _fetched.TryGetValue(key, out found))
+        if (Reads.TryGet(key, out KeyValue? found) || _fetched.TryGetValue(key, out found)
+            || _fetchedRange?.Contains(key) == true)
         {
             return found;
         }
@@ -126,6 +132,25 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
             ? RangeCursor.FirstPageKeys
             : Math.Clamp((long)RangeCursor.MaxPageBytes * _fetched.Count / _fetchedBytes, 1, RangeCursor.MaxPageKeys);
         return FetchAsync([key, .. following.Take((int)count - 1)], cancellationToken);
+    }
+
+    /// <summary>
+    /// Announces a read of one of the small keys under a prefix. After several, it reads about 1 MiB of them at once.
+    /// </summary>
+    public async ValueTask ExpectReadAsync(byte[] key, byte[] prefix, CancellationToken cancellationToken)
+    {
+        if (Knows(key) || ++_singleReads != ReadsBeforePage)
+        {
+            return;
+        }
+
+        var all = KeyRange.Of(prefix);
+        int limit = RangeCursor.MaxPageBytes / (KeyOverheadBytes + key.Length);
+        RangeResult page = await reader
+            .RangeAsync(new(all.Start, all.End) { Limit = limit, WithoutCount = true }, cancellationToken)
+            .ConfigureAwait(false);
+        Remember([.. page.KeyValues.Select(found => found.Key.ToArray())], [.. page.KeyValues]);
+        _fetchedRange = page.More ? all with { End = page.KeyValues[^1].Key.ToArray() } : all;
     }
 
     /// <summary>Counts the keys of a range.</summary>
@@ -211,13 +236,15 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether the stored version of a key is known without a read.</summary>
     public bool Knows(byte[] key) => _fetched.ContainsKey(key) || Reads.TryGet(key, out _);
 
-    private async ValueTask FetchAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
+    private async ValueTask FetchAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken) =>
+        Remember(keys, await reader.GetAsync(keys, cancellationToken).ConfigureAwait(false));
+
+    private void Remember(IReadOnlyList<byte[]> keys, KeyValue?[] found)
     {
-        KeyValue?[] found = await reader.GetAsync(keys, cancellationToken).ConfigureAwait(false);
         if (_fetchedBytes > MaxFetchedBytes)
         {
             _fetched.Clear();
-            _fetchedBytes = 0;
+            (_fetchedBytes, _fetchedRange) = (0, null);
         }
 
         for (int i = 0; i < found.Length; i++)

@@ -36,4 +36,7 @@ internal sealed class BatchSizer(Projection projection, int? limit)
 
     /// <summary>Begins again at one event. Halving would cost a timeout, and repeat events, for each step.</summary>
     public void Shrink() => Size = 1;
+
+    /// <summary>Gives the next batch half the events of one that has lost a race.</summary>
+    public void Halve(int events) => Size = Math.Max(1, events / 2);
 }

@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 
 namespace HarmonyDB.Persistence;
 
@@ -24,6 +25,9 @@ internal sealed record SinkResult(int Handled)
 
     /// <summary>What the outbox has read. The commit needs it to be unchanged.</summary>
     public IReadOnlyList<TxnCompare> Guards { get; init; } = [];
+
+    /// <summary>The outbox that has read it; null without one.</summary>
+    public WriterOutbox? Outbox { get; init; }
 
     /// <summary>Runs after the commit.</summary>
     public Action? Committed { get; init; }

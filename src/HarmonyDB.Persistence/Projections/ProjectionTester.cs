@@ -82,7 +82,7 @@ public sealed class ProjectionTester
         (_position, _sequenceNumbers[envelope.PersistenceId]) = (position, envelope.SequenceNr);
     }
 
-    /// <summary>The items that the handler has left in a queue, by due time.</summary>
+    /// <summary>The items that the handler has left in a queue, by due time, and those of one key in order.</summary>
     /// <typeparam name="T">The type of the items.</typeparam>
     /// <param name="queue">The queue.</param>
     public async Task<IReadOnlyList<QueueItem<T>>> EnqueuedAsync<T>(QueueDefinition<T> queue)
@@ -97,7 +97,15 @@ public sealed class ProjectionTester
             items.Add((await handle.PeekAsync(id).ConfigureAwait(false))!);
         }
 
-        return [.. items.OrderBy(item => item.Due)];
+        // An item comes no sooner than those before it in its key.
+        Dictionary<string, DateTimeOffset> latest = [];
+        (QueueItem<T> Item, DateTimeOffset Due)[] timed =
+            [.. items.OrderBy(item => item.Record.Place?.Sequence).Select(item => (item, EarliestOf(item)))];
+        return [.. timed.OrderBy(next => next.Due).Select(next => next.Item)];
+
+        DateTimeOffset EarliestOf(QueueItem<T> item) => item.OrderKey is not { } key ? item.Due
+            : latest.GetValueOrDefault(key) is var before && before > item.Due ? before
+            : latest[key] = item.Due;
     }
 
     private sealed class View(Catalog catalog, MemoryReader store, TransactionRunner? runner) : Scope(catalog)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 
 namespace HarmonyDB.Persistence;
 
@@ -16,6 +17,7 @@ internal sealed class ProjectionWorker(
     private readonly BatchSizer _sizer = new(context.Projection, term.Checkpoint.BatchLimit);
     private long _journalEnd = long.MaxValue;
     private int _outages;
+    private KeyRange[] _contendedLines = [];
 
     /// <summary>The last call of the sink. After a stall it outlasts the worker.</summary>
     public Task Call { get; private set; } = Task.CompletedTask;
@@ -111,7 +113,7 @@ internal sealed class ProjectionWorker(
                     return;
                 }
 
-                SinkResult result = await HandleAsync(events, feed.MissedPosition).ConfigureAwait(false);
+                SinkResult result = await HandleInTurnAsync(events, feed.MissedPosition).ConfigureAwait(false);
                 if (result.Error is { } error)
                 {
                     await RecordAsync(error, result.Suspects ?? [events[result.Handled]]).ConfigureAwait(false);
@@ -123,8 +125,46 @@ internal sealed class ProjectionWorker(
         }
     }
 
+    // Other producers of an ordered queue's key would otherwise win every race against a batch.
+    private async Task<SinkResult> HandleInTurnAsync(IReadOnlyList<StoredEvent> events, long missedPosition)
+    {
+        (KeyRange[] lines, _contendedLines) = (_contendedLines, []);
+        TurnOwner? turns = lines is [] ? null : term.QueueRunner.NewTurnOwner();
+        try
+        {
+            await (turns?.TakeAsync(lines, term.QueueRunner.Timeout, finishing) ?? Task.CompletedTask)
+                .ConfigureAwait(false);
+            SinkResult result = await HandleAsync(events, missedPosition, turns is not null).ConfigureAwait(false);
+
+            // The keys that this turn has protected show no change, and still need it.
+            _contendedLines = result is { Handled: 0, Error: null }
+                ? [.. _contendedLines.Concat(lines).DistinctBy(l => l.Start, ByteOrder.Instance).Take(Turn.MaxLines)]
+                : [];
+            return result;
+        }
+        finally
+        {
+            turns?.Release();
+        }
+    }
+
+    private async Task PrepareRetryAsync(SinkResult lost, bool hadTurn)
+    {
+        OutboxConflict conflict =
+            await OutboxConflict.FindAsync(lost.Outbox!, term.Database, aborted).ConfigureAwait(false);
+        _contendedLines = [.. conflict.RivalLines];
+        if (conflict is { EmptiedKeys: 0, RivalLines: [] })
+        {
+            _sizer.Shrink();
+        }
+        else if (hadTurn || conflict is not { EmptiedKeys: 0, RivalLines.Count: <= Turn.MaxLines })
+        {
+            _sizer.Halve(lost.Handled);
+        }
+    }
+
     // Handles a batch, and commits what has succeeded.
-    private async Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, long missedPosition)
+    private async Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, long missedPosition, bool hasTurn)
     {
         long started = Stopwatch.GetTimestamp();
         using Activity? span = events is [] ? null : context.Metrics.StartBatch();
@@ -152,7 +192,7 @@ internal sealed class ProjectionWorker(
         }
         catch (OutboxConflictException)
         {
-            _sizer.Shrink();
+            await PrepareRetryAsync(result, hasTurn).ConfigureAwait(false);
             result = new SinkResult(0);
         }
 

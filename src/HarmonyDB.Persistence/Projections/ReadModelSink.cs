@@ -79,6 +79,7 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
         {
             Writes = model.ToOperations(),
             Guards = queues.Writes.Count == 0 ? [] : queues.Reads.ToGuards(snapshot.Revision),
+            Outbox = outbox,
             Committed = queues.Committed + (() =>
             {
                 _reader.Remember(model.Writes());

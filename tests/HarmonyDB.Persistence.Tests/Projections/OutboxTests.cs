@@ -216,6 +216,50 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         }
     }
 
+    [Fact]
+    public async Task OrderedQueue_IsNotStarvedByAnotherProducerOfItsKey()
+    {
+        var ordered = new QueueDefinition<string>(Name) { OrderedBy = _ => "a" };
+        HarmonyQueue<string> queue = _collections.Open(ordered);
+        await queue.EnqueueAsync("rival");
+        await _plugins.WriteAsync("a", 1, "event");
+        _projections.Start(new Chain(Name)
+        {
+            JournalPluginId = _plugins.JournalId,
+            Then = async (e, model, token) =>
+            {
+                // The rival commits meanwhile, unless it must wait for its turn.
+                await model.Open(ordered).EnqueueAsync($"{e}", cancellationToken: token);
+                await Task.Delay(300, token);
+            },
+        });
+
+        int rivals = 1;
+        Task projected = _projections.WaitForAsync(Name);
+        for (; !projected.IsCompleted; rivals++)
+        {
+            await queue.EnqueueAsync("rival");
+        }
+
+        await projected;
+        Assert.Equal(rivals + 1, await queue.CountAsync());
+    }
+
+    [Fact]
+    public async Task Tester_ListsAnOrderedQueueInItsOrder()
+    {
+        var ordered = new QueueDefinition<string>(Name) { OrderedBy = item => item[..1] };
+        var tester = new ProjectionTester(new Chain(Name)
+        {
+            Then = (e, model, token) => model.Open(ordered)
+                .EnqueueAsync($"{e}", e is "a1" ? DateTimeOffset.UtcNow.AddDays(1) : null, null, token).AsTask(),
+        });
+
+        await tester.HandleAsync("a", "a1", "a2", "b1");
+
+        Assert.Equal(["b1", "a1", "a2"], (await tester.EnqueuedAsync(ordered)).Select(item => item.Item));
+    }
+
     private Chain Sender(int version, Func<object, HarmonyQueue<string>, Task> send) => new(Name, version)
     {
         JournalPluginId = _plugins.JournalId,
