@@ -1,5 +1,4 @@
 using System.Text;
-using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.Time.Testing;

@@ -63,7 +63,7 @@ public sealed partial class TelemetryReferenceTests
     {
         "CreateCounter" or "CreateObservableCounter" or "ObserveTraffic" => "counter",
         "CreateUpDownCounter" or "CreateObservableUpDownCounter" => "up-down counter",
-        "CreateObservableGauge" or "Gauge" or "OfJobs" or "OfQueues" => "gauge",
+        "CreateObservableGauge" or "Gauge" or "OfJobs" or "OfQueues" or "OfHolds" => "gauge",
         "CreateDuration" or "CreateLongDuration" => "histogram",
         _ => $"add {method} to {nameof(TypeCreatedBy)}",
     };

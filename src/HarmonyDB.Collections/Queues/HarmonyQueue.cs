@@ -63,13 +63,8 @@ public sealed class HarmonyQueue<T>
             Notes = QueueSpans.OfCaller(isDelayed: due?.UtcTicks > _store.Now),
             Place = PlaceOf(item),
         };
-        if (record.Place is not null && id is null && _scope.CommitsAlone())
-        {
-            return _enqueues!.AddAsync(record, chosen, AddAsync, cancellationToken);
-        }
-
-        return record.Place is { } place
-            ? _scope.UpdateAsync(place.TailKey(_store.Keys), AddAsync, cancellationToken)
+        return record.Place is not null && _scope.CommitsAlone()
+            ? _enqueues!.AddAsync(record, chosen, replaces: id is not null, AddAsync, cancellationToken)
             : _scope.RunAsync(AddAsync, cancellationToken);
 
         async ValueTask<string> AddAsync(Transaction tx)

@@ -12,15 +12,16 @@ internal sealed class OrderedEnqueues(QueueStore store)
     private readonly List<Call> _waiting = [];
     private bool _isSending;
 
-    /// <summary>Commits an item that has a key and a new id.</summary>
+    /// <summary>Commits an item that has a key.</summary>
     /// <param name="item">The item.</param>
     /// <param name="id">Its id, which is returned.</param>
+    /// <param name="replaces">Whether an item may have that id already, which only a transaction handles.</param>
     /// <param name="add">Does the same in a transaction.</param>
     /// <param name="token">Cancels the wait.</param>
     public async ValueTask<string> AddAsync(
-        QueueRecord item, string id, Func<Transaction, ValueTask<string>> add, CancellationToken token)
+        QueueRecord item, string id, bool replaces, Func<Transaction, ValueTask<string>> add, CancellationToken token)
     {
-        var call = new Call(item.Place!.TailKey(store.Keys), item, add, token);
+        var call = new Call(item.Place!.TailKey(store.Keys), item, add, token) { Replaces = replaces };
         lock (_waiting)
         {
             _waiting.Add(call);
@@ -69,7 +70,7 @@ internal sealed class OrderedEnqueues(QueueStore store)
         foreach (List<Call> ofKey in calls.GroupBy(call => call.Tail, (_, same) => same.ToList(), ByteOrder.Instance))
         {
             byte[] tail = ofKey[0].Tail;
-            if (ofKey[0].Attempts++ < MaxAttempts && !updates.IsUpdating(tail)
+            if (ofKey[0].Attempts++ < MaxAttempts && !updates.IsUpdating(tail) && !ofKey.Exists(call => call.Replaces)
                 && request.TryAdd(tail, ofKey.ConvertAll(call => call.Item)))
             {
                 sent.Add(ofKey);
@@ -125,6 +126,8 @@ internal sealed class OrderedEnqueues(QueueStore store)
         public Func<Transaction, ValueTask<string>> Add => add;
 
         public CancellationToken Token => token;
+
+        public bool Replaces { get; init; }
 
         public int Attempts { get; set; }
 
