@@ -19,7 +19,7 @@ version_of() { sed -n "s:.*Include=\"$1\" Version=\"\([^\"]*\)\".*:\1:p" Directo
 
 {
   echo '<Solution>'
-  for name in HarmonyDB{,.Abstractions,.Storage,.Raft,.Collections,.Hosting,.Persistence}; do
+  for name in HarmonyDB{,.Abstractions,.Client,.Storage,.Raft,.Collections,.Hosting,.Persistence}; do
     echo "  <Project Path=\"$PWD/src/$name/$name.csproj\" />"
   done
   echo '</Solution>'
