@@ -1,11 +1,10 @@
-using System.IO.Hashing;
-
 namespace HarmonyDB.Persistence;
 
 /// <summary>
 /// A private temporary file for bytes that wait. It exists only while it has content, and the OS removes it if the
 /// process dies. Its blocks are reused, so it is no larger than the most that has waited at once. Thread-safe.
 /// </summary>
+/// <remarks>It is encrypted, since the temporary directory may be on a disk that is not.</remarks>
 internal sealed class SpillFile(string directory)
 {
     private const int BlockBytes = 64 << 10;
@@ -22,12 +21,15 @@ internal sealed class SpillFile(string directory)
     public Content Write(ReadOnlySpan<byte> bytes)
     {
         int[] blocks = new int[1 + ((bytes.Length - 1) / BlockBytes)];
+        var cipher = new SpillCipher(blocks.Length);
+        byte[] buffer = new byte[Math.Min(bytes.Length, BlockBytes)];
         FileStream stream = Allocate(blocks);
         try
         {
             for (int i = 0; i < blocks.Length; i++)
             {
-                RandomAccess.Write(stream.SafeFileHandle, bytes[Part(i, bytes.Length)], (long)blocks[i] * BlockBytes);
+                ReadOnlySpan<byte> encrypted = cipher.Encrypt(i, bytes[Part(i, bytes.Length)], buffer);
+                RandomAccess.Write(stream.SafeFileHandle, encrypted, (long)blocks[i] * BlockBytes);
             }
         }
         catch
@@ -36,7 +38,7 @@ internal sealed class SpillFile(string directory)
             throw;
         }
 
-        return new Content(this, stream, blocks, bytes.Length, XxHash3.HashToUInt64(bytes));
+        return new Content(this, stream, blocks, bytes.Length, cipher);
     }
 
     private static Range Part(int index, int length) =>
@@ -94,7 +96,8 @@ internal sealed class SpillFile(string directory)
     }
 
     /// <summary>Bytes in the file. Dispose it once.</summary>
-    internal sealed class Content(SpillFile file, FileStream stream, int[] blocks, int length, ulong hash) : IDisposable
+    internal sealed class Content(SpillFile file, FileStream stream, int[] blocks, int length, SpillCipher cipher)
+        : IDisposable
     {
         public int Length => length;
 
@@ -104,12 +107,15 @@ internal sealed class SpillFile(string directory)
             byte[] bytes = GC.AllocateUninitializedArray<byte>(length);
             for (int i = 0; i < blocks.Length; i++)
             {
-                RandomAccess.Read(stream.SafeFileHandle, bytes.AsSpan(Part(i, length)), (long)blocks[i] * BlockBytes);
+                Span<byte> block = bytes.AsSpan(Part(i, length));
+                RandomAccess.Read(stream.SafeFileHandle, block, (long)blocks[i] * BlockBytes);
+                if (!cipher.TryDecrypt(i, block))
+                {
+                    throw new IOException($"A temporary file under {file.Directory} is corrupt. Check that disk.");
+                }
             }
 
-            return XxHash3.HashToUInt64(bytes) == hash
-                ? bytes
-                : throw new IOException($"A temporary file under {file.Directory} is corrupt. Check that disk.");
+            return bytes;
         }
 
         public void Dispose() => file.Free(blocks);

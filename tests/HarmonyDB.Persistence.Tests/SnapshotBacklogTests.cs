@@ -1,3 +1,4 @@
+using System.Reflection;
 using Akka.Actor;
 using Akka.Persistence;
 using HarmonyDB.Client;
@@ -10,6 +11,25 @@ namespace HarmonyDB.Persistence.Tests;
 [Trait("Speed", "Slow")]
 public sealed class SnapshotBacklogTests
 {
+    [Fact]
+    public void File_HasNoClearText_AndAChangedByteIsReported()
+    {
+        using var folder = new TemporaryFolder();
+        var file = new SpillFile(folder.FullPath);
+        using SpillFile.Content content = file.Write([.. Enumerable.Repeat((byte)'a', 128 << 10)]);
+
+        // The file has no name.
+        var stream = (FileStream)typeof(SpillFile)
+            .GetField("_stream", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(file)!;
+        byte[] stored = new byte[content.Length];
+        stream.ReadExactly(stored);
+        RandomAccess.Write(stream.SafeFileHandle, [(byte)~stored[^1]], stored.Length - 1);
+
+        Assert.Equal(-1, stored.AsSpan().IndexOf("aaaaaaaa"u8));
+        Assert.NotEqual(stored[..(64 << 10)], stored[(64 << 10)..]);
+        Assert.Throws<IOException>(content.Read);
+    }
+
     [Fact]
     public async Task Snapshots_BeyondTheBudget_WaitInAFileWithoutAName_AndReadBackWhole()
     {
