@@ -89,7 +89,7 @@ public sealed class MetricsTests : IDisposable
     }
 
     [Fact]
-    public void Counter_OfSeconds_AddsUpFractions()
+    public void Counter_OfSeconds_AddsUpFractions_AlsoUnderItsOldName()
     {
         using var meter = new Meter(nameof(MetricsTests));
         var series = new MeterSeries(meter.CreateCounter<double>("held", "s"), "", []);
@@ -97,9 +97,10 @@ public sealed class MetricsTests : IDisposable
 
         series.Record(0.25);
         series.Record(0.5);
-        series.Write(text, series.Name, series.Labels);
+        MeterSeries.WriteFamilies(text, [series]);
 
-        Assert.Equal("held_seconds 0.75\n", text.ToString());
+        Assert.Contains("held_seconds_total counter\nheld_seconds_total 0.75\n", $"{text}", StringComparison.Ordinal);
+        Assert.Contains("held_seconds gauge\nheld_seconds 0.75\n", $"{text}", StringComparison.Ordinal);
     }
 
     private static string FindRoot()

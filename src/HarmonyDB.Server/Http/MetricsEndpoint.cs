@@ -15,15 +15,7 @@ internal sealed class MetricsEndpoint(IHarmonyDb database, RpcMetrics calls)
     {
         var text = new PrometheusText();
         IReadOnlyList<MeterSeries> all = _collector.Collect();
-        foreach (IGrouping<string, MeterSeries> family in all.GroupBy(series => series.Name))
-        {
-            text.Family(family.Key, family.First().Type, family.First().Instrument.Description);
-            foreach (MeterSeries series in family.DistinctBy(series => series.Labels))
-            {
-                series.Write(text, series.Name, series.Labels);
-            }
-        }
-
+        MeterSeries.WriteFamilies(text, all);
         if (database is HarmonyDb node)
         {
             EtcdMetrics.Write(text, all, node.Settings.Name, node.Settings.DatabaseName);

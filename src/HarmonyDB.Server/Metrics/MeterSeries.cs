@@ -15,7 +15,7 @@ internal sealed class MeterSeries
         _tags = [.. instrument.Meter.Tags ?? [], .. tags];
         _histogram = instrument is Histogram<double> times ? new(times.Advice?.HistogramBucketBoundaries) : null;
         Type = _histogram is not null ? PrometheusText.Histogram
-            : instrument is Counter<long> or ObservableCounter<long> or ObservableCounter<double>
+            : instrument is Counter<long> or Counter<double> or ObservableCounter<long> or ObservableCounter<double>
                 ? PrometheusText.Counter
             : PrometheusText.Gauge;
         string unit = instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" };
@@ -27,9 +27,34 @@ internal sealed class MeterSeries
     /// <summary>The name in Prometheus: underscores for dots, with the unit and <c>_total</c> appended.</summary>
     public string Name { get; }
 
+    /// <summary>The name under which releases before 0.8.0 exported it as a gauge; null if they did not.</summary>
+    public string? GaugeName => Instrument is Counter<double> ? Name[..^"_total".Length] : null;
+
     public string Type { get; }
 
     public string Labels { get; }
+
+    /// <summary>Writes series under all their names.</summary>
+    public static void WriteFamilies(PrometheusText text, IEnumerable<MeterSeries> all)
+    {
+        foreach (IGrouping<string, MeterSeries> family in all.GroupBy(series => series.Name))
+        {
+            WriteFamily(family, family.Key, family.First().Type);
+            if (family.First().GaugeName is { } name)
+            {
+                WriteFamily(family, name, PrometheusText.Gauge);
+            }
+        }
+
+        void WriteFamily(IGrouping<string, MeterSeries> family, string name, string type)
+        {
+            text.Family(name, type, family.First().Instrument.Description);
+            foreach (MeterSeries series in family.DistinctBy(series => series.Labels))
+            {
+                series.Write(text, name, series.Labels);
+            }
+        }
+    }
 
     /// <summary>The value of a tag; null if the series has none of that name.</summary>
     public string? Tag(string name) => Array.Find(_tags, tag => tag.Key == name).Value?.ToString();
