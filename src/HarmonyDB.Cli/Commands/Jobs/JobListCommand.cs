@@ -51,6 +51,7 @@ internal sealed class JobListCommand(CommandHost host, GlobalOptions globals) : 
         { IsOverdue: true } => "overdue",
         { IsGivenUp: true } => "given up",
         { LastRun.Outcome: JobOutcome.Failed } => "retrying",
+        { LastRun: { Attempt: > 1, Outcome: not JobOutcome.Succeeded } } => "retrying",
         _ => "ok",
     };
 

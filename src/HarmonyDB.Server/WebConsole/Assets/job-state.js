@@ -57,7 +57,7 @@ export async function readJob(read, { key, value }) {
 export const stateOf = job => (job.isPaused ? ['Paused', 'warn']
   : job.isOverdue ? ['Overdue', 'bad']
   : job.isGivenUp ? ['Given up', 'bad']
-  : job.last?.Outcome === 'Failed' ? ['Retrying', 'warn']
+  : job.last?.Outcome === 'Failed' || (job.last?.Number > 1 && job.last.Outcome !== 'Succeeded') ? ['Retrying', 'warn']
   : undefined);
 
 /** The attempts that have ended, newest first. */
