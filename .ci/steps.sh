@@ -1,4 +1,4 @@
-# Runs and counts the steps of .ci/run, which sets $logs, $strict and $deadline.
+# Runs and counts the steps of .ci/run, which sets $logs, $strict, $resume and $deadline.
 
 passed=0 failed=0 skipped=0
 failures=() # repeated at the end, where they are looked for
@@ -51,8 +51,18 @@ declare -A waiting=() # the steps that are not counted yet
 # The seconds after which a step counts as hung. How long a step takes depends on the lanes that its own yields to.
 declare -A lane_limits=([timed]=1500 [beside]=1800 [idle]=5000 [long]=18000)
 
+# The long steps that have passed. Any change of a tracked file but the manual begins another list.
+code_hash=$({ git ls-files -s ':!*.md' && git diff -- ':!*.md'; } 2>/dev/null | sha1sum | cut -c -12)
+passed_before=artifacts/passed/$code_hash
+
 # step LANE NAME COMMAND...: adds a step that passes or fails as a whole. Exit code 77 is a skip.
 step() {
+  if [ -n "$resume" ] && [ "$1" = long ] && grep -qsxF -- "$2" "$passed_before"; then
+    echo "Passed in an earlier run: $2"
+    passed=$((passed + 1))
+    return
+  fi
+
   waiting[${#step_names[@]}]=1
   step_lanes+=("$1") step_names+=("$2")
   step_commands+=("$(printf '%q ' "${@:3}")")
@@ -99,7 +109,10 @@ count_step() {
   cat "$logs/$1"
   echo "took $(tail -n 1 "$logs/$1.time"), in the lane ${step_lanes[$1]}"
   case $status in
-    'exit 0') passed=$((passed + 1)) ;;
+    'exit 0')
+      passed=$((passed + 1))
+      [ "${step_lanes[$1]}" != long ] || { mkdir -p artifacts/passed && echo "$name" >>"$passed_before"; }
+      ;;
     'exit 77') count_skip "$name" "$(reason_of "$logs/$1")" ;;
     *)
       echo "FAILED: $name ($status)"
