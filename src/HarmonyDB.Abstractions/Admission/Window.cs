@@ -7,6 +7,14 @@ namespace HarmonyDB.Client;
 /// <remarks>
 /// Pure. A completion that had more load than the baseline, and took longer, gives a lower bound of the cluster's rate.
 /// So the first response tells a slow disk or a long link, which need a large window, from a narrow link.
+/// <para>
+/// The idea is that of TCP Vegas (Brakmo and Peterson, 1995): time beyond the shortest round trip is time in a queue.
+/// As in BBR (Cardwell et al., 2016), the best recent estimate counts, and a pause measures that round trip again.
+/// </para>
+/// <para>
+/// For example, a tiny write alone takes 5 ms, so queueing may take 4 × 5 + 50 = 70 ms. Then 1 MiB completes in 15 ms.
+/// That MiB has cost 10 ms, so 7 MiB fit into 70 ms, and the window becomes 7 MiB.
+/// </para>
 /// </remarks>
 /// <param name="minSize">Its size after an idle time.</param>
 /// <param name="maxSize">Its largest size.</param>
@@ -55,7 +63,7 @@ internal sealed class Window(long minSize, long maxSize)
     /// <param name="now">The time.</param>
     public void Completed(Permit permit, long inFlight, TimeSpan now)
     {
-        // What it has overtaken says nothing of the rate.
+        // Of the load that was ahead of this permit, only the part that has completed can have delayed it.
         long load = Math.Min(permit.Ahead, CompletedWeight - permit.CompletedBefore) + permit.Weight;
         CompletedWeight += permit.Weight;
         (RoundTrip, LastCompletion) = (now - permit.GrantedAt, now);
