@@ -146,11 +146,14 @@ public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<
             """;
         await PutAsync(
             $"{Root}/definition", """{"format":1,"kind":"dictionary","key":"string","value":"json","indexes":[]}""");
-        await PutAsync($"{Root}/e/sreport\0\u0001", $$"""
+        string job = $$"""
             {"Declarations":[{"Schedule":{{Schedule}},"Seen":"2200-01-01T00:00:00Z"}],
              "Next":{"Schedule":{{Schedule}},"After":"2200-01-01T00:00:00Z","Due":"2200-01-02T00:00:00Z"},
              "Last":{{Attempt}} }
-            """);
+            """;
+        await PutAsync($"{Root}/e/sreport\0\u0001", job.Replace("Failed", "Running", StringComparison.Ordinal));
+        Assert.Matches("report +retrying ", await JobsAsync("list"));
+        await PutAsync($"{Root}/e/sreport\0\u0001", job);
         await PutAsync($"{Root}.report/h/i00000001", $$"""{"Attempt":{{Attempt}},"StackTrace":"at Report"}""");
 
         Assert.Matches("report +given up +@daily UTC +2020-01-02T00:00:00Z +failed +2200-", await JobsAsync("list"));
