@@ -1,7 +1,5 @@
 using Akka.Actor;
-using Akka.Cluster.Hosting;
 using Akka.Hosting;
-using Akka.Remote.Hosting;
 using HarmonyDB;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
@@ -20,18 +18,6 @@ internal static class EmbeddingExamples
     {
         builder.Services.AddHarmonyDb();
         builder.Services.AddAkka("shop", akka => akka.WithHarmonyDb(db => db.DataDirectory = "data"));
-    }
-
-    public static void SeveralNodes(IHostApplicationBuilder builder)
-    {
-        builder.Services.AddAkka("shop", akka => akka
-            .WithRemoting("10.0.0.1", 4053)
-            .WithClustering(new()
-            {
-                SeedNodes = ["akka.tcp://shop@10.0.0.1:4053", "akka.tcp://shop@10.0.0.2:4053"],
-                Roles = ["harmony"],
-            })
-            .WithHarmonyDb(db => db.DataDirectory = "data"));
     }
 
     public static void FromConfiguration(AkkaConfigurationBuilder akka, IHostApplicationBuilder builder)
