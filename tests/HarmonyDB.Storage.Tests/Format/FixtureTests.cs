@@ -10,7 +10,7 @@ namespace HarmonyDB.Storage.Tests.Format;
 
 /// <summary>
 /// Files of every format version since the first release, and of the current one: each must open, be healthy, hold
-/// exactly what the dump beside it says, and take writes. docs/internals/testing.md says how a version gets its file.
+/// exactly what the dump beside it says, and take writes. DESIGN.md says how a version gets its file.
 /// </summary>
 public sealed class FixtureTests
 {
