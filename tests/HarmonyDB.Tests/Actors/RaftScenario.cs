@@ -86,6 +86,9 @@ public abstract class RaftScenario : TestKit
 
     internal NodeFiles Files => _files!;
 
+    /// <summary>Whether the test holds up the log. Otherwise a flush takes none of the test's time.</summary>
+    protected virtual bool IsLogStalled => _stall is { IsSet: false };
+
     /// <summary>
     /// Makes the directory of a member whose log holds the initial configuration at 1/1 and then these entries.
     /// </summary>
@@ -189,6 +192,7 @@ public abstract class RaftScenario : TestKit
     {
         // Earlier messages must be handled at the earlier time.
         Settle();
+        SettleLog();
         _now += time;
     }
 
@@ -255,6 +259,24 @@ public abstract class RaftScenario : TestKit
     }
 
     internal static Guid BirthId(int member) => new(member, 0, 0, new byte[8]);
+
+    // The log's thread runs in real time. A flush that the test's clock overtook would count as a stall of the disk.
+    private void SettleLog()
+    {
+        if (IsLogStalled)
+        {
+            return;
+        }
+
+        // LogActor flushes on a message to itself, which may queue behind the first of these.
+        for (int i = 0; i < 2; i++)
+        {
+            _log.Tell(new MeasureDiskEffect(), TestActor);
+            ExpectMsg<DiskMeasured>();
+        }
+
+        Settle();
+    }
 
     private RaftActorSettings Settings(PartRefs parts, ReplicaRestore restore, ReplicaOptions options) => new(
         now => new HarmonyDB.Replication.Replica(options, restore, new SeededRandomSource(7), now),

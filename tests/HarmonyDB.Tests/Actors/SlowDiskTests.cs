@@ -23,6 +23,8 @@ public sealed class SlowDiskTests : RaftScenario
         Wrap = disk => new GatedDisk(disk, _gate);
     }
 
+    protected override bool IsLogStalled => !_gate.IsSet;
+
     [Fact]
     public void R38_Leader_FlushStandsStill_HeartbeatsGoOnAndLeadershipIsHandedOver()
     {
