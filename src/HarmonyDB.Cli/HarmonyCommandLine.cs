@@ -129,6 +129,7 @@ internal sealed class HarmonyCommandLine
         _root.Add(store);
         Add(store, new StoreStatCommand(host, _globals));
         Add(store, new StoreCheckCommand(host, _globals));
+        Add(store, new StoreCheckErasedCommand(host, _globals));
         Add(store, new StoreGetCommand(host, _globals));
         Add(store, new StoreDumpCommand(host, _globals));
         Add(store, new StoreLoadCommand(host, _globals));
