@@ -11,7 +11,7 @@ namespace HarmonyDB.Storage.Tree;
 /// Thread-safe. After a failed write or flush writes are rejected with <see cref="StoreFailedException"/> until the
 /// store is reopened, and reads continue.
 /// </remarks>
-public sealed partial class Store : IDisposable
+public sealed class Store : IDisposable
 {
     private readonly StoreFile _file;
     private readonly Freelist _freelist;
@@ -21,16 +21,15 @@ public sealed partial class Store : IDisposable
     private readonly IDisposable? _lock;
     private readonly bool _checksOnDispose;
     private readonly StoreOptions _options;
-    private readonly Lock _durability = new();
+    private readonly DurabilityLock _durability = new();
     private readonly Lock _ending = new();
-    private int _durabilityAwaited;
     private readonly List<ulong> _pins = [];
+    private readonly Checkpointer _checkpoints;
     private readonly Compactor _compaction;
     private readonly Action _makeRoom;
     private Snapshot _current;
     private WriteTransaction? _writer;
     private Exception? _failure;
-    private Snapshot? _checkpointing;
     private bool _isClosing;
     private bool _isDisposed;
     private bool _isReleased;
@@ -63,7 +62,9 @@ public sealed partial class Store : IDisposable
         _durable = new DurableStates(file, _freelist, StateLock, metas, map);
         _readers = new ReaderTable(this, file, options);
         _writerMemory = new WriterMemory(file.PageSizeBytes);
-        _compaction = new Compactor(this);
+        _checkpoints = new Checkpointer(this, file, _freelist, _durable, _durability);
+        _compaction = new Compactor(
+            this, new UnusedSpace(this, file, _freelist, _durable, _durability, _readers, options));
         _makeRoom = MakeRoom;
         DiscardedTxId = metas.DiscardedTxId == 0 ? null : new TxId(metas.DiscardedTxId);
         _current = new Snapshot
@@ -162,6 +163,9 @@ public sealed partial class Store : IDisposable
     internal Lock StateLock { get; } = new();
 
     internal StoreFile File => _file;
+
+    /// <summary>Whether a write transaction is open. The caller holds the state lock.</summary>
+    internal bool HasWriter => _writer is not null;
 
     /// <summary>Opens a store at its newest durable state, or creates an empty one.</summary>
     /// <param name="path">The file. A lock file of the same name with <c>.lock</c> appended stays beside it.</param>
@@ -263,7 +267,190 @@ public sealed partial class Store : IDisposable
     /// A page of the commit that the store was opened with is corrupt.
     /// </exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
-    public void Checkpoint() => Checkpoint(rest: null);
+    public void Checkpoint() => _checkpoints.Checkpoint(rest: null);
+
+    /// <summary>
+    /// Like <see cref="Checkpoint()"/>, but uses only a quarter of the disk's time and so takes four times as long,
+    /// which lets other files flush in between. It speeds up while another thread waits to checkpoint or dispose the
+    /// store.
+    /// </summary>
+    /// <param name="rest">
+    /// Blocks the calling thread for the given time, like <see cref="Thread.Sleep(TimeSpan)"/>.
+    /// </param>
+    /// <param name="restMaximum">
+    /// How long it may pause in total, since the log cannot be truncated while the store lags behind it.
+    /// </param>
+    /// <exception cref="DiskFullException">
+    /// No space is left. Nothing has changed and the store stays usable.
+    /// </exception>
+    /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// A page of the commit that the store was opened with is corrupt.
+    /// </exception>
+    /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
+    public void CheckpointSteadily(Action<TimeSpan> rest, TimeSpan restMaximum)
+    {
+        ArgumentNullException.ThrowIfNull(rest);
+        _checkpoints.CheckpointSteadily(rest, restMaximum);
+    }
+
+    /// <summary>
+    /// For a full disk. Makes the newest commit durable in both meta pages, which frees the pages of earlier states and
+    /// those that every commit replaces. The store can then no longer fall back to an earlier state. For the writer's
+    /// thread.
+    /// </summary>
+    /// <inheritdoc cref="Checkpoint()" path="/exception"/>
+    public void MakeRoom() => _checkpoints.MakeRoom();
+
+    /// <summary>
+    /// Verifies the newest committed state and the free list: checksums, order, separators, counts, and that every page
+    /// is exactly one of in use, free, or pending. Writes nothing; the writer may continue.
+    /// </summary>
+    /// <param name="progress">Called periodically with the progress, on the calling thread.</param>
+    /// <param name="cancellationToken">Ends the check.</param>
+    /// <returns>What was found. Corruption is in the report, not an exception.</returns>
+    /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
+    /// <exception cref="OperationCanceledException">It was ended.</exception>
+    public CheckReport Check(Action<CheckProgress>? progress = null, CancellationToken cancellationToken = default)
+    {
+        ReadTransaction reader;
+        Checker checker;
+        using (_durability.Enter())
+        {
+            lock (StateLock)
+            {
+                reader = BeginRead(nameof(Check));
+                (PageBitmap free, RetiredList pending) = _freelist.Copy();
+                foreach (ulong page in _durable.MapPages)
+                {
+                    pending.Add(page, 1, 0);
+                }
+                checker = new Checker(
+                    _file, reader.Snapshot, free, pending, _freelist.PageCount, progress, cancellationToken);
+            }
+        }
+
+        using (reader)
+        {
+            return checker.Run();
+        }
+    }
+
+    /// <summary>
+    /// Makes the next use of a reader throw <see cref="ReaderOustedException"/>. The pages it kept come back when it is
+    /// disposed, which a <c>using</c> does as the exception passes: not earlier, because its owner may still hold spans
+    /// of them.
+    /// </summary>
+    /// <param name="id">The reader, as <see cref="Statistics"/> lists it.</param>
+    /// <returns>False if it has ended.</returns>
+    /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
+    public bool OustReader(long id)
+    {
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed), this);
+        return _readers.Oust(id);
+    }
+
+    /// <summary>
+    /// Moves some pages from the end of the file into free pages, and truncates the file if its end is unused, in one
+    /// flushed write transaction. Readers continue, and so does the writer between steps. Once it has finished, the
+    /// file has no byte of an entry that was deleted before the first step.
+    /// </summary>
+    /// <param name="maximumPages">
+    /// About how many pages to move at most, at least 1. Besides those, a step reads about 1,024 pages at most.
+    /// A large value is always read whole.
+    /// </param>
+    /// <param name="isFirst">
+    /// Whether this step begins a compaction, which discards the state of an earlier, abandoned one.
+    /// </param>
+    /// <returns>The progress so far. Call again until <see cref="CompactionProgress.IsFinished"/>.</returns>
+    /// <exception cref="InvalidOperationException">
+    /// A write transaction is open, or the store was opened read-only.
+    /// </exception>
+    /// <exception cref="DiskFullException">No space is left, not even to move pages. Nothing has changed.</exception>
+    /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
+    /// <exception cref="StoreDamagedException">A page is corrupt. Nothing has changed.</exception>
+    /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
+    public CompactionProgress CompactStep(int maximumPages, bool isFirst = false)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(maximumPages, 1);
+        lock (_compaction.Gate)
+        {
+            return _compaction.Step(maximumPages, isFirst);
+        }
+    }
+
+    /// <summary>Compacts the file step by step, until it is as short as readers allow.</summary>
+    /// <param name="maximumPagesPerStep">
+    /// Most pages that one step moves; between steps other writers get their turn.
+    /// </param>
+    /// <param name="progress">Called after each step.</param>
+    /// <param name="cancellationToken">Ends the work between two steps.</param>
+    /// <returns>
+    /// The last progress. <see cref="CompactionProgress.IsFinished"/> is false if readers still keep the end of the
+    /// file.
+    /// </returns>
+    /// <inheritdoc cref="CompactStep" path="/exception"/>
+    /// <exception cref="OperationCanceledException">The work was cancelled; the store is intact.</exception>
+    public CompactionProgress Compact(
+        int maximumPagesPerStep = 1024,
+        IProgress<CompactionProgress>? progress = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(maximumPagesPerStep, 1);
+        lock (_compaction.Gate)
+        {
+            return _compaction.Run(maximumPagesPerStep, progress, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Writes the newest committed state to a stream: consistent, without deleted data, checksummed by page and as a
+    /// whole. Readers and the writer continue, and nothing that happens to the file meanwhile, a compaction included,
+    /// shows in the copy (B8).
+    /// </summary>
+    /// <param name="destination">Receives the copy; need not seek. Neither flushed to a device nor closed.</param>
+    /// <param name="progress">Called with the number of pages written so far, periodically.</param>
+    /// <param name="cancellationToken">Cancels the work; <see cref="StoreBackup"/> rejects the partial output.</param>
+    /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
+    /// <exception cref="ReaderOustedException">The backup's reader was ousted.</exception>
+    /// <exception cref="TooManyReadersException">All readers are in use.</exception>
+    /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
+    public BackupSummary Backup(
+        Stream destination, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(destination);
+        using ReadTransaction reader = BeginRead(nameof(Backup));
+        return Backup(reader, destination, progress, cancellationToken);
+    }
+
+    /// <summary>
+    /// Writes the state that a reader sees to a stream, as
+    /// <see cref="Backup(Stream, IProgress{long}, CancellationToken)"/> does with the newest. The same state gives the
+    /// same bytes each time, whether it is in the file yet or waits in memory, so an interrupted copy can be resumed.
+    /// </summary>
+    /// <param name="state">The state to back up. The caller owns it, and keeps it open until the end.</param>
+    /// <param name="destination">Receives the copy; need not seek. Neither flushed to a device nor closed.</param>
+    /// <param name="progress">Called with the number of pages written so far, periodically.</param>
+    /// <param name="cancellationToken">Ends the work; what was written by then is no backup.</param>
+    /// <exception cref="ArgumentException">The reader is another store's.</exception>
+    /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
+    /// <exception cref="ReaderOustedException">The reader was ousted.</exception>
+    /// <exception cref="ObjectDisposedException">The reader or the store was disposed.</exception>
+    public BackupSummary Backup(
+        ReadTransaction state,
+        Stream destination,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(state);
+        ArgumentNullException.ThrowIfNull(destination);
+        if (state.Store != this)
+        {
+            throw new ArgumentException("The reader belongs to another store.", nameof(state));
+        }
+
+        return new BackupWriter(state, StoreId, PageSizeBytes, destination, progress, cancellationToken).Run();
+    }
 
     /// <summary>
     /// Closes the store without making deferred commits durable. Open readers stay valid; the file is released with the
@@ -289,7 +476,7 @@ public sealed partial class Store : IDisposable
             writer?.EndWithStore();
         }
 
-        using (EnterDurability())
+        using (_durability.Enter())
         {
             CheckBeforeDispose();
             Confirm();
@@ -373,9 +560,9 @@ public sealed partial class Store : IDisposable
     /// <param name="pages">What the transaction changed.</param>
     internal void PublishFlushed(Snapshot state, Snapshot previous, UncommittedPages pages)
     {
-        using (EnterDurability())
+        using (_durability.Enter())
         {
-            MakeRoomForMap();
+            _checkpoints.MakeRoomForMap();
             DurableStep step;
             lock (StateLock)
             {
@@ -447,25 +634,8 @@ public sealed partial class Store : IDisposable
         }
     }
 
-    // The file is being truncated, under the lock.
-    private void AwaitMapping()
-    {
-        lock (StateLock)
-        {
-            if (_current.Mapping.IsWithdrawn)
-            {
-                ThrowIfFailed();
-            }
-        }
-    }
-
-    private void Publish(Snapshot state)
-    {
-        _freelist.Commit();
-        Volatile.Write(ref _current, state);
-    }
-
-    private void ReclaimPages()
+    /// <summary>Frees the pages that no state needs any more. The caller holds the state lock.</summary>
+    internal void ReclaimPages()
     {
         Interlocked.MemoryBarrier();
         _pins.Clear();
@@ -483,13 +653,86 @@ public sealed partial class Store : IDisposable
             _pins.Add(older.TxId);
         }
 
-        if (_checkpointing is not null)
+        if (_checkpoints.InProgress is { } checkpoint)
         {
-            _pins.Add(_checkpointing.TxId);
+            _pins.Add(checkpoint.TxId);
         }
 
         _pins.Sort();
         _freelist.Reclaim(CollectionsMarshal.AsSpan(_pins));
+    }
+
+    /// <summary>Unmaps the mappings that no state uses any more. The caller holds the state lock.</summary>
+    internal void ReleaseMappings() =>
+        _file.ReleaseRetired(mapping =>
+            mapping == _current.Mapping || mapping == _checkpoints.InProgress?.Mapping || _readers.IsInUse(mapping));
+
+    internal void ThrowIfNotWritable()
+    {
+        ObjectDisposedException.ThrowIf(_isClosing, this);
+        ThrowIfFailed();
+        if (_options.ReadOnly)
+        {
+            throw new InvalidOperationException("The store was opened read-only.");
+        }
+    }
+
+    /// <summary>
+    /// Moves the newest state to the file's present mapping, unless the file could not be mapped again. The caller
+    /// holds the state lock.
+    /// </summary>
+    internal void PublishMapping()
+    {
+        if (_failure is not MappingFailedException)
+        {
+            Volatile.Write(ref _current, _current.Remap(_file.Mapping));
+        }
+    }
+
+    /// <inheritdoc cref="DurableStates.AreIntactOnDevice"/>
+    internal bool IsMetadataIntact()
+    {
+        using (_durability.Enter())
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            return _durable.AreIntactOnDevice();
+        }
+    }
+
+    /// <inheritdoc cref="Checkpointer.RewriteMetadata"/>
+    internal void RewriteMetadata() => _checkpoints.RewriteMetadata();
+
+    /// <summary>Pages that could be written at once, those of an open write transaction included.</summary>
+    internal IReadOnlyList<ulong> ListFreePages()
+    {
+        lock (StateLock)
+        {
+            var pages = new List<ulong>();
+            foreach (ulong page in _freelist.Copy().Free)
+            {
+                pages.Add(page);
+            }
+
+            return pages;
+        }
+    }
+
+    // The file is being truncated, under the lock.
+    private void AwaitMapping()
+    {
+        lock (StateLock)
+        {
+            if (_current.Mapping.IsWithdrawn)
+            {
+                ThrowIfFailed();
+            }
+        }
+    }
+
+    private void Publish(Snapshot state)
+    {
+        _freelist.Commit();
+        Volatile.Write(ref _current, state);
     }
 
     /// <summary>
@@ -515,9 +758,17 @@ public sealed partial class Store : IDisposable
         }
     }
 
-    private void ReleaseMappings() =>
-        _file.ReleaseRetired(
-            mapping => mapping == _current.Mapping || mapping == _checkpointing?.Mapping || _readers.IsInUse(mapping));
+    private void CheckBeforeDispose()
+    {
+        if (_checksOnDispose && !_isDisposed)
+        {
+            CheckReport report = Check();
+            if (!report.IsHealthy)
+            {
+                throw new InvalidOperationException($"The store is inconsistent: {string.Join(' ', report.Problems)}");
+            }
+        }
+    }
 
     private void Confirm()
     {
@@ -537,16 +788,6 @@ public sealed partial class Store : IDisposable
             // Dispose must not throw while another exception propagates, and need not: both states are on the disk as
             // they were.
             _failure = exception;
-        }
-    }
-
-    private void ThrowIfNotWritable()
-    {
-        ObjectDisposedException.ThrowIf(_isClosing, this);
-        ThrowIfFailed();
-        if (_options.ReadOnly)
-        {
-            throw new InvalidOperationException("The store was opened read-only.");
         }
     }
 

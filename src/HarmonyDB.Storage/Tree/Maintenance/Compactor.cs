@@ -17,6 +17,7 @@ internal sealed class Compactor
     private const int MapMovesMaximum = 3;
 
     private readonly Store _store;
+    private readonly UnusedSpace _space;
     private PageMover? _mover;
     private ulong _highestBefore = ulong.MaxValue;
     private long _freeBefore;
@@ -33,9 +34,10 @@ internal sealed class Compactor
     // Whether only the end of a reader can bring more progress.
     private bool _awaitsReaders;
 
-    internal Compactor(Store store)
+    internal Compactor(Store store, UnusedSpace space)
     {
         _store = store;
+        _space = space;
     }
 
     /// <summary>Held during a compaction.</summary>
@@ -77,7 +79,7 @@ internal sealed class Compactor
                 bool wasSettled = _settled >= SettlingSteps;
                 _store.File.ErasesTails = true;
                 isZeroing = wasSettled && ZeroUnusedPages(maximumPages);
-                bool isStalled = _erasedAt is null && _store.HasOldReader && !transaction.Pages.HasSparePages();
+                bool isStalled = _erasedAt is null && _space.HasOldReader && !transaction.Pages.HasSparePages();
                 moved = isZeroing || isStalled ? 0 : Move(transaction, maximumPages);
                 _awaitsReaders = isStalled || (wasSettled && !isZeroing && _settled >= SettlingSteps);
                 transaction.Commit(Durability.Flushed);
@@ -91,7 +93,7 @@ internal sealed class Compactor
             }
         }
 
-        bool isCut = _store.TryShrink();
+        bool isCut = _space.TryShrink();
         StoreStatistics statistics = _store.Statistics;
         bool isFinished = isCut && _settled >= SettlingSteps && _zeroFrom is null;
         if (isFinished)
@@ -108,12 +110,12 @@ internal sealed class Compactor
     /// <returns>Whether the next step can zero more.</returns>
     private bool ZeroUnusedPages(int maximumPages)
     {
-        if (_zeroFrom is not { } first || _store.OldestPin < _erasedAt)
+        if (_zeroFrom is not { } first || _space.OldestPin < _erasedAt)
         {
             return false;
         }
 
-        _zeroFrom = _store.ZeroUnusedPages(first, maximumPages);
+        _zeroFrom = _space.ZeroUnusedPages(first, maximumPages);
         return _zeroFrom is not null;
     }
 
@@ -121,17 +123,17 @@ internal sealed class Compactor
     {
         if (_erasedAt is null)
         {
-            _mover ??= new PageMover(_store.MeasureTail().Target, erases: true);
+            _mover ??= new PageMover(_space.MeasureTail().Target, erases: true);
         }
         else if (_mover is null)
         {
             // Recently deleted pages become free only some commits later, so a pass that made no progress may succeed
             // with more free pages.
-            (ulong highest, ulong target, long free) = _store.MeasureTail();
+            (ulong highest, ulong target, long free) = _space.MeasureTail();
             if (highest < target || (highest >= _highestBefore && free <= _freeBefore))
             {
                 _settled++;
-                if (_mapMoves < MapMovesMaximum && _store.TryMoveMap(target))
+                if (_mapMoves < MapMovesMaximum && _space.TryMoveMap(target))
                 {
                     _mapMoves++;
                     _settled = 0;
