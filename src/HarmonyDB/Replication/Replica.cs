@@ -40,7 +40,8 @@ internal sealed partial class Replica
     private readonly StoreRepair _repair;
     private readonly Retirement _retirement;
     private readonly HistoryGuard _history;
-    private readonly RejoinWait? _rejoin;
+    private readonly HistoryExchange _exchange;
+    private readonly HelloResponder _hellos;
     private readonly MajorityWait _majority;
     private readonly StoreLag _lag;
     private readonly ReplayHandover _replay;
@@ -48,8 +49,11 @@ internal sealed partial class Replica
 
     private UnappliedWrites _unapplied = UnappliedWrites.Unknown;
     private NodeIdentity _identity;
-    private RaftNode? _node;
     private bool _startsAlone;
+
+    // Exactly one of the two is set: the second takes over when the directory becomes a member's.
+    private BlankNode? _blank;
+    private RaftNode? _node;
 
     // An earlier process may have acknowledged the entries up to here.
     private LogIndex _lastIndexAtStart;
@@ -61,7 +65,6 @@ internal sealed partial class Replica
     private TimeSpan _peersShownFrom;
     private LogIndex _olderDurable;
     private LogIndex _truncatedTo;
-    private HelloResponse? _adopted;
     private Raft.Configuration? _decoded;
     private ClusterConfiguration? _configuration;
     private (Role? Role, Term Term, MemberId Leader) _announced;
@@ -107,15 +110,19 @@ internal sealed partial class Replica
         {
             Begin(restore, mayBeOldCopy: true);
         }
-        else if (restore.Identity.Replaces != default)
-        {
-            _rejoin = new RejoinWait(restore.Identity, options, restore.Damage, now);
-        }
 
         var parts = new MembershipParts(Emit, _settings, _peers, _changes, _retirement);
         _membership = options.Discovery is null
             ? new ListedMembership(options, restore, parts, now)
             : new ClusterDiscovery(options, _identity, parts, now);
+        _exchange = new HistoryExchange(_history, _membership, _permits, Send);
+        _hellos = new HelloResponder(parts, _membership, () => Configuration, Frame);
+        if (restore.Identity.IsBlank)
+        {
+            RejoinWait? rejoin =
+                restore.Identity.Replaces == default ? null : new(restore.Identity, options, restore.Damage, now);
+            _blank = new BlankNode(Emit, _identity, options, _membership, random, rejoin);
+        }
     }
 
     /// <summary>A snapshot of the replica's observable state.</summary>
@@ -137,7 +144,7 @@ internal sealed partial class Replica
         Damage = _repair.Report,
         Stall = _repair.IsSound || _node is null ? Stall.None : _repair.JudgeStall(_node, HealthOf(_node.Leader)),
         UnlistedLeaderAddress = FindUnlistedLeader(),
-        AwaitsArchive = _options.RestoresIfEmpty && FindFounders() is not null,
+        AwaitsArchive = _blank is { AwaitsArchive: true },
         MissingMajority = _majority.Reason,
         Readiness = _membership.Readiness,
         Routes = _membership.Routes,
@@ -154,9 +161,9 @@ internal sealed partial class Replica
         {
             TimeSpan next = _membership.NextDeadline(State);
             next = next < _sending.NextDeadline ? next : _sending.NextDeadline;
-            if (_node is null && _rejoin is not null && _rejoin.NextDeadline < next)
+            if (_blank is not null && _blank.NextDeadline < next)
             {
-                next = _rejoin.NextDeadline;
+                next = _blank.NextDeadline;
             }
 
             TimeSpan handOver = _space.NextDeadline(_node);
@@ -250,12 +257,7 @@ internal sealed partial class Replica
         _membership.Tick(State, now);
         if (_node is null)
         {
-            TryCreateCluster();
-            if (_adopted is null && _rejoin?.Tick(now) is { } reason)
-            {
-                _effects.Add(new StopEffect(reason));
-            }
-
+            _blank!.Tick(now);
             return;
         }
 
@@ -340,6 +342,21 @@ internal sealed partial class Replica
         Pump();
     }
 
+    /// <summary>Event: this is how Akka.Cluster sees the nodes with the database's role.</summary>
+    public void SeeCluster(ClusterView view)
+    {
+        _membership.See(view, State, _now);
+        _blank?.See(view, _now);
+        Pump();
+    }
+
+    /// <summary>Event: the archive is empty, so there is nothing to restore in place of a bootstrap.</summary>
+    public void PermitBootstrap()
+    {
+        _blank?.FoundArchiveEmpty(_now);
+        Pump();
+    }
+
     /// <summary>
     /// Event: a batch of commands is proposed. With a term, it is accepted only while this node leads in that term.
     /// With a position, it is accepted only in that order.
@@ -414,16 +431,7 @@ internal sealed partial class Replica
     {
         if (_node is null)
         {
-            // The log now holds this directory's membership, so the identity file may record it.
-            if (_adopted?.Configuration is not { } configuration || number != InitialMembership.AppendNumber)
-            {
-                throw new InvalidOperationException($"Append {number} was reported, but only the bootstrap entry is "
-                    + "appended before there is a cluster.");
-            }
-
-            ClusterMember self = configuration.Find(_identity.BirthId)!;
-            _effects.Add(new SaveIdentityEffect(
-                _identity with { ClusterId = configuration.ClusterId, MemberId = self.Id.Value, Replaces = default }));
+            _blank!.Appended(number);
             return;
         }
 
@@ -452,26 +460,14 @@ internal sealed partial class Replica
             return;
         }
 
-        HelloResponse adopted = _adopted!;
-        ClusterConfiguration configuration = adopted.Configuration!;
-        _adopted = null;
+        BlankNode blank = _blank!;
+        HelloResponse adopted = blank.Adopted!;
+        _blank = null;
         _identity = identity;
         _membership.Joined();
         Begin(InitialMembership.Restore(identity, adopted), mayBeOldCopy: false);
-        _peers.Remember(configuration);
-        _effects.Add(new NoticeEffect(
-            NoticeKind.Membership,
-            false,
-            $"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} with "
-                + $"{configuration.Members.Count} members."));
-
-        // Notify the other members now instead of at their next Hello.
-        foreach (ClusterMember member in configuration.Members.Where(
-            m => InitialMembership.Founds(adopted) && m.BirthId != _identity.BirthId))
-        {
-            Emit(new SendEffect(member.RaftAddress, new HelloResponse(_identity, configuration, "")));
-        }
-
+        _peers.Remember(adopted.Configuration);
+        blank.Announce(identity);
         Pump();
     }
 
@@ -509,6 +505,63 @@ internal sealed partial class Replica
         _startsAlone = _options.Members.Count <= 1 && restore.Configuration is { Members.Count: 1 };
     }
 
+    private void TakeHello(Hello hello)
+    {
+        if (!_membership.Take(hello, State, _now))
+        {
+            return;
+        }
+
+        if (!_exchange.Admits(hello.Sender, hello.History, State, _now))
+        {
+            // The sender needs this member's history, and nothing else of it applies there.
+            Emit(new SendEffect(hello.Sender.RaftAddress, new HelloResponse(_identity, null, "")));
+            return;
+        }
+
+        _versions.Heard(hello.Sender, Configuration, _now);
+        RememberIfLost(hello.Sender);
+        _hellos.Respond(hello, _identity, _node, _now);
+        ClientUrlPublisher.Heard(hello.Sender, _node, Configuration);
+        _blank?.Heard(hello, _now);
+    }
+
+    private void TakeResponse(HelloResponse response)
+    {
+        if (!_exchange.Admits(response.Sender, response.History, State, _now)
+            || _membership.Take(response, State, _now) is not { } verdict)
+        {
+            return;
+        }
+
+        _versions.Heard(response.Sender, Configuration, _now);
+        RememberIfLost(response.Sender);
+        _blank?.Heard(response);
+        if (verdict.Warning is not null)
+        {
+            Emit(new NoticeEffect(NoticeKind.Membership, true, verdict.Warning));
+        }
+
+        // A known removal is recorded first, and then stops the node.
+        if (verdict.Stop is not null && _retirement.Step is null)
+        {
+            Emit(new StopEffect(verdict.Stop));
+        }
+        else
+        {
+            _blank?.Follow(verdict, response, _now);
+        }
+    }
+
+    // A member that has lost its configuration with its store still has to find one that sends a copy.
+    private void RememberIfLost(NodeIdentity peer)
+    {
+        if (_repair.IsLost && Configuration is null && peer.ClusterId == _identity.ClusterId)
+        {
+            _peers.Remember(peer);
+        }
+    }
+
     private void TakeFrame(PeerFrame frame, string? address, RaftNode node)
     {
         RaftMessage message = frame.Message;
@@ -516,7 +569,7 @@ internal sealed partial class Replica
         {
             _history.HeardMatching(message, node);
         }
-        else if (!SharesHistory(message.From, address, frame.History))
+        else if (!_exchange.Admits(message.From, address, frame.History, State, _now))
         {
             return;
         }
@@ -552,7 +605,7 @@ internal sealed partial class Replica
         _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
         if (node.HasLostEntries)
         {
-            ProbeMembers(message.From, node);
+            _exchange.ProbeMembers(message.From, _identity, node, _now);
         }
     }
 
