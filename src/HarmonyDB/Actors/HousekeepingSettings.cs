@@ -22,6 +22,9 @@ internal sealed record HousekeepingSettings(
     /// <summary><see cref="Compaction"/> as it is now, since a feature can turn it on.</summary>
     public Func<CompactionSettings>? CurrentCompaction { get; init; }
 
+    /// <summary>The keys that turn on <c>mode = auto</c>, whichever process wrote them.</summary>
+    public IReadOnlyList<CompactionTrigger> CompactionTriggers { get; init; } = [];
+
     /// <summary>The health of this node.</summary>
     public Func<MemberHealth> Health { get; init; } = () => new MemberHealth(false, false, []);
 

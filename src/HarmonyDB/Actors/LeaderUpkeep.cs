@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Google.Protobuf;
-using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
@@ -52,12 +51,11 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
         {
             _compaction = new(current);
         }
-        else if (isWaiting && hasChanged && KeyspaceReader.Range(read, CacheKeys.First, default).KeyValues is [_])
+        else if (isWaiting && hasChanged && FindTrigger(read) is { } trigger)
         {
-            const string Cause = "An entry of the cache";
-            CompactionSettings turnedOn = settings.Compaction.TurnOn(Cause);
+            CompactionSettings turnedOn = settings.Compaction.TurnOn(trigger.Cause);
             _compaction = new(turnedOn);
-            log.CompactionTurnedOn(Cause, turnedOn.Retention);
+            log.CompactionTurnedOn(trigger.Cause, turnedOn.Retention);
         }
     }
 
@@ -112,6 +110,9 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
             Propose(next);
         }
     }
+
+    private CompactionTrigger? FindTrigger(ReadTransaction read) => settings.CompactionTriggers
+        .FirstOrDefault(trigger => KeyspaceReader.Range(read, trigger.FirstKey, default).KeyValues is [_]);
 
     private CommandBatch Due(TimeSpan now, KeyspaceState state, List<Command> streamCommands)
     {

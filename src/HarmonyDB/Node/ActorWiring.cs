@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Akka.Actor;
 using HarmonyDB.Actors;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Housekeeping;
@@ -96,6 +97,9 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, node.Clock, _files.BeginRead, Voters)
         {
             CurrentCompaction = () => node.Settings.Compaction,
+
+            // The cache cannot register itself: any member may lead, also one whose process lacks that package.
+            CompactionTriggers = [new(CacheKeys.Root, "An entry of the cache")],
             Health = Health,
             Space = _files.MeasureSpace,
             QuotaBytes = Settings.Store.QuotaBytes,

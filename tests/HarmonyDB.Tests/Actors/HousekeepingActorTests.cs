@@ -342,6 +342,7 @@ public sealed class HousekeepingActorTests : TestKit
         IActorRef housekeeping = Start(_settings with
         {
             Compaction = _settings.Compaction with { Mode = CompactionMode.Off, AutoRetention = TimeSpan.FromHours(1) },
+            CompactionTriggers = [new("/busy/", "A busy key")],
             Health = () => _health with { IsDiskFull = true },
             ReportDamage = _ => findings++,
         });
