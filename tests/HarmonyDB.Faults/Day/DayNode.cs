@@ -51,9 +51,15 @@ internal sealed class DayNode(
         Process = new ChildProcess(command, new()
         {
             OnLine = Received,
+            Environment =
+            {
+                // What the package gives an application: see HarmonyDB.targets.
+                ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+                ["DOTNET_GCLOHThreshold"] = "0x80000",
 
-            // Five nodes share the CPUs of one machine.
-            Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "0" },
+                // Five nodes share the CPUs of one machine.
+                ["DOTNET_TieredPGO"] = "0",
+            },
         });
     }
 
