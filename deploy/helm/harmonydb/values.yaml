@@ -87,6 +87,8 @@ serviceAccount:
   create: false
   # Default: the StatefulSet's name with create, and otherwise the namespace's default account.
   name: ""
+  # On AWS: eks.amazonaws.com/role-arn. On Azure: azure.workload.identity/client-id, and podLabels needs
+  # azure.workload.identity/use: "true".
   annotations: {}
 
 # Added to the container and the pod, in Kubernetes' own form.
@@ -101,10 +103,13 @@ nodeSelector: {}
 tolerations: []
 # Default: members prefer different nodes.
 affinity: {}
-# A constraint without a labelSelector applies to the members.
+# A constraint without a labelSelector applies to the members. To require different zones:
+#   - { maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: DoNotSchedule }
 topologySpreadConstraints: []
 
 # Each replaces its default as a whole. The pod's: user, group and fsGroup 1654, and the runtime's seccomp profile.
 # The container's: a read-only root, no capabilities, and no privilege escalation.
+# Where the platform assigns the user and the fsGroup, as OpenShift does, set the pod's to { runAsNonRoot: true }.
+# Elsewhere keep an fsGroup, or a node cannot read its Secrets.
 podSecurityContext: {}
 securityContext: {}

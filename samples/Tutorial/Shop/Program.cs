@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Akka.Pattern;
 using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
@@ -32,7 +33,9 @@ builder.Services.AddAkka("shop", akka => akka
     .WithApiAndArchive(embedded, builder.Configuration["api"] ?? $"http://127.0.0.1:{5300 + node}", archive)
     .WithHarmonyPersistence()
     .WithHarmonyProjection<Sales>()
-    .WithActors((system, actors) => actors.Register<Till>(system.ActorOf(Props.Create<Till>($"till-{node}")))));
+    .WithActors((system, actors) => actors.Register<Till>(system.ActorOf(BackoffSupervisor.Props(
+        Props.Create<Till>(builder.Configuration["till"] ?? $"till-{node}"), "till",
+        minBackoff: TimeSpan.FromSeconds(1), maxBackoff: TimeSpan.FromSeconds(10), randomFactor: 0.2)))));
 
 WebApplication app = builder.Build();
 app.MapPost("/sales/{item}", (string item, IRequiredActor<Till> till) =>

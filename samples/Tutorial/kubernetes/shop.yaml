@@ -38,6 +38,8 @@ spec:
           env:
             # Change this to "false" after the first start.
             - { name: Harmony__AllowBootstrap, value: "true" }
+            # The quota fits the volume; see docs/operate/capacity.md. An alert warns before it is reached.
+            # With ready-needs-join, a rollout stops at a pod that cannot join the others.
             - name: Harmony__Hocon
               value: |
                 store.quota-bytes = 2GiB
@@ -145,6 +147,7 @@ spec:
   ports:
     - { name: peer, port: 4053, targetPort: peer }
 ---
+# Draining machines stops one member at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

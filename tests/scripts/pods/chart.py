@@ -1,4 +1,4 @@
-"""Follows docs/operate/deployment.md with the chart's pods: a lost client Secret, and a restore to a time."""
+"""Follows docs/operate/deployment.md with the chart's pods: a connected shop, a lost Secret, and a restore."""
 import base64
 import json
 import re
@@ -6,6 +6,7 @@ import shutil
 import ssl
 from datetime import datetime, timezone
 
+import connected_shop
 from cluster import NAMESPACE, Cluster, Pod, selects
 from image import Image
 from sandbox import WORK, check, eventually, request, run, scenario
@@ -92,18 +93,22 @@ def main():
     cluster = Cluster(Image("Dockerfile"))
     upgrade(cluster)
     members = cluster.start_members()
+    shops = connected_shop.start(cluster)
+    connected_shop.sell_apples(shops)
     client = client_of_secret()
     call(members[0], client, "put", key="price", value="right")
     mark(members[0], "before")
     target = datetime.now(timezone.utc).isoformat()
     replace_client_secret(cluster, members[0])
     call(members[0], client, "put", key="price", value="wrong")
+    connected_shop.sell_apples(shops)
     mark(members[0], "after")
 
     members = restore(cluster, members, target)
     check([price(pod, client) for pod in members] == ["right"] * 3, "the restore has not undone the write")
     mark(members[0], "taken-over")
     print("three members are back before the mistake, and continue the archive")
+    connected_shop.check_restored(shops, apples=len(shops))
 
     try:
         upgrade(cluster)

@@ -45,7 +45,9 @@ class Cluster:
         claims = [each["metadata"]["name"] for each in spec["volumeClaimTemplates"]]
         volumes = [{"name": claim, "persistentVolumeClaim": {"claimName": f"{claim}-{name}"}} for claim in claims]
         domain = f"{spec['serviceName']}.{NAMESPACE}.svc.cluster.local"
-        return Pod(self, name, spec["template"], [f"{name}.{domain}", domain], volumes)
+        services = [service_name for (kind, service_name), content in self.objects.items()
+                    if kind == "Service" and selects(content["spec"]["selector"], spec["template"])]
+        return Pod(self, name, spec["template"], [f"{name}.{domain}", domain, *services], volumes)
 
     def start_members(self):
         spec = self.only("StatefulSet")["spec"]
@@ -68,9 +70,9 @@ def selects(labels, template):
 class Pod:
     """One container as process 1, at a new address and on a read-only root. It is never restarted."""
 
-    def __init__(self, cluster, name, template, host_names=(), claims=()):
+    def __init__(self, cluster, name, template, host_names=(), claims=(), image=None):
         self.cluster, self.name, self.host_names = cluster, name, host_names
-        self.spec = template["spec"]
+        self.image, self.spec = image or cluster.image, template["spec"]
         (self.container,) = self.spec["containers"]
         self.volumes = {volume["name"]: volume for volume in [*self.spec["volumes"], *claims]}
         cluster.pods.append(self)
@@ -84,10 +86,10 @@ class Pod:
         self.hosts.touch()
         self.learn_names()
 
-        self.variables = dict(cluster.image.variables)
+        self.variables = dict(self.image.variables)
         for variable in self.container["env"]:
             self.variables[variable["name"]] = self._value_of(variable)
-        command = self.container.get("command", cluster.image.entrypoint) + self.container.get("args", [])
+        command = self.container.get("command", self.image.entrypoint) + self.container.get("args", [])
         with self.log.open("w") as log:
             self.process = subprocess.Popen(self._contained(map(self._expand, command)), stdout=log, stderr=log)
 
@@ -164,7 +166,7 @@ class Pod:
         return "--bind", directory
 
     def _contained(self, command):
-        image, user = self.cluster.image, self.spec["securityContext"]
+        image, user = self.image, self.spec["securityContext"]
         mounts = [("--ro-bind", "/usr", "/usr"), ("--ro-bind", DOTNET, DOTNET), ("--proc", "/proc"), ("--dev", "/dev")]
         mounts += [(*self._source_of(mount), mount["mountPath"]) for mount in self.container["volumeMounts"]]
         for *_, target in mounts:

@@ -13,7 +13,7 @@ DOTNET = str(Path(shutil.which("dotnet")).resolve().parent)
 
 class Image:
     def __init__(self, dockerfile):
-        self.root = WORK / "image"
+        self.root = WORK / "images" / dockerfile
         self.directory = "/"
 
         # Those of the base image, and three that save CPU time: a short run gains nothing from optimized code.

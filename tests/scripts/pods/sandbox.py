@@ -32,10 +32,10 @@ def eventually(assertion):
     return assertion()
 
 
-def request(host, port, path, method="GET", body=None, tls=None):
+def request(host, port, path, method="GET", body=None, tls=None, timeout=90):
     """Returns the body of a response with the status 200."""
     connection = http.client.HTTPSConnection(host, port, context=tls) if tls else http.client.HTTPConnection(host, port)
-    connection.timeout = 90
+    connection.timeout = timeout
     try:
         with contextlib.closing(connection):
             connection.request(method, path, body)
