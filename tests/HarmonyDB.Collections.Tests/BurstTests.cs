@@ -135,6 +135,36 @@ public sealed class BurstTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Transaction_WhoseRevisionIsCompactedWhileItWaitsForRoom_IsRetried()
+    {
+        CollectionOptions options = Tight with { TransactionTimeout = TimeSpan.FromSeconds(5) };
+        var collections = new HarmonyCollections(_link.Database, options);
+        HarmonyDictionary<int, string> pages = await FillAsync(collections, 41);
+        var commits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _link.BeforeWrite = _ => commits.Task;
+        (int edits, int attempts) = (0, 0);
+        Task[] holders = [.. Enumerable.Range(1, 40).Select(
+            i => pages.TryUpdateAsync(i, _ => $"{Interlocked.Increment(ref edits)}").AsTask())];
+        await Poll.UntilAsync("the room is full", () => edits >= 10);
+
+        Task waiting = collections.TransactAsync(async _ =>
+        {
+            await pages.TryGetAsync(-1);
+            attempts++;
+            await pages.SetAsync(-1, (await pages.TryGetAsync(0)).Value!);
+        });
+        await Poll.UntilAsync("it has its revision", () => attempts == 1);
+        PutResult later = await shared.Database.PutAsync(new PutRequest("later"u8.ToArray(), default));
+        await shared.Database.CompactAsync(new CompactRequest(later.Header.Revision));
+
+        // The timeout runs on the real clock.
+        await Task.Delay(options.TransactionTimeout);
+        commits.SetResult();
+        await Task.WhenAll([waiting, .. holders]);
+        Assert.Equal((2, Page), (attempts, (await pages.ScanAsync().FirstAsync()).Value));
+    }
+
+    [Fact]
     public async Task Bodies_WithLargeReads_ThatWaitForEachOther_MakeWay()
     {
         var collections = new HarmonyCollections(_link.Database, Tight);

@@ -26,6 +26,7 @@ internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, lo
     private Ticket? _room;
     private ReadMemory? _memory;
     private long _bytesRead;
+    private TimeSpan? _firstRequestsWaited;
 
     /// <summary>The values that the attempt has been given to write. They count while it waits for room.</summary>
     public long ValueBytes { get; set; }
@@ -33,8 +34,10 @@ internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, lo
     /// <summary>Whether a read waits for room.</summary>
     public bool WaitsForRoom { get; private set; }
 
-    /// <summary>How long load has held its requests back.</summary>
-    public TimeSpan Waited => _commits.Waited + (_reads?.Waited ?? default) + (_room?.Waited ?? default);
+    /// <summary>How long load has held back the first attempt's requests, and any attempt for lack of room.</summary>
+    public TimeSpan Waited => (_firstRequestsWaited ?? RequestsWaited) + (_room?.Waited ?? default);
+
+    private TimeSpan RequestsWaited => _commits.Waited + (_reads?.Waited ?? default);
 
     /// <summary>The ticket of a commit; null for an ordinary write.</summary>
     public Ticket? TicketFor(Transaction tx) => tx.Writes.Bytes <= MaxBacklogBytes ? _commits : null;
@@ -76,6 +79,7 @@ internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, lo
     /// <summary>Gives back the attempt's room.</summary>
     public void AttemptEnded()
     {
+        _firstRequestsWaited ??= RequestsWaited;
         _memory?.Dispose();
         (_memory, _bytesRead, ValueBytes) = (null, 0, 0);
     }

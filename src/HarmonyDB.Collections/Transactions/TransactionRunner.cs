@@ -110,7 +110,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             T? result;
             try
             {
-                (outcome, result) = await AttemptAsync(tx, body, plan.Started, token).ConfigureAwait(false);
+                (outcome, result) = await AttemptAsync(tx, body, plan, token).ConfigureAwait(false);
             }
             finally
             {
@@ -118,17 +118,15 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                 turns.Settle(outcome, tx.TurnUse);
             }
 
-            // The timeout is for conflicts, and so begins after the wait in a burst.
             if (attempt == 1 && plan.Admission?.Waited is { Ticks: > 0 } waited)
             {
                 CollectionMetrics.Held(waited);
-                plan = plan with { Started = plan.Started + (long)(waited.TotalSeconds * Stopwatch.Frequency) };
             }
 
             switch (outcome)
             {
                 case AttemptOutcome.Committed:
-                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(plan.Started));
+                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(TimeoutStart(plan)));
                     tx.Committed?.Invoke();
                     return result!;
                 case AttemptOutcome.OnlyRead:
@@ -176,6 +174,10 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         }
     }
 
+    // The timeout is for conflicts, and so leaves out the waits in a burst.
+    private static long TimeoutStart(AttemptPlan plan) =>
+        plan.Started + (long)((plan.Admission?.Waited.TotalSeconds ?? 0) * Stopwatch.Frequency);
+
     private Transaction Begin(AttemptPlan plan, int attempt, Turn? turn)
     {
         // A turn begins with a write or a watch event, after which the local store is recent enough.
@@ -194,7 +196,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     }
 
     private async ValueTask<(AttemptOutcome Outcome, T? Result)> AttemptAsync<T>(
-        Transaction tx, Func<Transaction, ValueTask<T>> body, long started, CancellationToken token)
+        Transaction tx, Func<Transaction, ValueTask<T>> body, AttemptPlan plan, CancellationToken token)
     {
         var snapshot = (SnapshotReader)tx.Reader;
         bool isInBody = true;
@@ -214,7 +216,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             bool isCommitted = await TryCommitAsync(tx, snapshot, token).ConfigureAwait(false);
             return (isCommitted ? AttemptOutcome.Committed : AttemptOutcome.Conflict, result);
         }
-        catch (CompactedRevisionException) when (TimeLeft(started) > TimeSpan.Zero)
+        catch (CompactedRevisionException) when (TimeLeft(TimeoutStart(plan)) > TimeSpan.Zero)
         {
             return (AttemptOutcome.Compacted, default);
         }
@@ -239,7 +241,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         Transaction lost, AttemptPlan plan, int attempt, TurnOwner turns, CancellationToken token)
     {
         // A stale read is no conflict, so it never ends the transaction.
-        TimeSpan left = TimeLeft(plan.Started);
+        TimeSpan left = TimeLeft(TimeoutStart(plan));
         if (left == TimeSpan.Zero && !lost.MayBeStale)
         {
             throw new TransactionConflictException(attempt, options.TransactionTimeout);
