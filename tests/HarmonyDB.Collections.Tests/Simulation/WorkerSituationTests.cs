@@ -27,6 +27,7 @@ public sealed class WorkerSituationTests
         ["one failing item keeps its backoff"] = new(ExactBackoff, RetryDelay: 0.001, Attempts: 12),
         ["a handler's own retries"] = new(OwnRetries, Attempts: 3, Nodes: 2),
         ["a handler's own retries beside a busy node"] = new(RetriesBesideBusyNode, Nodes: 2, Slots: 1),
+        ["a handler's own retries after an outage"] = new(w => Outage(w, 100, 5, Does.RetryTwice), Attempts: 5),
         ["a full store"] = new(FullStore, Attempts: 2),
         ["a handler hangs"] = new(HandlerTimesOut, Attempts: 2, Timeout: 5),
         ["a long handler keeps its claim"] = new(LongHandler, Nodes: 2),
@@ -85,10 +86,10 @@ public sealed class WorkerSituationTests
     private static void Succeed(WorkerWorld world, Work[] items, double seconds) =>
         Assert.True(world.Run(seconds, () => Array.TrueForAll(items, item => item.Succeeded is not null)));
 
-    private static void Outage(WorkerWorld world, int items, int seconds)
+    private static void Outage(WorkerWorld world, int items, int seconds, Does does = Does.Succeed)
     {
         world.Nodes.ForEach(node => node.Break());
-        world.Enqueue(items);
+        world.Enqueue(items, does);
         world.Run(seconds);
         Assert.All(world.Items, item => Assert.NotEmpty(item.Attempts));
         world.Nodes.ForEach(node => node.Fault = null);

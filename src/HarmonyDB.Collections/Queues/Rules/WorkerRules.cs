@@ -35,10 +35,11 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
         }
     }
 
-    /// <summary>Notes that a handler has completed its item. Thread-safe.</summary>
-    public void NoteSuccess()
+    /// <summary>Notes that a handler has returned, having completed its item or asked for a retry.</summary>
+    /// <remarks>Thread-safe.</remarks>
+    public void NoteReturn(bool isCompleted)
     {
-        bool isFirst = !Interlocked.Exchange(ref _hasSucceeded, true);
+        bool isFirst = isCompleted && !Interlocked.Exchange(ref _hasSucceeded, true);
         if (Trickle.NoteSuccess() || isFirst)
         {
             Relaxed?.Invoke();
