@@ -55,6 +55,16 @@ public sealed class CheckErasedTests(RealCluster cluster) : IClassFixture<RealCl
         Assert.Equal(["grace-hopper", "zoë+1"], await FindAsync(PathOf("keys"), "grace-hopper", "zoë+1", "nobody"));
     }
 
+    [Theory]
+    [InlineData("""\"𠮷\" ü""")]
+    [InlineData("""\"\uD842\uDFB7\" ü""")]
+    public async Task EscapesOfAkkaAndOfCollections_AreFound(string stored)
+    {
+        await File.WriteAllTextAsync(PathOf("json"), stored);
+
+        Assert.Single(await FindAsync(PathOf("json"), "\"𠮷\" ü"));
+    }
+
     [Fact]
     public async Task TextAcrossTwoBlocks_AndInAPayloadWhoseEndIsOverwritten_IsFound()
     {
@@ -66,7 +76,8 @@ public sealed class CheckErasedTests(RealCluster cluster) : IClassFixture<RealCl
     }
 
     [Theory]
-    [InlineData("1F8B0800", "ada", 1, "gunzip")]
+    [InlineData("1F8B0800", "ada", 1, "unpack")]
+    [InlineData("504B0304", "ada", 1, "unpack")]
     [InlineData("4844424101", "ada", 1, "restore the archive")]
     [InlineData("", "ada", 2, "there is no data")]
     [InlineData("00", "", 2, "is empty")]

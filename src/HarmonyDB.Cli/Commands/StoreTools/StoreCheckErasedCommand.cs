@@ -11,6 +11,10 @@ namespace HarmonyDB.Cli.Commands.StoreTools;
 /// <summary><c>harmony store check-erased</c>: searches a member's files for texts that should be gone.</summary>
 internal sealed class StoreCheckErasedCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
+    // gzip, zip, xz, Zstandard, bzip2 and 7z.
+    private static readonly string[] PackedSignatures =
+        ["1F8B08", "504B0304", "FD377A58", "28B52FFD", "425A68", "377ABCAF"];
+
     private readonly Argument<string> _path =
         new("PATH") { Description = "A data directory, a directory of snapshots, or one file." };
 
@@ -60,7 +64,7 @@ internal sealed class StoreCheckErasedCommand(CommandHost host, GlobalOptions gl
         catch (FileNotFoundException e)
         {
             throw new CommandException(
-                ExitCode.Failed, $"{e.FileName} was deleted during the search", "repeat it, or stop the node first", e);
+                ExitCode.Failed, $"{e.FileName} was just deleted, or is a broken link", "stop the node first", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
@@ -71,13 +75,17 @@ internal sealed class StoreCheckErasedCommand(CommandHost host, GlobalOptions gl
     // Lock files are empty, and a running node lets nobody open them.
     private static FileInfo[] FilesIn(string path)
     {
-        FileInfo[] all = File.Exists(path) ? [new(path)]
-            : Directory.Exists(path) ? new DirectoryInfo(path).GetFiles("*", SearchOption.AllDirectories)
-            : [];
+        IEnumerable<FileInfo> all = File.Exists(path) ? [new(path)] : Directory.Exists(path) ? Below(new(path)) : [];
         FileInfo[] files = [.. all.Where(file => file.Length > 0).OrderBy(f => f.FullName, StringComparer.Ordinal)];
         return files.Length > 0
             ? files
             : throw new CommandException(ExitCode.Usage, $"there is no data in '{path}'", "a node's data directory");
+
+        // A volume's root has a directory that only root may read.
+        static IEnumerable<FileInfo> Below(DirectoryInfo directory) => directory.GetDirectories()
+            .Where(child => child.Name != "lost+found" || Environment.IsPrivilegedProcess)
+            .SelectMany(Below)
+            .Concat(directory.GetFiles());
     }
 
     private static List<Finding> Search(
@@ -112,10 +120,13 @@ internal sealed class StoreCheckErasedCommand(CommandHost host, GlobalOptions gl
     // Such a file would pass for clean.
     private static void RejectOpaque(FileStream file)
     {
-        Span<byte> magic = stackalloc byte[4];
-        magic = magic[..file.ReadAtLeast(magic, magic.Length, throwOnEndOfStream: false)];
-        string? remedy = magic is [0x1F, 0x8B, 0x08, _] ? "decompress it with gunzip, and search the result"
-            : magic.SequenceEqual("HDBA"u8) ? "restore the archive, and search that directory"
+        const int TarMagicOffset = 257;
+        byte[] head = new byte[512];
+        file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false);
+        bool isPacked = head.AsSpan(TarMagicOffset).StartsWith("ustar"u8)
+            || PackedSignatures.Any(signature => head.AsSpan().StartsWith(Convert.FromHexString(signature)));
+        string? remedy = isPacked ? "unpack it, and search the result"
+            : head.AsSpan().StartsWith("HDBA"u8) ? "restore the archive, and search that directory"
             : null;
         if (remedy is not null)
         {

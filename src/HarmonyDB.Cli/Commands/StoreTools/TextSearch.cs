@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using HarmonyDB.Persistence;
 
@@ -19,15 +20,10 @@ internal sealed class TextSearch
     private readonly int _overlap;
     private readonly byte[] _inflated;
 
-    /// <summary>Looks for each text as UTF-8, and as System.Text.Json escapes it.</summary>
+    /// <summary>Looks for each text as UTF-8, and as the JSON serializers escape it.</summary>
     public TextSearch(string[] texts, CancellationToken token)
     {
-        _patterns =
-        [
-            .. texts.SelectMany(text => new[] { text, JsonEncodedText.Encode(text).Value }
-                .Distinct()
-                .Select(form => (text, Encoding.UTF8.GetBytes(form)))),
-        ];
+        _patterns = [.. texts.SelectMany(FormsOf, (text, form) => (text, Encoding.UTF8.GetBytes(form)))];
         _token = token;
         _overlap = Math.Max(PayloadHeaderBytes, _patterns.Max(pattern => pattern.Bytes.Length));
         _inflated = new byte[_overlap + BlockBytes];
@@ -62,6 +58,15 @@ internal sealed class TextSearch
             Search(bytes, source, 0);
         }
     }
+
+    // Collections use the relaxed encoder, and Akka.NET uses Newtonsoft.Json.
+    private static HashSet<string> FormsOf(string text) =>
+    [
+        text,
+        JsonEncodedText.Encode(text).Value,
+        JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value,
+        Newtonsoft.Json.JsonConvert.ToString(text)[1..^1],
+    ];
 
     private void Search(ReadOnlySpan<byte> block, Stream source, long offset)
     {
