@@ -39,6 +39,18 @@ public sealed class SimulationTests
         }
     }
 
+    [Theory]
+    [Trait("Speed", "Slow")]
+    [InlineData(380, 4)] // Most voters restart into another Akka.Cluster, and the last one still hears them in Raft.
+    public void SeedInAkkaCluster_WithARareSituation_FindsNothing(ulong seed, int nodes)
+    {
+        var settings = SeedSettings.DrawForAkka(seed, nodes, TimeSpan.FromSeconds(30), Canary.None);
+
+        (SeedResult? result, string? failure) = SeedRun.Run(settings);
+
+        Assert.True(result is not null, failure);
+    }
+
     [Fact]
     public void Seeds_OfEverySize_FindNothing()
     {

@@ -33,6 +33,14 @@ internal sealed class AkkaMember(ClusterSimulation simulation, SimulatedNode nod
     public SimulatedResolver Resolver { get; } =
         new(simulation, node, new TimeSpan(simulation.Settings.Akka!.StableAfterTicks));
 
+    public SimulatedSecondClusterCheck SecondClusterCheck { get; } = new(simulation, node);
+
+    /// <summary>Tells it from the processes of other sites too.</summary>
+    public long SystemUid => ((long)node.Number << 32) + _uid;
+
+    /// <summary>Those of all members that it knows now; none until it has joined.</summary>
+    public long[] SystemUids => Array.ConvertAll(_members, peer => peer.Member.SystemUid);
+
     public bool IsRunning => node.Akka == this;
 
     public bool IsLeaving => _self?.Status >= Status.Leaving;
@@ -68,8 +76,16 @@ internal sealed class AkkaMember(ClusterSimulation simulation, SimulatedNode nod
             Resolve();
         }
 
+        if (SecondClusterCheck.Step(AddressesOf(_members), AddressesOf(_members.Except(reachable))))
+        {
+            Down([node.Address], ReachedNodes());
+        }
+
         _view = Array.ConvertAll(_members, Describe);
     }
+
+    private static IEnumerable<string> AddressesOf(IEnumerable<Peer> peers) =>
+        peers.Select(peer => peer.Member.Node.Address);
 
     private bool TryJoin()
     {
@@ -159,22 +175,28 @@ internal sealed class AkkaMember(ClusterSimulation simulation, SimulatedNode nod
             staying, other => other.Member._known.GetValueOrDefault(peer.Member._uid)?.Status >= peer.Status);
     }
 
+    private SimulatedNode[] ReachedNodes() => [.. _members
+        .Where(peer => peer.Member.IsRunning && simulation.AreConnected(node, peer.Member.Node))
+        .Select(peer => peer.Member.Node).OrderBy(other => other != node)];
+
     private void Resolve()
     {
-        SimulatedNode[] reached = [.. _members
-            .Where(peer => peer.Member.IsRunning && simulation.AreConnected(node, peer.Member.Node))
-            .Select(peer => peer.Member.Node).OrderBy(other => other != node)];
+        SimulatedNode[] reached = ReachedNodes();
         var view = new Connectivity(
             node.Address,
-            Array.ConvertAll(_members, peer => peer.Member.Node.Address),
+            [.. AddressesOf(_members)],
             from observer in _members
             from subject in observer.Observation.Missed.SelectMany(Find)
             select (observer.Member.Node.Address, subject.Member.Node.Address),
             reached.Select(other => other.Address))
         {
-            Joining = [.. _members.Where(peer => peer.Status < Status.Up).Select(peer => peer.Member.Node.Address)],
+            Joining = [.. AddressesOf(_members.Where(peer => peer.Status < Status.Up))],
         };
-        IReadOnlyList<string> downed = Resolver.Step(view, reached);
+        Down(Resolver.Step(view, reached), reached);
+    }
+
+    private void Down(IReadOnlyList<string> downed, SimulatedNode[] reached)
+    {
         Remove(_members.Where(peer => downed.Contains(peer.Member.Node.Address)));
 
         // A node that downs itself spreads that before it ends.

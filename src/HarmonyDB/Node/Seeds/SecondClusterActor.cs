@@ -68,13 +68,11 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
         if (_decider is not null
             && _cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp or MemberStatus.Up)
         {
-            ReplicaView? view = _decider.View();
-            own = new SideReport(
+            own = SideReport.Of(
                 _decider.ClusterId() is not 0 and var id ? id : Referred?.Database ?? 0,
                 _cluster.SelfUniqueAddress.Uid,
                 [.. _cluster.State.Members.Select(node => node.UniqueAddress.Uid)],
-                $"{view?.Identity.MemberId}",
-                view is { IsHeld: false, Configuration: { } members } ? VoterSets.Of(members, id => $"{id}") : null);
+                _decider.View());
         }
 
         _rule.Observe(own, _clock.Elapsed);
@@ -88,28 +86,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
     // A voter that has restarted into another Akka.Cluster stays in this one as unreachable, or only answers in Raft.
     private IEnumerable<string> Contacts() => Unreachable.Union(MembersOutside()).Union(Referred?.Voters ?? []);
 
-    private string[] MembersOutside()
-    {
-        if (_decider!.View() is not { LeaderAddress: { } leader, Configuration: { } configuration } view)
-        {
-            return [];
-        }
-
-        // The configuration of copied directories has the originals' addresses. Their leader is in their own cluster.
-        bool isLeaderOutside = !Nodes.Contains(VoterSets.Spell(leader));
-        string[] outside =
-        [
-            .. configuration.Members
-                .Where(member => view.Progress.Any(seen => seen.MemberId == member.Id.Value && !seen.IsDown))
-                .Select(member => view.AddressOf(member.Id) ?? (isLeaderOutside ? member.RaftAddress : null))
-                .OfType<string>().Select(VoterSets.Spell).Except(Nodes),
-        ];
-
-        // Listed members may be in different Akka.Clusters on purpose, but then they are not each other's seed nodes.
-        return view.Routes is not null || outside.Intersect(_cluster.Settings.SeedNodes.Select(Spell)).Any()
-            ? outside
-            : [];
-    }
+    private string[] MembersOutside() =>
+        SecondClusterRule.MembersOutside(_decider!.View(), Nodes, _cluster.Settings.SeedNodes.Select(Spell));
 
     private void Handle(Message message)
     {

@@ -10,6 +10,14 @@ namespace HarmonyDB.Node;
 /// <param name="Voters">The voters' member ids in its log's last configuration; null if it has none.</param>
 internal sealed record SideReport(ulong Database, long Node, long[] Nodes, string Member, VoterSets? Voters)
 {
+    /// <summary>The report of a node with that replica, or without data.</summary>
+    public static SideReport Of(ulong database, long node, long[] nodes, ReplicaView? view) => new(
+        database,
+        node,
+        nodes,
+        $"{view?.Identity.MemberId}",
+        view is { IsHeld: false, Configuration: { } members } ? VoterSets.Of(members, id => $"{id}") : null);
+
     /// <summary>Equal for equal sets of voters.</summary>
     public string VotersKey() =>
         string.Join(';', Voters?.Sets.Select(set => string.Join(',', set.Order(StringComparer.Ordinal))) ?? []);
@@ -38,6 +46,31 @@ internal sealed class SecondClusterRule
     /// <param name="databases">The names of this node's databases.</param>
     public static string? Decider(string? ofResolver, IEnumerable<string> databases) =>
         ofResolver ?? databases.Min(StringComparer.Ordinal);
+
+    /// <summary>The members that respond in Raft, and should be in this node's Akka.Cluster but are not.</summary>
+    /// <param name="view">This node's replica; null without data.</param>
+    /// <param name="nodes">The addresses in its Akka.Cluster.</param>
+    /// <param name="seeds">Those of its seed nodes.</param>
+    public static string[] MembersOutside(ReplicaView? view, IEnumerable<string> nodes, IEnumerable<string> seeds)
+    {
+        if (view is not { LeaderAddress: { } leader, Configuration: { } configuration })
+        {
+            return [];
+        }
+
+        // The configuration of copied directories has the originals' addresses. Their leader is in their own cluster.
+        bool isLeaderOutside = !nodes.Contains(VoterSets.Spell(leader));
+        string[] outside =
+        [
+            .. configuration.Members
+                .Where(member => view.Progress.Any(seen => seen.MemberId == member.Id.Value && !seen.IsDown))
+                .Select(member => view.AddressOf(member.Id) ?? (isLeaderOutside ? member.RaftAddress : null))
+                .OfType<string>().Select(VoterSets.Spell).Except(nodes),
+        ];
+
+        // Listed members may be in different Akka.Clusters on purpose, but then they are not each other's seed nodes.
+        return view.Routes is not null || outside.Intersect(seeds).Any() ? outside : [];
+    }
 
     /// <summary>Takes this node's state, or null while it is in no cluster. Call it before each other use.</summary>
     public void Observe(SideReport? own, TimeSpan now)
