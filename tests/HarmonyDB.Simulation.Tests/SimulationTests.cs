@@ -41,10 +41,14 @@ public sealed class SimulationTests
 
     [Theory]
     [Trait("Speed", "Slow")]
-    [InlineData(380, 4)] // Most voters restart into another Akka.Cluster, and the last one still hears them in Raft.
-    public void SeedInAkkaCluster_WithARareSituation_FindsNothing(ulong seed, int nodes)
+    [InlineData(380, 4, true)] // Most voters restart into another Akka.Cluster, and the last one hears them in Raft.
+    [InlineData(692, 1, false)] // The only voter that can win has a stalled flush when the faults end.
+    public void Seed_WithARareSituation_FindsNothing(ulong seed, int nodes, bool isInAkkaCluster)
     {
-        var settings = SeedSettings.DrawForAkka(seed, nodes, TimeSpan.FromSeconds(30), Canary.None);
+        var duration = TimeSpan.FromSeconds(30);
+        SeedSettings settings = isInAkkaCluster
+            ? SeedSettings.DrawForAkka(seed, nodes, duration, Canary.None)
+            : SeedSettings.Draw(seed, nodes, duration, Canary.None);
 
         (SeedResult? result, string? failure) = SeedRun.Run(settings);
 

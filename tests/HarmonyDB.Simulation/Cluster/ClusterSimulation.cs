@@ -353,15 +353,16 @@ internal sealed class ClusterSimulation : IDisposable
     }
 
     // D2: a leader that can commit must emerge within ten election timeouts after all faults are healed.
-    // It may also have to wait for earlier read leases.
+    // It may also have to wait for earlier read leases, and for a flush that has stalled (ElectionPace).
     private void AwaitLeader()
     {
         int count = Settings.Akka is not null ? ElectionTimeoutsInAkkaCluster
             : Settings.Raft.PreVote ? ElectionTimeoutsUntilLeader
             : ElectionTimeoutsWithoutPreVote;
         TimeSpan leases = Settings.HasReadLeases ? Settings.LongestReadLeases.Wait : TimeSpan.Zero;
+        long start = Math.Max(Now, Nodes.Max(node => node.Speed.DelaysElectionUntil));
         if (!RunUntil(
-            Now + leases.Ticks + (count * Settings.Raft.ElectionTimeoutMaximum.Ticks),
+            start + leases.Ticks + (count * Settings.Raft.ElectionTimeoutMaximum.Ticks),
             () => Nodes.Any(n => n.Raft is { Role: Role.Leader } raft && raft.Log.Matches(raft.Commit, raft.Term))))
         {
             throw new SimulationFailedException(

@@ -12,6 +12,18 @@ internal sealed class DeviceSpeed
     /// <summary>What each application of entries takes beyond its usual time, in ticks.</summary>
     public long ApplyTicks { get; set; }
 
+    /// <summary>Until when a stall may keep the node from campaigning: its end, and twice as long afterwards.</summary>
+    public long DelaysElectionUntil { get; private set; }
+
+    /// <summary>Returns <see cref="StallTicks"/> for a flush that begins now, and clears them.</summary>
+    public long TakeStall(long now)
+    {
+        long ticks = StallTicks;
+        StallTicks = 0;
+        DelaysElectionUntil = Math.Max(DelaysElectionUntil, now + (3 * ticks));
+        return ticks;
+    }
+
     /// <summary>As fast as ever.</summary>
     public void Reset()
     {

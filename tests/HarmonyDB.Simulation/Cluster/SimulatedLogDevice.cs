@@ -254,11 +254,7 @@ internal sealed class SimulatedLogDevice
         return waiting >= 0 ? _stalled[waiting].Term : _files.Log.TermAt(index - 1);
     }
 
-    private long FlushTicks()
-    {
-        long ticks = _random.Between(TimeSpan.TicksPerMillisecond / 20, _simulation.Settings.FlushTicksMaximum)
-            + _node.Speed.FlushTicks + _node.Speed.StallTicks;
-        _node.Speed.StallTicks = 0;
-        return ticks;
-    }
+    private long FlushTicks() =>
+        _random.Between(TimeSpan.TicksPerMillisecond / 20, _simulation.Settings.FlushTicksMaximum)
+        + _node.Speed.FlushTicks + _node.Speed.TakeStall(_simulation.Now);
 }
