@@ -43,6 +43,7 @@ public sealed class SimulationTests
     [Trait("Speed", "Slow")]
     [InlineData(380, 4, true)] // Most voters restart into another Akka.Cluster, and the last one hears them in Raft.
     [InlineData(692, 1, false)] // The only voter that can win has a stalled flush when the faults end.
+    [InlineData(1558, 5, false)] // One member is left among four nodes that it refuses.
     public void Seed_WithARareSituation_FindsNothing(ulong seed, int nodes, bool isInAkkaCluster)
     {
         var duration = TimeSpan.FromSeconds(30);

@@ -199,9 +199,12 @@ internal sealed class ClientLoad
         string? leader = _lastNode is { Raft.Leader.IsNone: false } && _random.Chance(400)
             ? _lastNode.View.LeaderAddress
             : null;
+
+        // A node that is no member holds a request until its deadline. The last ones must not go from one to the next.
+        IReadOnlyList<SimulatedNode> nodes = _stopped ? [.. _site.Nodes.Where(n => !n.Folder.IsBlank)] : _site.Nodes;
         return leader is not null ? _simulation.NumberAt(leader)
-            : _site.Nodes.Count == 0 ? -1
-            : _random.Pick(_site.Nodes).Number;
+            : nodes.Count == 0 ? -1
+            : _random.Pick(nodes).Number;
     }
 
     private void Submit(ClientOperation operation, int node)
