@@ -206,7 +206,7 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
         VolumeImage other = SingleVoterVolume();
         _world.Bootstrap(3);
         SimulatedNode first = _world.Followers[0];
-        NodeProfile next = Profile with { Cluster = new(_world.Simulation) };
+        NodeProfile next = Profile with { Cluster = new(_world.Simulation) { OnlySeed = first.Address } };
         _world.Kill(first);
         SimulatedNode alone = _world.Start(first.Unmount(), first, next);
         _world.Await("reads", () => alone.CanRead);
@@ -220,6 +220,27 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
 
         _world.Await("the stray to stop", () => !stray.IsUp);
         Assert.True(first.IsUp);
+    }
+
+    [Fact]
+    public void MemberDownsItselfBesideAStray_AndReturnsWithAnotherVoter_OnlyTheStrayStops()
+    {
+        VolumeImage other = SingleVoterVolume();
+        _world.Bootstrap(3);
+        (SimulatedNode first, SimulatedNode second) = (_world.Followers[0], _world.Followers[1]);
+        NodeProfile next = Profile with { Cluster = new(_world.Simulation) };
+        _world.Kill(first);
+        _world.Start(first.Unmount(), first, next);
+        SimulatedNode stray = _world.Start(other, profile: next);
+        _world.Await("the member to down itself", () => first.StopReason == "It was downed.");
+
+        _world.Kill(second);
+        _world.Start(second.Unmount(), second, next);
+        _world.Run(seconds: 6);
+        _world.Start(first.Unmount(), first, next);
+
+        _world.Await("the stray to stop", () => !stray.IsUp);
+        Assert.True(first.IsUp && second.IsUp);
     }
 
     [Fact]
@@ -257,9 +278,10 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
     {
         SimulatedNode[] pods = _world.Bootstrap(4);
         SimulatedNode seed = pods.First(pod => pod.View is { IsLeader: false } view && view.Identity.MemberId <= 3);
+        NodeProfile own = Profile with { Cluster = new(_world.Simulation) { OnlySeed = seed.Address } };
         _world.Kill(seed);
 
-        SimulatedNode alone = _world.Start(seed.Unmount(), seed, Profile with { Cluster = new(_world.Simulation) });
+        SimulatedNode alone = _world.Start(seed.Unmount(), seed, own);
         _world.Run(2 * AWhile);
 
         Assert.All(_world.Running, pod =>

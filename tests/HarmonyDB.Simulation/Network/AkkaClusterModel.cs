@@ -10,6 +10,9 @@ internal sealed class AkkaClusterModel(ClusterSimulation simulation)
     /// <summary>As <c>akka.cluster.min-nr-of-members</c>.</summary>
     public int MinMembers { get; set; } = 1;
 
+    /// <summary>The address of the seed node, if there is only one.</summary>
+    public string? OnlySeed { get; init; }
+
     /// <summary>How many processes have joined so far.</summary>
     public int JoinCount { get; private set; }
 

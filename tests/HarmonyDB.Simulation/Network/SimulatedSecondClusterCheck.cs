@@ -18,7 +18,13 @@ internal sealed class SimulatedSecondClusterCheck(ClusterSimulation simulation, 
     public bool Step(IEnumerable<string> nodes, IEnumerable<string> unreachable)
     {
         Observe();
-        foreach (string address in unreachable.Union(SecondClusterRule.MembersOutside(node.View, nodes, seeds: [])))
+        string[] seeds = node.Profile.Cluster?.OnlySeed is { } seed ? [seed] : [];
+        if (SecondClusterRule.WouldRejoin(seeds, nodes.Except(unreachable)))
+        {
+            return false;
+        }
+
+        foreach (string address in unreachable.Union(SecondClusterRule.MembersOutside(node.View, nodes, seeds)))
         {
             if (Ask(address) is { } answer && _rule.Hear(address, answer, Now) is { } voters)
             {

@@ -40,7 +40,7 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
         });
         Receive<ClockTick>(_ =>
         {
-            if (Observe() && mayDown && !WouldRejoin())
+            if (Observe() && mayDown && !SecondClusterRule.WouldRejoin(Seeds, Nodes.Except(Unreachable)))
             {
                 Send(Contacts(), new Message { AskedAt = _clock.Elapsed });
             }
@@ -53,6 +53,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
     private IEnumerable<string> Nodes => _cluster.State.Members.Select(node => Spell(node.Address));
 
     private IEnumerable<string> Unreachable => _cluster.State.Unreachable.Select(node => Spell(node.Address));
+
+    private string[] Seeds => [.. _cluster.Settings.SeedNodes.Select(Spell)];
 
     private Referral? Referred => _clock.Elapsed < _referral.Until ? _referral.Of : null;
 
@@ -79,15 +81,10 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
         return own is not null;
     }
 
-    // With its only seed node on this side, a node would come back here after each restart.
-    private bool WouldRejoin() =>
-        _cluster.Settings.SeedNodes is [var seed] && Nodes.Except(Unreachable).Contains(Spell(seed));
-
     // A voter that has restarted into another Akka.Cluster stays in this one as unreachable, or only answers in Raft.
     private IEnumerable<string> Contacts() => Unreachable.Union(MembersOutside()).Union(Referred?.Voters ?? []);
 
-    private string[] MembersOutside() =>
-        SecondClusterRule.MembersOutside(_decider!.View(), Nodes, _cluster.Settings.SeedNodes.Select(Spell));
+    private string[] MembersOutside() => SecondClusterRule.MembersOutside(_decider!.View(), Nodes, Seeds);
 
     private void Handle(Message message)
     {

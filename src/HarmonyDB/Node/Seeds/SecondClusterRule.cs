@@ -47,6 +47,10 @@ internal sealed class SecondClusterRule
     public static string? Decider(string? ofResolver, IEnumerable<string> databases) =>
         ofResolver ?? databases.Min(StringComparer.Ordinal);
 
+    /// <summary>With its only seed node on its own side, a node would come back there after each restart.</summary>
+    public static bool WouldRejoin(string[] seeds, IEnumerable<string> side) =>
+        seeds is [var seed] && side.Contains(seed);
+
     /// <summary>The members that respond in Raft, and should be in this node's Akka.Cluster but are not.</summary>
     /// <param name="view">This node's replica; null without data.</param>
     /// <param name="nodes">The addresses in its Akka.Cluster.</param>
