@@ -66,9 +66,11 @@ public sealed class AzureArchiveStore : IArchiveStore
     /// <inheritdoc/>
     public async Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken)
     {
+        // An application's client has no ErrorBufferingPolicy, so its download may outlast the token.
         Response<BlobDownloadResult>? response = await RequestAsync(
-            () => Blob(name).DownloadContentAsync(cancellationToken), ["BlobNotFound"], cancellationToken)
-            .ConfigureAwait(false);
+            () => Task.Run(() => Blob(name).DownloadContentAsync(cancellationToken)).WaitAsync(cancellationToken),
+            ["BlobNotFound"],
+            cancellationToken).ConfigureAwait(false);
         return response?.Value.Content.ToArray();
     }
 
@@ -99,6 +101,7 @@ public sealed class AzureArchiveStore : IArchiveStore
     private static BlobServiceClient Connect(Uri? endpoint)
     {
         BlobClientOptions options = WithBriefRetries(new BlobClientOptions());
+        options.AddPolicy(new ErrorBufferingPolicy(), HttpPipelinePosition.BeforeTransport);
         BlobServiceClient? account;
         try
         {

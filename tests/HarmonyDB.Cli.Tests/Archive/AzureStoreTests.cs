@@ -3,6 +3,7 @@ using Azure.Core.Pipeline;
 using Azure.Storage;
 using Azure.Storage.Blobs;
 using HarmonyDB.Archive;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -32,6 +33,19 @@ public sealed class AzureStoreTests : ObjectStoreContract
         IArchiveStore store = OpenAt(mock.Endpoint);
         Assert.False(await store.CreateAsync("a", new byte[1], default));
         await AssertFailsAsync(store.DeleteAsync("a", default), code, isTransient: false);
+    }
+
+    [Fact]
+    public async Task ErrorBody_ThatStalls_IsCancelled_WithTheApplicationsClient()
+    {
+        using var mock = new MockStore(_ => Unfinished(403), stalls: true);
+        using var deadline = new CancellationTokenSource();
+        var store = new AzureArchiveStore(new BlobContainerClient(new Uri($"{mock.Endpoint}/test/shop")));
+        Task read = store.ReadAsync("a", deadline.Token);
+        await Poll.UntilAsync("the request has arrived", () => !mock.Requests.IsEmpty);
+        deadline.CancelAfter(200);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => read.WaitAsync(RealCluster.Timeout));
     }
 
     [SkippableFact]

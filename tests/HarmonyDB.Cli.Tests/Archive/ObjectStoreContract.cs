@@ -48,6 +48,7 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
 
     [SkippableTheory]
     [InlineData(200)]
+    [InlineData(403)]
     [InlineData(503)]
     public async Task Body_ThatStalls_IsCancelled_AndItsConnectionClosed(int status)
     {
@@ -55,7 +56,7 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
         using var deadline = new CancellationTokenSource();
         IArchiveStore store = OpenAt(mock.Endpoint);
         Task[] reads = [store.ReadAsync("a", deadline.Token), store.ListAsync("", deadline.Token).AnyAsync().AsTask()];
-        await Poll.UntilAsync("both requests have arrived", () => mock.Requests.Count == 2);
+        await Poll.UntilAsync("both requests have arrived", () => mock.Requests.Count >= 2);
         deadline.CancelAfter(200);
 
         await Assert.AllAsync(
@@ -114,7 +115,7 @@ public abstract class ObjectStoreContract : ArchiveStoreContract
         Assert.Equal(0, await node.EndedAsync().WaitAsync(RealCluster.Timeout));
     }
 
-    private static string Unfinished(int status) =>
+    protected static string Unfinished(int status) =>
         MockStore.Response(status, "<Result>".PadRight(1000), $"ETag: \"{Guid.Empty:n}\"\r\n")[..^990];
 
     private async Task PutAsync(string key, MockStore relay, string awaitedUpload)
