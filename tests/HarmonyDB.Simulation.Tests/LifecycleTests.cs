@@ -223,6 +223,26 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void ServingMemberJoinsAStray_StaysUntilAnotherVoterHasJoined_OnlyTheStrayStops()
+    {
+        VolumeImage other = SingleVoterVolume();
+        _world.Bootstrap(3);
+        (SimulatedNode first, SimulatedNode second) = (_world.Followers[0], _world.Followers[1]);
+        NodeProfile next = Profile with { Cluster = new(_world.Simulation) };
+        SimulatedNode stray = _world.Start(other, profile: next);
+        _world.Await("the stray to join", () => next.Cluster!.JoinCount == 1);
+
+        _world.Kill(first);
+        _world.Start(first.Unmount(), first, next);
+        _world.Run(seconds: 8);
+        _world.Kill(second);
+        _world.Start(second.Unmount(), second, next);
+
+        _world.Await("the stray to stop", () => !stray.IsUp);
+        Assert.True(first.IsUp && second.IsUp);
+    }
+
+    [Fact]
     public void MemberDownsItselfBesideAStray_AndReturnsWithAnotherVoter_OnlyTheStrayStops()
     {
         VolumeImage other = SingleVoterVolume();

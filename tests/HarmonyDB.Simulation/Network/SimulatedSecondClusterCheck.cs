@@ -19,7 +19,8 @@ internal sealed class SimulatedSecondClusterCheck(ClusterSimulation simulation, 
     {
         Observe();
         string[] seeds = node.Profile.Cluster?.OnlySeed is { } seed ? [seed] : [];
-        if (SecondClusterRule.WouldRejoin(seeds, nodes.Except(unreachable)))
+        if (SecondClusterRule.WouldRejoin(seeds, nodes.Except(unreachable))
+            || SecondClusterRule.MayHoldBackARival(node.View))
         {
             return false;
         }

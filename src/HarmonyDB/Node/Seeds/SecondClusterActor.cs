@@ -40,7 +40,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
         });
         Receive<ClockTick>(_ =>
         {
-            if (Observe() && mayDown && !SecondClusterRule.WouldRejoin(Seeds, Nodes.Except(Unreachable)))
+            if (Observe() && mayDown && !SecondClusterRule.WouldRejoin(Seeds, Nodes.Except(Unreachable))
+                && !SecondClusterRule.MayHoldBackARival(_decider!.View()))
             {
                 Send(Contacts(), new Message { AskedAt = _clock.Elapsed });
             }

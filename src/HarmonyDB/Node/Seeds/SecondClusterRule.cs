@@ -51,6 +51,12 @@ internal sealed class SecondClusterRule
     public static bool WouldRejoin(string[] seeds, IEnumerable<string> side) =>
         seeds is [var seed] && side.Contains(seed);
 
+    /// <summary>
+    /// A member that serves keeps a stray volume from serving while the other voters join. If they do not,
+    /// <see cref="ServingGate"/> stops it.
+    /// </summary>
+    public static bool MayHoldBackARival(ReplicaView? view) => view is { IsHeld: false, Readiness.MayHaveRival: true };
+
     /// <summary>The members that respond in Raft, and should be in this node's Akka.Cluster but are not.</summary>
     /// <param name="view">This node's replica; null without data.</param>
     /// <param name="nodes">The addresses in its Akka.Cluster.</param>

@@ -17,6 +17,9 @@ internal sealed record Readiness(HealthVerdict IfReadable, HealthVerdict IfNotRe
     /// <summary>Whether this node, or one that it can reach, has known a leader within the last seconds.</summary>
     public bool SeesQuorum { get; init; }
 
+    /// <summary>Whether this node has seen another database or a copy lately, or awaits a node's report.</summary>
+    public bool MayHaveRival { get; init; }
+
     /// <summary>Whether this node is leaving, and has no vote left that a spare could take over.</summary>
     public bool MayStop { get; init; }
 }

@@ -72,6 +72,7 @@ internal sealed class ReadinessJudge(
         {
             KnowsDatabase = own.KnowsDatabase,
             SeesQuorum = own.HasQuorum || othersHaveQuorum,
+            MayHaveRival = conflict is not null || !census.IsComplete(now),
             MayStop = own.IsLeaving && !(own.HasQuorum && AwaitsSuccessor(state)),
         };
     }
