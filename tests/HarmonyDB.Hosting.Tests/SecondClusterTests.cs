@@ -74,14 +74,36 @@ public sealed class SecondClusterTests : IAsyncLifetime
         await WriteAsync(0, 1, 2, 6);
 
         await _nodes[0].Terminate();
-        IHost seed = await StartAsync(0, areListed: false, $"akka.tcp://shop@127.0.0.1:{_ports[0]}");
+        IHost seed = await StartAsync(0, areListed: false, AddressOf(0));
 
-        await Poll.UntilAsync("the split has lasted", async () =>
-            (await seed.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["akka.harmonydb"]
-                .Description?.Contains("in different Akka.Clusters", StringComparison.Ordinal) == true);
-        Assert.False(_hosts.HasWarned("downs itself"));
+        await AssertSplitLastsAsync(seed);
         await WriteAsync(0, 6);
     }
+
+    [Fact(Timeout = 180_000)]
+    public async Task AllSeedNodesRestartIntoANewCluster_ItsVoterKeepsVoting()
+    {
+        await FormAsync([0, 1, 2]);
+        await WriteAsync(0, 1, 2);
+
+        await _nodes[0].Terminate();
+        await StartAsync(3, areListed: false, AddressOf(3), AddressOf(0));
+        IHost voter = await StartAsync(0, areListed: false, AddressOf(3), AddressOf(0));
+
+        await AssertSplitLastsAsync(voter);
+        await _nodes[2].Terminate();
+        await WriteAsync(0, 1);
+    }
+
+    private async Task AssertSplitLastsAsync(IHost host)
+    {
+        await Poll.UntilAsync("the split has lasted", async () =>
+            (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["akka.harmonydb"]
+                .Description?.Contains("in different Akka.Clusters", StringComparison.Ordinal) == true);
+        Assert.False(_hosts.HasWarned("downs itself"));
+    }
+
+    private string AddressOf(int node) => $"akka.tcp://shop@127.0.0.1:{_ports[node]}";
 
     private bool HasEnded(int node) => _nodes[node].WhenTerminated.IsCompleted;
 

@@ -40,8 +40,7 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
         });
         Receive<ClockTick>(_ =>
         {
-            if (Observe() && mayDown && !SecondClusterRule.WouldRejoin(Seeds, Nodes.Except(Unreachable))
-                && !SecondClusterRule.MayHoldBackARival(_decider!.View()))
+            if (Observe() && mayDown && !MustStay)
             {
                 Send(Contacts(), new Message { AskedAt = _clock.Elapsed });
             }
@@ -58,6 +57,9 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
     private string[] Seeds => [.. _cluster.Settings.SeedNodes.Select(Spell)];
 
     private Referral? Referred => _clock.Elapsed < _referral.Until ? _referral.Of : null;
+
+    private bool MustStay => SecondClusterRule.WouldRejoin(Seeds, Nodes.Except(Unreachable))
+        || SecondClusterRule.MayHoldBackARival(_decider?.View());
 
     protected override void PreStart() =>
         Timers.StartPeriodicTimer("tick", ClockTick.Instance, SecondClusterRule.AnswerLifetime / 2);
@@ -95,7 +97,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
             case { Referral: { } referral }:
                 _referral = (referral, _clock.Elapsed + ReferralLifetime);
                 break;
-            case { Answer: { } answer } when _rule.Hear(Spell(Sender.Path.Address), answer, message.AskedAt) is { } all:
+            case { Answer: { } answer } when !MustStay
+                && _rule.Hear(Spell(Sender.Path.Address), answer, message.AskedAt) is { } all:
                 DownSelf(answer.Database, all);
                 break;
             case { Answer: null } when _rule.Answer is { } own:

@@ -47,13 +47,13 @@ internal sealed class SecondClusterRule
     public static string? Decider(string? ofResolver, IEnumerable<string> databases) =>
         ofResolver ?? databases.Min(StringComparer.Ordinal);
 
-    /// <summary>With its only seed node on its own side, a node would come back there after each restart.</summary>
+    /// <summary>With all its seed nodes on its own side, a node could come back there after each restart.</summary>
     public static bool WouldRejoin(string[] seeds, IEnumerable<string> side) =>
-        seeds is [var seed] && side.Contains(seed);
+        seeds.Length > 0 && seeds.All(side.Contains);
 
     /// <summary>
-    /// A member that serves keeps a stray volume from serving while the other voters join. If they do not,
-    /// <see cref="ServingGate"/> stops it.
+    /// A member that serves keeps a stray volume from serving while the other voters join.
+    /// <see cref="ServingGate"/> stops the member if its database loses that contest.
     /// </summary>
     public static bool MayHoldBackARival(ReplicaView? view) => view is { IsHeld: false, Readiness.MayHaveRival: true };
 
