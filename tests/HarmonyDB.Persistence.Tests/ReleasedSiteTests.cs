@@ -26,7 +26,7 @@ namespace HarmonyDB.Persistence.Tests;
 /// restores and continues. Timeline 1 has the events "abcx", timeline 2 "abcd", and the data directory "abcde".
 /// </summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
-public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
+public abstract partial class ReleasedSiteTests(string release) : IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
@@ -231,15 +231,17 @@ public abstract class ReleasedSiteTests(string release) : IAsyncLifetime
 
     public sealed class Release060() : WithOffice("0.6.0");
 
-    public sealed class Release070() : WithOffice("0.7.0")
+    public sealed class Release070() : WithLedger("0.7.0", clusterVersion: 6);
+
+    public abstract class WithLedger(string release, int clusterVersion) : WithOffice(release)
     {
         [Fact]
-        public void Store_IsAtClusterVersion6()
+        public void Store_IsAtTheClusterVersionOfItsRelease()
         {
             using Store store = Store.Open(PathOf("history.hdb"), new StoreOptions());
             using ReadTransaction read = store.BeginRead();
 
-            Assert.Equal(6, KeyspaceReader.State(read).ClusterVersion);
+            Assert.Equal(clusterVersion, KeyspaceReader.State(read).ClusterVersion);
         }
 
         [Theory]
