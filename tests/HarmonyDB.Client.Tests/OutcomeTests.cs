@@ -55,6 +55,34 @@ public sealed class OutcomeTests
         Assert.Equal((expected, true), (failure.StatusCode, failure.MayHaveHappened));
     }
 
+    [Theory]
+    [InlineData(404, GrpcStatusCode.Unimplemented, "no route")]
+    [InlineData(413, GrpcStatusCode.Unknown, "limits the size")]
+    [InlineData(502, GrpcStatusCode.Unavailable, "reaches no node")]
+    public async Task Put_ProxyResponds_IsReportedAsAProxy(int status, GrpcStatusCode expected, string cause)
+    {
+        var failure = await FailAsync(new Node(
+            takesRequest: true, () => new((HttpStatusCode)status) { Version = HttpVersion.Version20 }));
+
+        Assert.Equal((expected, false), (failure.StatusCode, failure.IsUnknownMethod));
+        Assert.Matches($"{status}, from a proxy .*{cause}", failure.Detail);
+    }
+
+    [Theory]
+    [InlineData("db", true)]
+    [InlineData("https://[::1]/", true)]
+    [InlineData("db:80", false)]
+    [InlineData("https://db:443/", false)]
+    public async Task Put_EndpointWithoutAPort_ErrorNamesTheDefault(string endpoint, bool namesIt)
+    {
+        var node = new Node(takesRequest: false, () => throw new HttpRequestException("refused"));
+        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [endpoint] }, node);
+
+        var failure = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new PutRequest()));
+
+        Assert.Equal(namesIt, failure.Detail.Contains("2379", StringComparison.Ordinal));
+    }
+
     private static async Task<EtcdException> FailAsync(Node node)
     {
         var options = new EtcdClientOptions

@@ -2,7 +2,6 @@ using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Cli.CommandLine;
 
@@ -71,7 +70,7 @@ internal sealed class DatabaseLookup(IReadOnlyList<Uri> endpoints, Func<Uri, Etc
                 needsLeader: false, token);
             return [.. response.Databases.Select(d => new ListedDatabase(node, d.Name, UrlOf(d, node), d.HoldsData))];
         }
-        catch (EtcdException e) when (e.StatusCode == GrpcStatusCode.Unimplemented)
+        catch (EtcdException e) when (e.IsUnknownMethod)
         {
             throw new CommandException(
                 ExitCode.Failed,

@@ -42,6 +42,11 @@ public sealed class EtcdException : Exception
         StatusCode == GrpcStatusCode.Unavailable
         && (Detail == EtcdErrors.NoLeader.Message || Detail == EtcdErrors.WatchInterrupted.Message);
 
+    /// <summary>Whether a node lacks the method. A proxy without a route gives the same status code.</summary>
+    /// <remarks>Envoy's response then has no message.</remarks>
+    internal bool IsUnknownMethod =>
+        StatusCode == GrpcStatusCode.Unimplemented && Detail.Length > 0 && CallFailure.HttpStatusIn(Detail) is null;
+
     /// <summary>The failure of a write that waited in the client for too long.</summary>
     internal static EtcdException NotSent(Uri endpoint) => new(
         GrpcStatusCode.DeadlineExceeded,

@@ -13,6 +13,7 @@ public sealed partial class EtcdClient
         int index = Volatile.Read(ref _current.Value);
         for (int attempt = 1; ; attempt++)
         {
+            int address = _transport.AddressOf(Endpoints[index]);
             try
             {
                 // A node that hangs must leave time for another.
@@ -28,6 +29,7 @@ public sealed partial class EtcdClient
                     throw write.FailureAfter(failure);
                 }
 
+                _transport.Leave(Endpoints[index], address);
                 index = (index + 1) % Endpoints.Count;
                 Volatile.Write(ref _current.Value, index);
                 if (whole.Remaining < _timeout / 10)
@@ -40,9 +42,10 @@ public sealed partial class EtcdClient
                 throw write.FailureAfter(CallFailure.Disposed(disposed).ToException(Endpoints[index]));
             }
 
-            if (attempt % Endpoints.Count == 0)
+            int round = _transport.AttemptsToTryAll(Endpoints);
+            if (attempt % round == 0)
             {
-                TimeSpan pause = HarmonyDB.Client.Backoff.After(attempt / Endpoints.Count);
+                TimeSpan pause = HarmonyDB.Client.Backoff.After(attempt / round);
                 await _transport.PauseAsync(Shorter(pause, whole.Remaining / 2), cancellationToken)
                     .ConfigureAwait(false);
             }

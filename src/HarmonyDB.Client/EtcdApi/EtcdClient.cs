@@ -57,11 +57,13 @@ public sealed partial class EtcdClient : IDisposable
         _current = new StrongBox<int>();
         _writes = new PermitGate(Budgets.MinClientWindow, Budgets.MaxClientWindow);
         _timeout = options.RequestTimeout;
-        _http = new HttpClient(handler ?? CreateHandler(options)) { Timeout = Timeout.InfiniteTimeSpan };
+        handler ??= new ConnectionPools(options);
+        _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         _http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, EtcdMethods.KnowsOverload);
         _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token)
         {
             Login = options.Credentials is { } credentials ? login ?? new LoginSession(credentials) : null,
+            Pools = handler as ConnectionPools,
         };
         _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);
         _session = options.UseSession ? new WriteSession(_transport) : null;
@@ -450,21 +452,6 @@ public sealed partial class EtcdClient : IDisposable
         }
     }
 
-    private static SocketsHttpHandler CreateHandler(EtcdClientOptions options) => new()
-    {
-        AllowAutoRedirect = false,
-        ConnectCallback = new TlsConnector(options.Tls ?? new TlsClientOptions()).ConnectAsync,
-        ConnectTimeout = options.ConnectTimeout,
-
-        // Watches may take all the streams that a node allows a connection.
-        EnableMultipleHttp2Connections = true,
-        KeepAlivePingDelay = options.KeepAliveTimeout,
-        KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-        KeepAlivePingTimeout = options.KeepAliveTimeout,
-        UseCookies = false,
-        UseProxy = false,
-    };
-
     internal static bool Writes(TxnRequest request) =>
         request.Success.Concat(request.Failure).Any(o => o.RequestPut is not null || o.RequestDeleteRange is not null
             || (o.RequestTxn is { } inner && Writes(inner)));
@@ -558,6 +545,7 @@ public sealed partial class EtcdClient : IDisposable
         for (var attempt = 0; ; attempt++)
         {
             var index = (first + attempt) % Endpoints.Count;
+            int address = _transport.AddressOf(Endpoints[index]);
             try
             {
                 var response = await call(Endpoints[index], deadline).ConfigureAwait(false);
@@ -569,11 +557,13 @@ public sealed partial class EtcdClient : IDisposable
             {
                 // Whatever becomes of this call, the next one should not start with the node that failed.
                 Volatile.Write(ref _current.Value, (index + 1) % Endpoints.Count);
+                _transport.Leave(Endpoints[index], address);
                 isWithoutLeader |= exception.IsWithoutLeader;
 
                 // Wait out an election by trying all nodes in rounds. A call that the deadline interrupts has an
                 // unknown outcome, so no attempt starts shortly before the deadline.
-                var isTurnOver = (attempt + 1) % Endpoints.Count == 0;
+                int round = _transport.AttemptsToTryAll(Endpoints);
+                var isTurnOver = (attempt + 1) % round == 0;
                 if (!CanFailOver(exception) || deadline.IsOver || (isTurnOver && !isWithoutLeader)
                     || (isWithoutLeader && deadline.Remaining < _timeout / 10))
                 {
@@ -583,7 +573,7 @@ public sealed partial class EtcdClient : IDisposable
                 if (isTurnOver)
                 {
                     isWithoutLeader = false;
-                    TimeSpan pause = HarmonyDB.Client.Backoff.After(1 + (attempt / Endpoints.Count));
+                    TimeSpan pause = HarmonyDB.Client.Backoff.After(1 + (attempt / round));
                     long ticks = Math.Clamp(deadline.Remaining.Ticks / 2, 0, pause.Ticks);
                     await Task.Delay(TimeSpan.FromTicks(ticks), cancellationToken).ConfigureAwait(false);
                 }

@@ -40,12 +40,50 @@ internal static partial class ConnectionStringParser
 
         void RequireBoth(string first, string second)
         {
-            if (ValueOf(first) is null != ValueOf(second) is null)
+            bool hasFirst = ValueOf(first) is not null;
+            bool hasSecond = ValueOf(second) is not null;
+            if (hasFirst != hasSecond)
             {
                 throw Problem($"has only one of {first} and {second}. Give both, or neither");
             }
         }
     }
+
+    /// <summary>The likely mistakes in a string that <see cref="Parse"/> accepts, each with its remedy.</summary>
+    public static IEnumerable<string> WarningsOf(string text)
+    {
+        EtcdClientOptions options = Parse(text);
+        string[] keys = [.. PairPattern().Matches(WithEndpointsKey(text)).Select(pair => pair.Groups["key"].Value)];
+        foreach (string repeated in Keys.Where(key => CountOf(key) > 1))
+        {
+            yield return $"The connection string has {repeated} more than once, and only the last counts. Remove the "
+                + (repeated is "Endpoints" ? "others, and separate the endpoints with ','." : "others.");
+        }
+
+        if (CountOf("CaFile") > 0 && options.Tls?.TrustedCaFile is null)
+        {
+            yield return "CaFile in the connection string is empty, as after a variable that is not set. So all CAs of "
+                + "this machine are trusted, and it does not turn TLS on. Name the file, or remove the key.";
+        }
+
+        string[] exposed =
+        [
+            .. from endpoint in options.Endpoints
+               let url = options.UrlOf(endpoint)!
+               where url.Scheme == Uri.UriSchemeHttp && !url.IsLoopback
+               select url.Authority,
+        ];
+        if (options.Credentials is not null && exposed.Length > 0)
+        {
+            yield return "The connection string sends its password and all data unencrypted to "
+                + $"{string.Join(", ", exposed)}. Turn TLS on at the servers, and write https://.";
+        }
+
+        int CountOf(string key) => keys.Count(given => given.Trim().Equals(key, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private static string WithEndpointsKey(string text) =>
+        text.Split('=', ';')[0].Contains(':', StringComparison.Ordinal) ? $"Endpoints={text}" : text;
 
     private static DbConnectionStringBuilder Split(string text)
     {
@@ -56,8 +94,7 @@ internal static partial class ConnectionStringParser
 
         try
         {
-            bool startsWithUrl = text.Split('=', ';')[0].Contains(':', StringComparison.Ordinal);
-            return new DbConnectionStringBuilder { ConnectionString = startsWithUrl ? $"Endpoints={text}" : text };
+            return new DbConnectionStringBuilder { ConnectionString = WithEndpointsKey(text) };
         }
         catch (ArgumentException)
         {
@@ -112,6 +149,10 @@ internal static partial class ConnectionStringParser
 
     [GeneratedRegex(@"^[A-Za-z ]{1,32}\z")]
     private static partial Regex WordsPattern();
+
+    // DbConnectionStringBuilder drops keys that are empty or repeated, so only the text shows them.
+    [GeneratedRegex("""(?<key>[^=;]+)=\s*("([^"]|"")*"|'([^']|'')*'|[^;]*)""", RegexOptions.NonBacktracking)]
+    private static partial Regex PairPattern();
 
     [GeneratedRegex(@"password\s*=", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex PasswordPattern();

@@ -5,7 +5,8 @@ public sealed record EtcdClientOptions
 {
     /// <summary>
     /// The nodes: <c>https://host:port</c>, <c>http://host:port</c>, or <c>host:port</c>, which is with TLS if
-    /// <see cref="Tls"/> is given. At least one. Default: 127.0.0.1:2379.
+    /// <see cref="Tls"/> is given. At least one. A host name with several addresses stands for that many nodes.
+    /// Default: 127.0.0.1:2379.
     /// </summary>
     public IReadOnlyList<string> Endpoints { get; init; } = ["127.0.0.1:2379"];
 
@@ -34,8 +35,8 @@ public sealed record EtcdClientOptions
 
     /// <summary>
     /// The idle time after which a node with calls in progress is pinged, and the time that it has to respond. A node
-    /// that vanishes is thus noticed after twice this. 1 s to 1 day; etcd may disconnect clients that ping more often
-    /// than every 5 s. Default: 10 s.
+    /// that vanishes is thus noticed after 2 to 2.5 times this. 1 s to 1 day; etcd may disconnect clients that ping
+    /// more often than every 5 s. Default: 10 s.
     /// </summary>
     public TimeSpan KeepAliveTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -52,6 +53,9 @@ public sealed record EtcdClientOptions
     /// outcome is still unknown after the timeout, after a restore, and if a lost result was too large to be cached.
     /// </remarks>
     public bool UseSession { get; init; }
+
+    /// <summary>Resolves the endpoints' host names; null for the system's resolver.</summary>
+    internal HostAddresses? Addresses { get; init; }
 
     /// <summary>
     /// Reads a connection string, such as <c>Endpoints=https://a:2379,https://b:2379;Username=shop;Password=secret</c>.

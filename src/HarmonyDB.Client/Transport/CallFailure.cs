@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Google.Protobuf;
@@ -23,7 +24,11 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     public const string Http2Handshake = "HTTP/2 handshake";
 
     private const string ClosedAtOnce = "the connection was closed without a response: "
-        + "this is not a node's client port, or the node is stopping or at its connection limit";
+        + "this is not a node's client port, or the node is stopping or at its connection limit; "
+        + "if the port speaks TLS, use https://";
+
+    // How Grpc.Net.Client reports a response that is not gRPC. It derives a status code from the HTTP status.
+    private const string HttpStatusPrefix = "Bad gRPC response. HTTP status code: ";
 
     // RFC 9113, section 7.
     private const long InadequateSecurity = 12;
@@ -101,6 +106,13 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
         },
     };
 
+    /// <summary>The HTTP status with which a proxy has responded in place of a node; null if none has.</summary>
+    public static int? HttpStatusIn(string detail) =>
+        detail.StartsWith(HttpStatusPrefix, StringComparison.Ordinal) && detail.Length >= HttpStatusPrefix.Length + 3
+        && int.TryParse(detail.AsSpan(HttpStatusPrefix.Length, 3), CultureInfo.InvariantCulture, out int status)
+            ? status
+            : null;
+
     /// <param name="endpoint">The node that was called.</param>
     /// <param name="isSentWrite">Whether the request is a write that may have reached the node.</param>
     public EtcdException ToException(Uri endpoint, bool isSentWrite = false) =>
@@ -115,10 +127,39 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
         }
     }
 
-    private string DetailFor(Uri endpoint) =>
-        IsRejection || !IsClosedBeforeResponse(Cause)
-            ? Status.Message
-            : endpoint.Scheme == Uri.UriSchemeHttps ? ClosedAfterHandshake : ClosedAtOnce;
+    private string DetailFor(Uri endpoint)
+    {
+        if (HttpStatusIn(Status.Message) is { } status)
+        {
+            return $"{Status.Message}, {DescribeProxy(status)}{PortAdvice(endpoint)}";
+        }
+
+        if (!IsRejection && IsClosedBeforeResponse(Cause))
+        {
+            string closed = endpoint.Scheme == Uri.UriSchemeHttps ? ClosedAfterHandshake : ClosedAtOnce;
+            return closed + PortAdvice(endpoint);
+        }
+
+        bool isConnectionFailure = Cause is not null
+            && Status.Code is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Internal;
+        return isConnectionFailure ? Status.Message + PortAdvice(endpoint) : Status.Message;
+    }
+
+    private static string DescribeProxy(int status) => "from a proxy or a web server, and not from a node: "
+        + status switch
+        {
+            404 => "it has no route for this call; pass all paths to the nodes, as gRPC",
+            413 => "it limits the size of a request; lift that limit (nginx: client_max_body_size 0)",
+            502 or 503 or 504 => "it reaches no node; check that they run, and its addresses and TLS for them",
+            _ => "see its log",
+        };
+
+    // Without a port, a URL has that of HTTP or HTTPS, which is right only behind a proxy.
+    private static string PortAdvice(Uri endpoint) =>
+        endpoint.IsDefaultPort && !endpoint.OriginalString.TrimEnd('/').EndsWith(
+            $":{endpoint.Port}", StringComparison.Ordinal)
+            ? $"; the endpoint has no port, so {endpoint.Port} was used, but a node's default port is 2379"
+            : "";
 
     private static CallFailure Local(GrpcStatusCode code, string detail, Exception? cause) =>
         new(new GrpcStatus(code, detail), IsRejection: false, cause);

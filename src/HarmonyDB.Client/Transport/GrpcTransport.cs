@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Client;
@@ -16,6 +17,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
 {
     private const int MaxChannels = 256;
 
+    private static readonly TimeSpan HeldHeadersDelay = TimeSpan.FromMilliseconds(100);
     private static readonly Metadata RequireLeader = new() { { EtcdMethods.RequireLeaderHeader, "true" } };
     private static readonly ConcurrentDictionary<string, IMethod> Methods = new();
 
@@ -23,6 +25,19 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
 
     /// <summary>Supplies the token of each call; null for none.</summary>
     public LoginSession? Login { get; init; }
+
+    /// <summary>The handler of the HTTP client; null if that is of another kind.</summary>
+    public ConnectionPools? Pools { get; init; }
+
+    /// <inheritdoc cref="ConnectionPools.CurrentOf"/>
+    public int AddressOf(Uri endpoint) => Pools?.CurrentOf(endpoint) ?? 0;
+
+    /// <inheritdoc cref="ConnectionPools.Leave"/>
+    public void Leave(Uri endpoint, int failed) => Pools?.Leave(endpoint, failed);
+
+    /// <summary>How many attempts, on these endpoints in turn, reach each address of each of them.</summary>
+    public int AttemptsToTryAll(IReadOnlyList<Uri> endpoints) =>
+        endpoints.Count * endpoints.Max(endpoint => Pools?.CountOf(endpoint) ?? 1);
 
     /// <summary>Makes a unary call.</summary>
     /// <param name="endpoint">The node.</param>
@@ -51,7 +66,13 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             throw new ObjectDisposedException("HarmonyDB.Server.Client.EtcdClient");
         }
 
-        var login = path == EtcdMethods.Authenticate ? null : Login;
+        if (HasPassword(path) && endpoint.Scheme == Uri.UriSchemeHttp)
+        {
+            // A port that speaks TLS rejects the request only after it has crossed the network.
+            await ProbeAsync(endpoint, deadline).ConfigureAwait(false);
+        }
+
+        var login = path is EtcdMethods.Authenticate or EtcdMethods.HealthCheck ? null : Login;
         for (var retries = 0; ; retries++)
         {
             var ticket = login is null ? null
@@ -96,7 +117,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
     /// <param name="request">The first message. etcd sends no response headers before it has one.</param>
     /// <param name="needsLeader">Whether a node without a leader rejects the call, or ends it later.</param>
     /// <param name="goesOn">Whether more messages follow <paramref name="request"/>.</param>
-    /// <returns>The call, once the response headers have arrived. The caller disposes it.</returns>
+    /// <returns>The call, once the node has responded. The caller disposes it.</returns>
     /// <exception cref="EtcdException">The call could not be opened.</exception>
     public async Task<EtcdStream<TRequest, TResponse>> OpenAsync<TRequest, TResponse>(
         Uri endpoint,
@@ -126,7 +147,13 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         };
         try
         {
-            await stream.StartAsync(request, goesOn).WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            Task started = stream.StartAsync(request, goesOn);
+            if (path == JournalMethods.Upload)
+            {
+                started = HeadersOrProbeAsync(started, endpoint, timeout, cancellationToken);
+            }
+
+            await started.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
             return stream;
         }
         catch (TimeoutException exception)
@@ -163,6 +190,9 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         cancellationToken.ThrowIfCancellationRequested();
     }
 
+    private static bool HasPassword(string path) =>
+        path is EtcdMethods.Authenticate or EtcdMethods.UserAdd or EtcdMethods.UserChangePassword;
+
     private static Metadata? Headers(bool needsLeader, LoginSession.Ticket? ticket) => ticket?.Token switch
     {
         null => needsLeader ? RequireLeader : null,
@@ -186,6 +216,39 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             return new Method<OutgoingMessage, TResponse>(
                 method.Type, names[1], names[2], OutgoingMessage.Marshaller, responses);
         }
+    }
+
+    // Returns once the port has given any response to a call that has no content and needs no login.
+    private async Task ProbeAsync(Uri endpoint, CallDeadline deadline)
+    {
+        try
+        {
+            // A node responds for an unknown service at once, whatever its own state.
+            var request = new HealthCheckRequest { Service = "probe" };
+            await CallAsync(
+                endpoint, EtcdMethods.HealthCheck, request, HealthCheckResponse.Parser, isWrite: false, deadline)
+                .ConfigureAwait(false);
+        }
+        catch (EtcdException failure) when (failure.InnerException is null)
+        {
+            // The status is a response, too.
+        }
+    }
+
+    // nginx may hold the response's headers back until a message follows, and an upload has one only at its end. So a
+    // response to another call also shows that the node does not hang.
+    private async Task HeadersOrProbeAsync(Task headers, Uri endpoint, TimeSpan timeout, CancellationToken token)
+    {
+        await headers.WaitAsync(HeldHeadersDelay, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (headers.IsCompleted)
+        {
+            await headers.ConfigureAwait(false);
+            return;
+        }
+
+        _ = headers.ContinueWith(static late => late.Exception, TaskScheduler.Default);
+        using var deadline = new CallDeadline(timeout, token);
+        await ProbeAsync(endpoint, deadline).ConfigureAwait(false);
     }
 
     private CallInvoker Channel(Uri endpoint)

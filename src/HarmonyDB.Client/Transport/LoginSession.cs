@@ -10,8 +10,8 @@ internal sealed class LoginSession(UserCredentials credentials)
     /// <summary>How often one call is repeated after a new login.</summary>
     public const int MaxRetries = 2;
 
-    // By node, so that a login on a node that hangs does not hold up the calls to the others.
-    private readonly Dictionary<Uri, Task> _inFlight = [];
+    // By connection, so that a login on a node that hangs does not hold up the calls to the others.
+    private readonly Dictionary<(GrpcTransport, Uri, int Address), Task> _inFlight = [];
     private Ticket? _current;
 
     /// <summary>The current login, or a new one on this node, which needs a leader only if its call does.</summary>
@@ -28,6 +28,7 @@ internal sealed class LoginSession(UserCredentials credentials)
         GrpcTransport transport, Uri endpoint, CallDeadline deadline, bool needsLeader)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var connection = (transport, endpoint, transport.AddressOf(endpoint));
         while (true)
         {
             Task? other;
@@ -38,9 +39,9 @@ internal sealed class LoginSession(UserCredentials credentials)
                     return current;
                 }
 
-                if (!_inFlight.TryGetValue(endpoint, out other))
+                if (!_inFlight.TryGetValue(connection, out other))
                 {
-                    _inFlight.Add(endpoint, done.Task);
+                    _inFlight.Add(connection, done.Task);
                     break;
                 }
             }
@@ -65,7 +66,7 @@ internal sealed class LoginSession(UserCredentials credentials)
         {
             lock (_inFlight)
             {
-                _inFlight.Remove(endpoint);
+                _inFlight.Remove(connection);
             }
 
             done.SetResult();

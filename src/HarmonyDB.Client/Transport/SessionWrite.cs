@@ -69,7 +69,7 @@ internal sealed class SessionWrite(WriteSession session, string path, IMessage r
         // Only applying finds these, so they are the write's one result. Others say nothing of earlier attempts.
         bool isResult = RemoteFailures.Of(last) is Db.LeaseException or Db.CompactedRevisionException
             or Db.FutureRevisionException or Db.InvalidRequestException { Reason: Db.InvalidRequestReason.KeyNotFound };
-        string detail = last.StatusCode == GrpcStatusCode.Unimplemented
+        string detail = last.IsUnknownMethod
             ? $"{last.Detail}; with UseSession, list only members of HarmonyDB 0.8.0 or later, or turn that option off"
             : last.Detail;
         return new(last.StatusCode, detail, last.Endpoint, _mayHaveHappened && !isResult, last.InnerException);

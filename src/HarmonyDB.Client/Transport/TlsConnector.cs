@@ -43,13 +43,33 @@ internal sealed class TlsConnector
     }
 
     /// <summary>Connects to an endpoint, as <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
+    public ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
+        ConnectAsync(context, new HostAddresses(), 0, cancellationToken);
+
+    /// <summary>The same, beginning with the host's address of this number.</summary>
+    /// <remarks>The TLS handshake is part of the race, since the kernel accepts connections for a hung node.</remarks>
     public async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+        SocketsHttpConnectionContext context, HostAddresses addresses, int number, CancellationToken cancellationToken)
+    {
+        (string host, int port) = (context.DnsEndPoint.Host, context.DnsEndPoint.Port);
+        if (IPAddress.TryParse(host, out _))
+        {
+            return await ConnectAsync(context, context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
+        }
+
+        return await AddressRace.ConnectAsync(
+            await addresses.ResolveAsync(host, number, cancellationToken).ConfigureAwait(false),
+            (address, token) => ConnectAsync(context, new IPEndPoint(address, port), token),
+            cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<Stream> ConnectAsync(
+        SocketsHttpConnectionContext context, EndPoint target, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
+            await socket.ConnectAsync(target, cancellationToken).ConfigureAwait(false);
             var stream = new NetworkStream(socket, ownsSocket: true);
             var request = context.InitialRequestMessage;
             if (request.RequestUri!.Scheme != Uri.UriSchemeHttps)

@@ -33,7 +33,7 @@ internal sealed class WatchCaller
         // Always request progress notices: an idle watch's start revision may be compacted by the time it fails over.
         var wanted = new WatchCreateRequest(request) { ProgressNotify = true };
         var isProgressWanted = request.ProgressNotify;
-        var beginning = new Beginning(_endpoints.Count, _timeout);
+        var beginning = new Beginning(_timeout);
         var isCreated = false;
         var failures = 0;
         var logins = 0;
@@ -42,6 +42,7 @@ internal sealed class WatchCaller
         while (true)
         {
             var endpoint = _endpoints[(first + failures) % _endpoints.Count];
+            int address = _caller.AddressOf(endpoint);
             EtcdStream<Etcd.WatchRequest, Etcd.WatchResponse>? stream = null;
             try
             {
@@ -60,7 +61,7 @@ internal sealed class WatchCaller
                     catch (EtcdException exception) when (exception.StatusCode
                         is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown
                             or GrpcStatusCode.DeadlineExceeded
-                        ? isCreated || beginning.ResumesAfter(exception)
+                        ? isCreated || beginning.ResumesAfter(exception, _caller.AttemptsToTryAll(_endpoints))
                         : isCreated && exception.IsTransient)
                     {
                         break;
@@ -108,8 +109,9 @@ internal sealed class WatchCaller
             }
 
             failures++;
-            await _caller.PauseAsync(Backoff.After(1 + (failures / _endpoints.Count)), cancellationToken)
-                .ConfigureAwait(false);
+            _caller.Leave(endpoint, address);
+            int rounds = failures / _caller.AttemptsToTryAll(_endpoints);
+            await _caller.PauseAsync(Backoff.After(1 + rounds), cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -181,13 +183,13 @@ internal sealed class WatchCaller
     /// The attempts to begin a watch: one at each node, and more while one of them says that there is no leader. An
     /// election is waited out, as by other calls.
     /// </summary>
-    private sealed class Beginning(int nodes, TimeSpan timeout)
+    private sealed class Beginning(TimeSpan timeout)
     {
         private readonly long _start = Stopwatch.GetTimestamp();
         private int _failures;
         private bool _isWithoutLeader;
 
-        public bool ResumesAfter(EtcdException failure)
+        public bool ResumesAfter(EtcdException failure, int nodes)
         {
             _failures++;
             _isWithoutLeader |= failure.IsWithoutLeader;

@@ -41,6 +41,8 @@ internal static class EtcdMethods
     public const string Hash = "/etcdserverpb.Maintenance/Hash";
     public const string HashKV = "/etcdserverpb.Maintenance/HashKV";
     public const string Snapshot = "/etcdserverpb.Maintenance/Snapshot";
+    public const string HealthCheck = "/grpc.health.v1.Health/Check";
+
     public const string Authenticate = "/etcdserverpb.Auth/Authenticate";
     public const string AuthStatus = "/etcdserverpb.Auth/AuthStatus";
     public const string AuthEnable = "/etcdserverpb.Auth/AuthEnable";

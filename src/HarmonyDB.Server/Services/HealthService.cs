@@ -12,7 +12,7 @@ namespace HarmonyDB.Server.Services;
 /// </summary>
 internal sealed class HealthService(Db.IHarmonyDb database)
 {
-    public const string Check = "/grpc.health.v1.Health/Check";
+    public const string Check = Client.EtcdMethods.HealthCheck;
     public const string List = "/grpc.health.v1.Health/List";
     public const string Watch = "/grpc.health.v1.Health/Watch";
 

@@ -5,7 +5,6 @@ using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Cli.Commands.Archive;
 
@@ -72,7 +71,7 @@ internal abstract class ArchiveRequestCommand(CommandHost host, GlobalOptions gl
                 title,
                 () => patient.CallAsync(method, request, parser, isWrite: true, needsLeader: false, token));
         }
-        catch (EtcdException e) when (e.StatusCode == GrpcStatusCode.Unimplemented)
+        catch (EtcdException e) when (e.IsUnknownMethod)
         {
             throw new CommandException(
                 ExitCode.Failed,

@@ -28,7 +28,7 @@ internal static class RoleJournals
         {
             await change;
         }
-        catch (EtcdException e) when (e.StatusCode == GrpcStatusCode.Unimplemented)
+        catch (EtcdException e) when (e.IsUnknownMethod)
         {
             throw new CommandException(
                 ExitCode.Failed,
