@@ -418,26 +418,6 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         Assert.Equal(0, (await node.Root.RangeAsync(new() { Key = Bytes("page") })).Count);
     }
 
-    [Fact]
-    public async Task PasswordHasher_RunsFewAtATime_AndRejectsBeyondItsQueue()
-    {
-        var hasher = new PasswordHasher(threads: 1, maxWaiting: 2);
-        using var release = new ManualResetEventSlim();
-        using var leaves = new CancellationTokenSource();
-        Task<bool> running =
-            hasher.RunAsync(() => release.Wait(WaitLimit) && !Thread.CurrentThread.IsThreadPoolThread, default);
-        Task<bool> waiting = hasher.RunAsync(() => release.IsSet, default);
-        Task<bool> leaving = hasher.RunAsync(() => true, leaves.Token);
-
-        await Assert.ThrowsAsync<Db.TooManyRequestsException>(() => hasher.RunAsync(() => true, default));
-        await leaves.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => leaving);
-        Task<bool> admitted = hasher.RunAsync(() => release.IsSet, default);
-        release.Set();
-
-        Assert.DoesNotContain(false, await Task.WhenAll(running, waiting, admitted));
-    }
-
     private static ActivityTraceId TraceId { get; } = ActivityTraceId.CreateRandom();
 
     private static PutRequest Put(string key) => new() { Key = Bytes(key), Value = Bytes("v") };

@@ -169,7 +169,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
                     : null);
             string hash = user?.PasswordHash.ToStringUtf8() ?? "";
             if (request.Password.Length > MaxLoginPasswordLength
-                || !await PasswordHasher.Shared.VerifyAsync(request.Password, hash, cost, cancellationToken))
+                || !await PasswordHasher.Shared.VerifyAsync(
+                    request.Name, request.Password, hash, cost, cancellationToken))
             {
                 throw new AuthException(AuthRefusal.AuthenticationFailed);
             }
