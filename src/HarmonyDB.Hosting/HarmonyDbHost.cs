@@ -139,7 +139,9 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
                 "There is neither HarmonyDbHostOptions.Configuration nor an ActorSystem among the host's services. "
                 + "Give one of them.");
             IHarmonyDb database = hasString ? HarmonyDb.Connect(used, null, loggers) : HarmonyDb.Get(used, loggers);
-            host.WarnInProduction(DatabaseRegistry.Open(used, null, loggers).Settings);
+            HarmonySettings inForce = DatabaseRegistry.Open(used, null, loggers).Settings;
+            host.WarnInProduction(inForce);
+            host.WarnOfUnusedString(inForce, used.Settings.Config);
             host.WarnOfUnusedKeys(used.Settings.Config, [], []);
             return database;
         }

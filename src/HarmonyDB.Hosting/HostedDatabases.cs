@@ -245,6 +245,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         var conflicts = new SettingConflicts(
             system, Array.FindAll(setups, setup => Defaults.Embedded.Contains(setup.Settings.DatabaseName)));
         Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
+        Array.ForEach(setups, setup => host.WarnOfUnusedString(setup.Settings, system.Settings.Config));
         Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
         Array.ForEach([.. Plugins.Warnings(system.Settings.Config)], host.Warn);
         host.WarnOfMissingServices();

@@ -198,7 +198,8 @@ public sealed class HarmonyDb
     {
         // At version 1 the gateway would leave out the caller.
         await _node.Versions.RequireAsync(ClusterVersion.V7, _options.Timeout, cancellationToken).ConfigureAwait(false);
-        var register = new Command { SessionRegister = new SessionRegisterCommand() };
+        bool outlastsLogin = _node.Versions.KnownVersion >= ClusterVersion.V8;
+        var register = new Command { SessionRegister = new() { OutlastsLogin = outlastsLogin } };
         CommandResult result = await _node.Gateway
             .WriteAsync(register, _options with { UsesSession = false }, cancellationToken).ConfigureAwait(false);
         return (_node.View.Identity.ClusterId, result.SessionId);

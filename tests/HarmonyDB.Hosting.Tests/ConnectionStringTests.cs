@@ -74,6 +74,37 @@ public sealed class ConnectionStringTests : IAsyncLifetime
 
     [Theory]
     [Trait("Speed", "Slow")]
+    [InlineData(";CaFile=", "CaFile in the connection string is empty")]
+    [InlineData(";username=shop", "has Username more than once")]
+    public async Task DoubtfulString_IsWarnedOfOnce_AndWorks(string more, string warning)
+    {
+        await StartServerAsync();
+        IHost host = await _hosts.StartAsync(akka => akka.WithHarmonyDb(db => db.ConnectionString = Text + more));
+
+        await host.Services.GetRequiredService<IHarmonyDb>().PutAsync(Value, Value);
+
+        await Poll.UntilAsync(warning, () => _hosts.HasWarned(warning));
+        Assert.Single(_hosts.Log.Lines, line => line.Contains(warning, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [Trait("Speed", "Slow")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task UsualKey_BesideAnEmbeddedDatabase_IsWarnedOf_AndNotUsed(bool isPassed)
+    {
+        IHost host = _hosts.BuildWith(services => services
+            .AddAkka("shop", akka => akka.WithHarmonyDb(isPassed ? db => db.ConnectionString = Text : _hosts.In("own")))
+            .AddSingleton(Configuration([$"ConnectionStrings:harmony={Text}"])));
+
+        await host.StartAsync();
+
+        Assert.Equal(!isPassed, host.Services.GetRequiredService<IHarmonyDb>() is HarmonyDb);
+        Assert.Equal(!isPassed, _hosts.HasWarned("ConnectionStrings:harmony is set, but it is not used"));
+    }
+
+    [Theory]
+    [Trait("Speed", "Slow")]
     [InlineData("option")]
     [InlineData("named")]
     [InlineData("hocon")]

@@ -17,6 +17,7 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
 {
     private const string TemporaryKey = $"{OptionsSection.Name}:Temporary";
     private const string ConnectionKey = $"{OptionsSection.Name}:ConnectionString";
+    private const string UsualKey = "ConnectionStrings:harmony";
 
     private readonly IConfiguration? _root = serviceOf(typeof(IConfiguration)) as IConfiguration;
 
@@ -40,6 +41,22 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
         {
             Warn("Harmony:Temporary is set, and the host's environment is Production. The database starts empty, and "
                 + "all its data is deleted when it stops. Remove the setting, or give a test another environment.");
+        }
+    }
+
+    /// <summary>Warns if a database is embedded although <c>ConnectionStrings</c> has a string for it.</summary>
+    /// <param name="settings">The database's settings.</param>
+    /// <param name="hocon">The settings of the ActorSystem.</param>
+    public void WarnOfUnusedString(HarmonySettings settings, Config hocon)
+    {
+        // A named database beside a connected one is embedded on purpose.
+        if (settings is { IsTemporary: false, DatabaseName: null } && ConnectionStrings.Of(hocon) is null
+            && _root?[UsualKey] is [_, ..] given
+            && !DatabaseSetup.NamesIn(hocon).Any(name => ConnectionStrings.Of(hocon, name) == given))
+        {
+            Warn($"{UsualKey} is set, but it is not used: this application embeds its database. To use those servers, "
+                + "pass the string to RequireConnectionString, or set Harmony:ConnectionString. Move existing data "
+                + "first (docs/guide/connection-string.md).");
         }
     }
 

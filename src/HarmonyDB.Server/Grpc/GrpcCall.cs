@@ -46,6 +46,8 @@ internal sealed class GrpcCall : RpcCall
         return base.ReadOnlyMessageAsync(parser);
     }
 
+    public override void ObservePartialMessages(Action<long> observer) => _requests.PartArrived = observer;
+
     public override ValueTask StartAsync() => FlushAsync();
 
     public override void Write(IMessage message)

@@ -26,6 +26,9 @@ internal sealed class GrpcMessageReader
         _messageBytesMax = messageBytesMax;
     }
 
+    /// <inheritdoc cref="RpcCall.ObservePartialMessages"/>
+    public Action<long>? PartArrived { get; set; }
+
     /// <summary>The next message, or null at the end of the body.</summary>
     /// <exception cref="GrpcStatusException">The data is not a message, or exceeds the limit.</exception>
     public async ValueTask<TMessage?> ReadAsync<TMessage>(
@@ -52,6 +55,7 @@ internal sealed class GrpcMessageReader
             }
 
             message.Keep(arrived.Buffer.Length);
+            PartArrived?.Invoke(arrived.Buffer.Length);
             _body.AdvanceTo(arrived.Buffer.Start, arrived.Buffer.End);
         }
     }

@@ -62,6 +62,12 @@ internal abstract class RpcCall
         }
     }
 
+    /// <summary>Reports how many bytes of a message have arrived, each time that a read must wait for more.</summary>
+    /// <remarks>Only gRPC does so.</remarks>
+    public virtual void ObservePartialMessages(Action<long> observer)
+    {
+    }
+
     /// <summary>
     /// Begins a streaming response. In gRPC the headers are sent now, for a caller that waits for them before it sends
     /// more.

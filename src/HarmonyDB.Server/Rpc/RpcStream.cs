@@ -44,6 +44,9 @@ internal sealed class RpcStream<TRequest, TResponse> : IDisposable
         return await _call.ReadAsync(_parser, either.Token);
     }
 
+    /// <inheritdoc cref="RpcCall.ObservePartialMessages"/>
+    public void ObservePartialMessages(Action<long> observer) => _call.ObservePartialMessages(observer);
+
     /// <summary>Sends a message now.</summary>
     /// <param name="message">The message.</param>
     /// <param name="pieces">For a large message, the pieces for <see cref="RpcCall.WritePiecesAsync"/>.</param>

@@ -51,6 +51,7 @@ internal static class ConnectedSettings
         {
             var options = EtcdClientOptions.Parse(ConnectionStrings.Of(config)!);
             _ = options.Tls is { } tls ? new TlsConnector(tls) : null;
+            reader.Warnings.AddRange(ConnectionStringParser.WarningsOf(ConnectionStrings.Of(config)!));
             return options;
         }
         catch (Exception e) when (e is FormatException or ArgumentException)

@@ -27,6 +27,9 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
     /// <summary>Whether it has a connection string that is in force.</summary>
     public bool IsConnected => Servers is not null;
 
+    /// <summary>Whether the application has set <c>min-pool-threads</c>, be it to the default value.</summary>
+    public bool SetsMinPoolThreads { get; private init; }
+
     /// <summary>The addresses of the listed members. Empty if they are found through Akka.Cluster.</summary>
     public IReadOnlyList<string> Contacts { get; private init; } = [];
 
@@ -59,6 +62,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         {
             Settings = setup.Settings with { DatabaseName = database },
             Problems = [.. setup.Problems.Distinct()],
+            SetsMinPoolThreads = IsSetByApplication(config, "harmony.min-pool-threads"),
         };
     }
 
@@ -72,6 +76,11 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
     /// </summary>
     public string WithOwnPaths(string text) =>
         Settings.DatabaseName is { } name ? SettingPattern().Replace(text, $"{Databases}.{name}.") : text;
+
+    // The defaults may be among the system's fallbacks. A merge keeps their elements, so identity tells them apart.
+    private static bool IsSetByApplication(Config config, string path) =>
+        config.GetValue(path)?.Values is [var element, ..]
+        && !ReferenceEquals(element, HarmonyConfig.Reference.GetValue(path).Values[0]);
 
     private static DatabaseSetup Connected(ActorSystem system, Config config, SettingsReader given)
     {

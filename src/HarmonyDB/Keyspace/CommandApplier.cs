@@ -101,7 +101,7 @@ internal sealed class CommandApplier(
     private CommandResult ApplyPut(in PlainCommand put, ulong index, CommandResult result)
     {
         var isOfSession = put.Session.Id != 0;
-        if (isOfSession && Recall(put.Session, NameOf(put.Caller), index) is { } first)
+        if (isOfSession && Recall(put.Session, NameOf(put.Caller), put.Caller.Revision, index) is { } first)
         {
             return first;
         }
@@ -139,7 +139,7 @@ internal sealed class CommandApplier(
         var unawaited = AreResultsAwaited ? null : new CommandResult { Stream = new() };
         for (var i = 0; AppendFastPath.TryTake(ref entry, out var append); i++)
         {
-            if (Recall(append.Session, NameOf(append.Caller), index) is not { } result)
+            if (Recall(append.Session, NameOf(append.Caller), append.Caller.Revision, index) is not { } result)
             {
                 result = ApplyAppend(append, unawaited);
                 writer.Sessions.Keep(append.Session, result);
@@ -172,7 +172,7 @@ internal sealed class CommandApplier(
     {
         var isOfSession = command.Session.Id != 0;
         BeginResult(isOfSession);
-        if (isOfSession && Recall(command.Session, NameOf(command.Caller), index) is { } first)
+        if (isOfSession && Recall(command.Session, NameOf(command.Caller), command.Caller.Revision, index) is { } first)
         {
             return EndResult(Counted(first));
         }
@@ -223,7 +223,7 @@ internal sealed class CommandApplier(
     // A request of a session is applied once, and a repeat gets the first result (R54).
     private CommandResult ApplyOnce(Command command, SessionSequence request, ulong index)
     {
-        if (Recall(request, command.Caller?.User, index) is { } response)
+        if (Recall(request, command.Caller?.User, command.Caller?.Revision ?? 0, index) is { } response)
         {
             return Counted(response);
         }
@@ -252,8 +252,20 @@ internal sealed class CommandApplier(
     private CallerRights? RightsOf(in PlainCaller caller) =>
         NameOf(caller) is { } user && auth.State.IsEnabled ? new CallerRights(auth.State, user, caller.Revision) : null;
 
-    private CommandResult? Recall(SessionSequence request, string? user, ulong index)
+    private CommandResult? Recall(SessionSequence request, string? user, ulong loginRevision, ulong index)
     {
+        if (user is not null && SessionRules.OutlastsLogin(request.Id))
+        {
+            // Before the session sees the request, so that it does not record this refusal.
+            if (new CallerRights(auth.State, user, loginRevision).CheckLogin is { } refusal)
+            {
+                return Refused(refusal);
+            }
+
+            // Once authentication is disabled, the owner can no longer log in.
+            user = auth.State.IsEnabled ? user : null;
+        }
+
         var response = writer.Sessions.Recall(request, user, index);
         if (response is { Revision: 0 })
         {
@@ -299,7 +311,8 @@ internal sealed class CommandApplier(
                 ApplyCompact(command.Compact, result);
                 break;
             case Command.OperationOneofCase.SessionRegister:
-                result.SessionId = writer.Sessions.Register(index, writer.SessionIdOffset, command.Caller?.User);
+                result.SessionId = writer.Sessions.Register(
+                    index, writer.SessionIdOffset, command.Caller?.User, command.SessionRegister.OutlastsLogin);
                 break;
             case Command.OperationOneofCase.SessionExpire:
                 writer.Sessions.Expire(command.SessionExpire.UnusedSince, index);

@@ -27,8 +27,11 @@ internal static class ClusterVersion
     /// <summary>Release 0.8.0: sessions of network clients, and permissions for journals.</summary>
     public const int V7 = 7;
 
+    /// <summary>Release 0.9.0: sessions that outlast a login.</summary>
+    public const int V8 = 8;
+
     /// <summary>The newest version that this build supports.</summary>
-    public const int Newest = V7;
+    public const int Newest = V8;
 
     /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
     public const int MaxV1KeyBytes = 1 << 10;
@@ -48,15 +51,17 @@ internal static class ClusterVersion
     public static uint ToWire(int version) => version == V1 ? 0 : (uint)version;
 
     // What later versions added to operations of earlier ones.
-    private static int RequiredByFields(Command command) =>
-        command is { SessionRegister: not null, Caller: not null } ? V7
-        : command.WorkClass != 0 ? V6
-        : command.Stream is { Expected: not null } or { Import.ReservedThrough: not 0 } ? V3
-        : command.Caller is not null
-        || PutsLongKey(command.Put, command.Txn)
-        || (command.Txn is { } txn && TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2))
-            ? V2
-            : V1;
+    private static int RequiredByFields(Command command) => command switch
+    {
+        { SessionRegister.OutlastsLogin: true } => V8,
+        { SessionRegister: not null, Caller: not null } => V7,
+        { WorkClass: not 0 } => V6,
+        { Stream: { Expected: not null } or { Import.ReservedThrough: not 0 } } => V3,
+        { Caller: not null } => V2,
+        _ when PutsLongKey(command.Put, command.Txn) => V2,
+        { Txn: { } txn } when TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2) => V2,
+        _ => V1,
+    };
 
     private static bool PutsLongKey(PutCommand? put, TxnCommand? txn) => put?.Key.Length > MaxV1KeyBytes
         || (txn is not null && new TxnOperations(txn).Any(static op => PutsLongKey(op.Put, op.Txn)));

@@ -48,17 +48,20 @@ internal static class NodeRequirements
         if (setup.IsConnected)
         {
             Array.ForEach([.. settings.Warnings.Select(setup.WithOwnPaths)], log.DoubtfulSetting);
+            if (setup.SetsMinPoolThreads)
+            {
+                RaisePoolMinimum(setup, log);
+            }
+
             return log;
         }
 
         // Not in code: Akka.NET forgets serializers that were added there when another extension brings its defaults.
         system.Settings.InjectTopLevelFallback(HarmonyConfig.Akka);
 
-        // Sockets complete on the thread pool, which adds threads beyond its minimum only about once a second.
-        ThreadPool.GetMinThreads(out int workers, out int completionPorts);
-        if ((NeedsRemoting(setup) || settings.Joins) && workers < settings.MinPoolThreads)
+        if (NeedsRemoting(setup) || settings.Joins)
         {
-            ThreadPool.SetMinThreads(settings.MinPoolThreads, completionPorts);
+            RaisePoolMinimum(setup, log);
         }
 
         Warn(system.Settings.Config, settings, log);
@@ -204,6 +207,19 @@ internal static class NodeRequirements
             yield return $"This member's raft-address is {settings.Self.RaftAddress}, but its Akka.Remote is at "
                 + $"{own.Host}:{own.Port}: no other member would reach it. Make both the same on this node, and in "
                 + "harmony.cluster.members on all (akka.remote.dot-netty.tcp.hostname or public-hostname, and port).";
+        }
+    }
+
+    // Sockets complete on the thread pool, which adds threads beyond its minimum only about once a second.
+    private static void RaisePoolMinimum(DatabaseSetup setup, NodeLog log)
+    {
+        int wanted = setup.Settings.MinPoolThreads;
+        if (!Client.ThreadPoolMinimum.RaiseTo(wanted) && setup.SetsMinPoolThreads)
+        {
+            log.DoubtfulSetting(
+                $"harmony.min-pool-threads = {wanted} has no effect, because the runtime refused it. That happens if "
+                + "its configuration fixes the minimum (System.Threading.ThreadPool.MinThreads), or the maximum is "
+                + "lower. Change those instead.");
         }
     }
 

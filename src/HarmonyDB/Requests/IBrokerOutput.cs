@@ -48,12 +48,19 @@ internal interface IBrokerObserver
 /// <param name="Serving">How the node serves.</param>
 /// <param name="ClusterVersion">The cluster version at the end of its log.</param>
 /// <param name="Committer">This member, if it takes part in delegated commits; otherwise none.</param>
-/// <param name="WhyNoLeader">Why the node reaches no leader, if it knows.</param>
+/// <param name="WhyUnserved">Why the node reaches no leader or gets no response, if it knows.</param>
 /// <param name="ReceivedAt">When its batches were last known to be still arriving at a server.</param>
 internal readonly record struct NodeFacts(
     ulong ClusterId,
     ServingState Serving,
     int ClusterVersion = Messages.ClusterVersion.Newest,
     MemberId Committer = default,
-    string? WhyNoLeader = null,
-    TimeSpan ReceivedAt = default);
+    string? WhyUnserved = null,
+    TimeSpan ReceivedAt = default)
+{
+    /// <summary>Whether the node logs in, and its cluster has sessions that outlast a login.</summary>
+    public bool RenewsLogin { get; init; }
+
+    /// <summary>Whether its last attempt to log in was rejected.</summary>
+    public bool IsLoginRejected { get; init; }
+}

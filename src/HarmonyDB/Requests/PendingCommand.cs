@@ -54,6 +54,9 @@ internal sealed class PendingCommand(Command command, int commandBytes, object? 
     /// </summary>
     public bool NeedsOwnBatch { get; set; }
 
+    /// <summary>The result of its last attempt, if that was rejected for its login; it then awaits a new one.</summary>
+    public CommandResult? LoginRefusal { get; set; }
+
     /// <summary>Whether it is complete. It may be in flight more than once, and the first response counts.</summary>
     public bool IsDone { get; set; }
 

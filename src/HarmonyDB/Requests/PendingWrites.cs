@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 
@@ -24,6 +25,7 @@ internal sealed class PendingWrites
     private readonly BatchGathering _gathering = new();
     private int _inflightCommands;
     private bool _isLeaderOverloaded;
+    private bool _awaitsLogin;
     private ulong _lastBatchId;
     private TimeSpan _lastBatchAt;
     private (ulong BatchId, TimeSpan At) _lastApplied;
@@ -52,8 +54,11 @@ internal sealed class PendingWrites
     /// <summary>Whether a leader is known, so that load is the reason if a write cannot start.</summary>
     public bool HasLeader { get; set; }
 
-    /// <summary>Why there is none, for errors; null if that is not known.</summary>
-    public string? WhyNoLeader { get; set; }
+    /// <summary>Why there is none, or no response, for errors; null if that is not known.</summary>
+    public string? WhyUnserved { get; set; }
+
+    /// <inheritdoc cref="NodeFacts.RenewsLogin"/>
+    public bool RenewsLogin { get; set; }
 
     /// <summary>When batches were last known to be still arriving at a server. Silence counts from then.</summary>
     public TimeSpan ReceivedAt { get; set; }
@@ -102,6 +107,12 @@ internal sealed class PendingWrites
         if (_permits.TryBegin(now, HoldsUserWrites ? Lane.Upkeep : default) is not { } permit || _order.MustWait)
         {
             return false;
+        }
+
+        // The cluster was upgraded after the session was registered.
+        if (RenewsLogin && _session is { Id: not 0, IsIdle: true } && !SessionRules.OutlastsLogin(_session.Id))
+        {
+            _session.Become(0);
         }
 
         var batch = new CommandBatch();
@@ -233,22 +244,22 @@ internal sealed class PendingWrites
     {
         _permits.Expire(now);
         _waitingForSession.TakeExpired(now, c => c.Deadline <= now).ForEach(c => Refuse(c, isHeld: false));
-        ulong[] late =
-            [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsCompletedElsewhere).Select(b => b.Key)];
-        foreach (ulong batchId in late)
-        {
-            Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
-        }
-
         foreach (InflightBatch batch in _inflight.Values.Where(b => b.NextDeadline <= now))
         {
             // The others of its batch may have more time.
             foreach (PendingCommand command in batch.Commands.Where(c => !c.IsRegistration && c.Deadline <= now))
             {
-                Fail(command, WriteOutcomes.Unknown());
+                Fail(command, WriteOutcomes.Unanswered(WhyUnserved));
             }
 
             batch.NextDeadline = InflightBatch.NextAfter(batch.Commands, now);
+        }
+
+        ulong[] late =
+            [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsCompletedElsewhere).Select(b => b.Key)];
+        foreach (ulong batchId in late)
+        {
+            Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
         }
 
         foreach ((ulong batchId, InflightBatch batch) in _inflight)
@@ -270,6 +281,24 @@ internal sealed class PendingWrites
         }
 
         Release();
+    }
+
+    /// <summary>Gives the commands that wait for a new login the rejection of their old one.</summary>
+    public void RejectOutdatedLogins()
+    {
+        if (!_awaitsLogin)
+        {
+            return;
+        }
+
+        _awaitsLogin = false;
+        PendingCommand[] waiting = _permits.TakeAll();
+        foreach (PendingCommand command in waiting.Where(c => c is { LoginRefusal: not null, HasStarted: false }))
+        {
+            Respond(command, WriteOutcomes.Applied(command.LoginRefusal!));
+        }
+
+        Requeue(waiting);
     }
 
     /// <summary>Fails this node's writes, since no store can apply them.</summary>
@@ -344,7 +373,7 @@ internal sealed class PendingWrites
         }
         else if (outcome == BatchOutcome.Applied && results.Count == batch.Commands.Count)
         {
-            Applied(batch.Commands, results);
+            Applied(batch, results);
         }
         else
         {
@@ -397,12 +426,12 @@ internal sealed class PendingWrites
         }
     }
 
-    private void Applied(IReadOnlyList<PendingCommand> commands, IReadOnlyList<CommandResult> results)
+    private void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results)
     {
         List<PendingCommand>? again = null;
-        for (int i = 0; i < commands.Count; i++)
+        for (int i = 0; i < batch.Commands.Count; i++)
         {
-            PendingCommand command = commands[i];
+            PendingCommand command = batch.Commands[i];
             CommandResult result = results[i];
             if (command.IsRegistration)
             {
@@ -434,6 +463,11 @@ internal sealed class PendingWrites
                     (again ??= []).Add(command);
                 }
             }
+            else if (SessionRules.IsLoginRefusal(result)
+                && SessionRules.OutlastsLogin(command.Command.Session?.Id ?? 0))
+            {
+                RefusedForLogin(command, result, isRequeued: batch.IsRepeated);
+            }
             else
             {
                 Respond(command, WriteOutcomes.Applied(result));
@@ -441,6 +475,28 @@ internal sealed class PendingWrites
         }
 
         Requeue(again ?? []);
+    }
+
+    // The session has not recorded this attempt, so the command can be sent again under its number. The refusal says
+    // nothing about other attempts.
+    private void RefusedForLogin(PendingCommand command, CommandResult refusal, bool isRequeued)
+    {
+        command.SendCount--;
+        if (!command.HasCallersSession)
+        {
+            command.LoginRefusal = refusal;
+            _awaitsLogin = true;
+            _order.MarkReturned();
+            Requeue(isRequeued ? [] : [command]);
+        }
+        else if (command.SendCount > 0)
+        {
+            Fail(command, WriteOutcomes.Unknown());
+        }
+        else if (!isRequeued)
+        {
+            Respond(command, WriteOutcomes.Applied(refusal));
+        }
     }
 
     // The first command that can be sent. Session commands wait in another line while there is no session.
@@ -499,7 +555,7 @@ internal sealed class PendingWrites
         if (_session.Id == 0 && !_session.IsRegistering && _waitingForSession.First is { } first)
         {
             _session.IsRegistering = true;
-            var register = new Command { SessionRegister = new SessionRegisterCommand() };
+            var register = new Command { SessionRegister = new SessionRegisterCommand { OutlastsLogin = RenewsLogin } };
             TimeSpan timeout = first.Deadline - first.ArrivedAt;
 
             // It has no arrival number, and so goes first.
@@ -519,13 +575,32 @@ internal sealed class PendingWrites
         }
     }
 
-    private void Refuse(PendingCommand command, bool isHeld) => Fail(
-        command,
-        command.HasStarted ? WriteOutcomes.Unknown()
-        : HasLeader && Serving.Stall == Stall.Waiting ? WriteOutcomes.Damaged(Serving.Damage!, wasSent: false)
-        : HasLeader && _isLeaderOverloaded ? WriteOutcomes.Failure(BatchOutcome.Overloaded, command.Command)
-        : HasLeader && isHeld ? WriteOutcomes.NotStarted()
-        : WriteOutcomes.NoLeader(WhyNoLeader));
+    private void Refuse(PendingCommand command, bool isHeld) => Fail(command, WhyRefused(command, isHeld));
+
+    private HarmonyException WhyRefused(PendingCommand command, bool isHeld)
+    {
+        if (command.HasStarted)
+        {
+            return WriteOutcomes.Unanswered(WhyUnserved);
+        }
+
+        if (!HasLeader || WhyUnserved is not null)
+        {
+            return WriteOutcomes.NoLeader(WhyUnserved);
+        }
+
+        if (Serving.Stall == Stall.Waiting)
+        {
+            return WriteOutcomes.Damaged(Serving.Damage!, wasSent: false);
+        }
+
+        if (_isLeaderOverloaded)
+        {
+            return WriteOutcomes.Failure(BatchOutcome.Overloaded, command.Command);
+        }
+
+        return isHeld ? WriteOutcomes.NotStarted() : WriteOutcomes.NoLeader();
+    }
 
     private void Fail(PendingCommand command, HarmonyException failure)
     {

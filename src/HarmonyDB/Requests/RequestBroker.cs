@@ -130,6 +130,7 @@ internal sealed class RequestBroker
         }
 
         (_cluster, _writes.HoldsUserWrites, _writes.Serving) = (Node.ClusterId, HoldsUserWrites, Node.Serving);
+        _writes.RenewsLogin = Node.RenewsLogin;
         if (Node.Serving is { Stall: Stall.NeedsOperator, Damage: { } damage })
         {
             _writes.FailAll(damage);
@@ -255,7 +256,13 @@ internal sealed class RequestBroker
     /// <summary>Event: time has passed.</summary>
     public void Tick()
     {
-        (_writes.WhyNoLeader, _writes.ReceivedAt) = (Node.WhyNoLeader, Node.ReceivedAt);
+        _writes.WhyUnserved = Node.WhyUnserved;
+        _writes.ReceivedAt = Node.ReceivedAt;
+        if (Node.IsLoginRejected)
+        {
+            _writes.RejectOutdatedLogins();
+        }
+
         _writes.Expire(Now);
         _received.Expire(Now);
         _observer?.Waiting(_writes.Lines, Now);

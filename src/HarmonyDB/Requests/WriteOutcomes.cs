@@ -18,6 +18,11 @@ internal static class WriteOutcomes
         "The leader failed or did not respond after it received the write: it may or may not have happened. Read to "
             + "find out.");
 
+    /// <summary>The same at the write's deadline, for a cause that the node knows; null if it knows none.</summary>
+    public static OutcomeUnknownException Unanswered(string? cause) => cause is null
+        ? Unknown()
+        : new($"The write got no response in time: it may or may not have happened. Read to find out. {cause}");
+
     /// <summary>The write was retried, and the result of an earlier attempt is no longer stored.</summary>
     public static OutcomeUnknownException Expired() => new(
         "The leader failed or did not respond after it received the write, and the write's session has expired: it "

@@ -12,6 +12,7 @@ internal sealed class Balancer : IDisposable
     private volatile int _accepted;
     private volatile int _mutedThrough;
     private long _sentBytes;
+    private long _droppedBytes;
 
     public Balancer(params Uri[] targets)
     {
@@ -25,6 +26,21 @@ internal sealed class Balancer : IDisposable
 
     /// <summary>How long each byte takes towards a server.</summary>
     public TimeSpan TimePerByte { get; init; }
+
+    /// <summary>How long each byte takes towards a client.</summary>
+    public TimeSpan TimePerResponseByte { get; init; }
+
+    /// <summary>A connection is closed before it carries more than this towards a server.</summary>
+    public int MaxConnectionBytes { get; init; } = int.MaxValue;
+
+    /// <summary>Receives all bytes that go towards the servers.</summary>
+    public Action<byte[]>? Observer { get; init; }
+
+    /// <summary>How many connections it has accepted.</summary>
+    public int Accepted => _accepted;
+
+    /// <summary>The bytes of responses that were dropped.</summary>
+    public long DroppedBytes => Volatile.Read(ref _droppedBytes);
 
     /// <summary>The bytes that have gone towards the servers.</summary>
     public long SentBytes => Volatile.Read(ref _sentBytes);
@@ -48,12 +64,12 @@ internal sealed class Balancer : IDisposable
         Cut();
     }
 
-    private static async Task PumpAsync(Socket from, Socket to, Func<int, Task<bool>> passes)
+    private static async Task PumpAsync(Socket from, Socket to, Func<ReadOnlyMemory<byte>, Task<bool>> passes)
     {
         byte[] buffer = new byte[8 << 10];
         while (await from.ReceiveAsync(buffer) is var count and > 0)
         {
-            await to.SendAsync(buffer.AsMemory(0, await passes(count) ? count : 0));
+            await to.SendAsync(buffer.AsMemory(0, await passes(buffer.AsMemory(0, count)) ? count : 0));
         }
     }
 
@@ -73,14 +89,28 @@ internal sealed class Balancer : IDisposable
         _open.Enqueue(client);
         Uri[] targets = Targets;
         await server.ConnectAsync(IPAddress.Loopback, targets[number % targets.Length].Port);
-        await Task.WhenAny(
-            PumpAsync(client, server, PaceAsync),
-            PumpAsync(server, client, _ => Task.FromResult(number > _mutedThrough)));
+        long carried = 0;
+        await Task.WhenAny(PumpAsync(client, server, PassRequestAsync), PumpAsync(server, client, PassResponseAsync));
 
-        async Task<bool> PaceAsync(int bytes)
+        async Task<bool> PassRequestAsync(ReadOnlyMemory<byte> bytes)
         {
-            Interlocked.Add(ref _sentBytes, bytes);
-            await Task.Delay(TimePerByte * bytes);
+            carried += bytes.Length;
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(carried, MaxConnectionBytes);
+            Interlocked.Add(ref _sentBytes, bytes.Length);
+            Observer?.Invoke(bytes.ToArray());
+            await Task.Delay(TimePerByte * bytes.Length);
+            return true;
+        }
+
+        async Task<bool> PassResponseAsync(ReadOnlyMemory<byte> bytes)
+        {
+            if (number <= _mutedThrough)
+            {
+                Interlocked.Add(ref _droppedBytes, bytes.Length);
+                return false;
+            }
+
+            await Task.Delay(TimePerResponseByte * bytes.Length);
             return true;
         }
     }

@@ -43,6 +43,15 @@ public abstract class ClientScenario : TestKit, IClientHost, ISpaceAdmission
     /// <summary>Whether the node has detected that its state differs from that of the other members.</summary>
     internal bool WasFoundCorrupt { get; set; }
 
+    /// <inheritdoc cref="NodeFacts.RenewsLogin"/>
+    internal bool RenewsLogin { get; set; }
+
+    /// <inheritdoc cref="NodeFacts.IsLoginRejected"/>
+    internal bool IsLoginRejected { get; set; }
+
+    /// <inheritdoc cref="NodeFacts.WhyUnserved"/>
+    internal string? WhyUnserved { get; set; }
+
     /// <summary>Whether the disks have room for a batch.</summary>
     internal Func<ReadOnlyMemory<byte>, long, ValueTask<SpaceVerdict>>? Judge { get; set; }
 
@@ -85,8 +94,12 @@ public abstract class ClientScenario : TestKit, IClientHost, ISpaceAdmission
 
     TimeSpan IClientHost.Clock() => Time;
 
-    NodeFacts IClientHost.Describe(TimeSpan now) => new(
-        ClusterId, WasFoundCorrupt ? new(ServingMode.Corrupt) : ServingState.Current);
+    NodeFacts IClientHost.Describe(TimeSpan now) =>
+        new(ClusterId, WasFoundCorrupt ? new(ServingMode.Corrupt) : ServingState.Current, WhyUnserved: WhyUnserved)
+        {
+            RenewsLogin = RenewsLogin,
+            IsLoginRejected = IsLoginRejected,
+        };
 
     ICanTell IClientHost.Locate(string address) => Peer.Ref;
 

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using Xunit;
+using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;
 
 namespace HarmonyDB.Tests.Keyspace;
 
@@ -33,6 +34,40 @@ public sealed class OwnedSessionTests : IDisposable
 
         Assert.Equal(before, _keyspace.StateMachine.State);
         Assert.Equal((CommandRefusal.NotRefused, first), (first.Refusal, _keyspace.Apply(own)));
+    }
+
+    [Theory]
+    [InlineData("put")]
+    [InlineData("txn")]
+    [InlineData("delete")]
+    public void SessionThatOutlastsALogin_GoesToTheFirstLogin_AndRecordsNoRefusalOfOne(string kind)
+    {
+        var register = new Command { SessionRegister = new() { OutlastsLogin = true }, Caller = new() };
+        ulong session = _keyspace.Apply(register).SessionId;
+        CommandResult before = _keyspace.Apply(Write(kind, session, 1, ""));
+        foreach (string user in (string[])["root", "ada"])
+        {
+            Change(new() { Action = AuthAction.UserAdd, User = user });
+            Change(new() { Action = AuthAction.UserGrantRole, User = user, Role = "root" });
+        }
+
+        Change(new() { Action = AuthAction.Enable });
+        Command outdated = Write(kind, session, 2, "ada");
+        outdated.Caller.Revision = 1;
+
+        Assert.Equal(ClusterVersion.V8, ClusterVersion.RequiredBy(register));
+        Assert.True(SessionRules.IsLoginRefusal(_keyspace.Apply(Write(kind, session, 2, ""))));
+        Assert.True(SessionRules.IsLoginRefusal(_keyspace.Apply(outdated)));
+        Assert.Equal(before, _keyspace.Apply(Write(kind, session, 1, "ada")));
+        _keyspace.Reopen();
+        Assert.Equal(CommandRefusal.SessionExpired, _keyspace.Apply(Write(kind, session, 2, "root")).Refusal);
+        Assert.Equal(CommandRefusal.NotRefused, _keyspace.Apply(Write(kind, session, 2, "ada")).Refusal);
+        Change(new() { Action = AuthAction.Disable });
+        Assert.Equal(CommandRefusal.NotRefused, _keyspace.Apply(Write(kind, session, 3, "")).Refusal);
+        Assert.Equal([session], Sessions());
+
+        void Change(AuthCommand change) =>
+            Assert.Equal(CommandRefusal.NotRefused, _keyspace.Apply(new Command { Auth = change }).Refusal);
     }
 
     [Fact]

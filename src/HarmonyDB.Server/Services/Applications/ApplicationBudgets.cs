@@ -3,17 +3,29 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>The bounds that all applications of a server share. Thread-safe.</summary>
-internal sealed class ApplicationBudgets(AnswerBudget responses, TimeSpan sendTimeout, long maxBatchBytes)
+internal sealed class ApplicationBudgets
 {
+    /// <summary>Creates the budgets of a server.</summary>
+    public ApplicationBudgets(AnswerBudget responses, TimeSpan sendTimeout, long maxBatchBytes)
+    {
+        Responses = responses;
+        SendTimeout = sendTimeout;
+        Batches = Budgets.Process.Part(maxBatchBytes, "harmony.limits.max-pending-bytes");
+        Uploads = new InterruptedUploads(Batches);
+    }
+
     /// <summary>The responses to reads of keys, shared with etcd's clients.</summary>
-    public AnswerBudget Responses => responses;
+    public AnswerBudget Responses { get; }
 
     /// <summary>How long an application may leave such a response unread.</summary>
-    public TimeSpan SendTimeout => sendTimeout;
+    public TimeSpan SendTimeout { get; }
 
     /// <summary>The open calls, with their requests.</summary>
     public MemoryBudget Calls { get; } = Budgets.Sixth();
 
-    /// <summary>The batches that wait for the leader's response.</summary>
-    public MemoryBudget Batches { get; } = Budgets.Process.Part(maxBatchBytes, "harmony.limits.max-pending-bytes");
+    /// <summary>The batches that are arriving, or wait for the leader's response.</summary>
+    public MemoryBudget Batches { get; }
+
+    /// <summary>The batches whose streams have ended while they arrived. They count in <see cref="Batches"/>.</summary>
+    public InterruptedUploads Uploads { get; }
 }

@@ -45,12 +45,13 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
         var queue = new ResponseQueue(() => Describe(node));
         using var calls = new ApplicationChannel(member, caller, queue, _budgets);
         using var batches = new BatchRelay(node, caller, queue, _budgets.Batches);
-        using var upload = new BatchUpload(node, queue, _budgets.Batches);
+        using var upload = new BatchUpload(node, caller, queue, _budgets);
+        stream.ObservePartialMessages(upload.ReportPart);
         Task sending = SendAsync(stream, queue);
         node.LeaderChanged += queue.AddState;
         try
         {
-            while (await stream.ReadAsync() is { } request)
+            for (bool isFirst = true; await stream.ReadAsync() is { } request; isFirst = false)
             {
                 // The login outlasts its token, but not its password. The keep-alives repeat this check.
                 AuthException.ThrowIf(node.Auth.State.RightsOf(caller).CheckLogin);
@@ -64,6 +65,12 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
                 if (request.Calls is { } frames)
                 {
                     calls.Receive(frames);
+                }
+                else if (isFirst)
+                {
+                    // Release 0.8.0 begins with an empty request, and waits for the response's headers. nginx holds
+                    // those back until a message follows.
+                    queue.AddState();
                 }
 
                 await queue.WaitUntilReadAsync(stream.Cancellation);

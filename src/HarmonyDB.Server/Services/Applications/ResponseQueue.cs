@@ -20,6 +20,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
     private readonly Queue<MemberFrame> _frames = new();
     private readonly List<ForwardedBatchAnswerMessage> _outcomes = [];
     private readonly SemaphoreSlim _turn = new(1);
+    private PartialBatch? _resumable;
     private TaskCompletionSource? _added;
     private TaskCompletionSource? _taken;
     private long _frameBytes;
@@ -68,6 +69,15 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
         {
             _isReceiving = true;
             AddState();
+        }
+    }
+
+    /// <summary>Says in the next message what the server has of an interrupted batch; null for nothing.</summary>
+    public void Offer(PartialBatch? resumable)
+    {
+        lock (_gate)
+        {
+            _resumable = resumable;
         }
     }
 
@@ -162,7 +172,8 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
 
     private ConnectResponse Take()
     {
-        var response = new ConnectResponse { Outcomes = { _outcomes } };
+        var response = new ConnectResponse { Outcomes = { _outcomes }, Resumable = _resumable };
+        _resumable = null;
         if (_isStateDue || _frames.Count > 0)
         {
             response.Calls = new MemberFrames

@@ -18,6 +18,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
 
     private readonly CancellationTokenSource _stopped = new();
     private readonly long _started = TimeProvider.System.GetTimestamp();
+    private readonly ThreadPoolProbe _pool = new();
     private readonly Func<string, ICanTell> _clients;
     private readonly IActorRef _actor;
     private volatile MemberState _cluster = new();
@@ -60,6 +61,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
             PinnedClusterId = settings.ClusterId,
             Advice = advice,
             Servers = servers,
+            Pool = _pool,
             PrefersLeader = true,
             PublishRestore = isAwaited => _awaitsRestore = isAwaited,
         };
@@ -102,7 +104,11 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     public TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
 
     NodeFacts IClientHost.Describe(TimeSpan now) =>
-        new(_cluster.ClusterId, ServingState.Current, WhyNoLeader: Servers?.Problem, ReceivedAt: _receivedAt);
+        new(_cluster.ClusterId, ServingState.Current, WhyUnserved: Servers?.WhyUnserved(_pool), ReceivedAt: _receivedAt)
+        {
+            RenewsLogin = Servers is not null && _cluster.ClusterVersion >= ClusterVersion.V8,
+            IsLoginRejected = Servers is { IsLoginRejected: true },
+        };
 
     ICanTell IClientHost.Locate(string address) => _clients(address);
 

@@ -95,6 +95,16 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
         Send([]);
     }
 
+    /// <summary>Ends the member's silence, although no whole message has arrived.</summary>
+    public void ConfirmAlive() => _silentTicks = Math.Min(_silentTicks, 1);
+
+    /// <summary>Resets the channel, and asks for the member's state at once.</summary>
+    public void Restart()
+    {
+        Reset();
+        Send([]);
+    }
+
     /// <summary>Cancels the calls that can be repeated, so that their callers go to another member.</summary>
     public void AbandonIdempotentCalls()
     {

@@ -13,12 +13,13 @@ namespace HarmonyDB.Dataless;
 /// notifies its child <see cref="ClientActor"/>, which forwards the node's writes, of the leader. A member that is
 /// behind has one without that child.
 /// </summary>
-internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
+internal sealed class RemoteClientActor : ReceiveActor
 {
     private readonly RemoteClientSettings _settings;
     private readonly Dictionary<string, MemberChannel> _channels = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<ulong, RemoteCall> _unassigned = [];
     private readonly IActorRef _client;
+    private readonly ActorTimer _timer = new(Context, ClockTick.Instance);
     private MemberChannel? _preferred;
     private MemberState _cluster = new();
     private Exception? _failure;
@@ -60,12 +61,14 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
                 channel.Flush();
             }
         });
+        Receive<StreamChanged>(changed =>
+        {
+            _channels[changed.Link].Restart();
+            Rebalance();
+        });
         Receive<ClockTick>(_ => Tick());
         Receive<Terminated>(_ => Context.Stop(Self));
     }
-
-    /// <inheritdoc/>
-    public ITimerScheduler Timers { get; set; } = null!;
 
     // A server's endpoint says nothing of the member behind it.
     private MemberChannel? LeaderChannel => _settings.Servers is null
@@ -77,12 +80,12 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         Akka.Actor.Props.Create(() => new RemoteClientActor(settings)).WithDispatcher(NodeDispatchers.Remote);
 
     /// <inheritdoc/>
-    protected override void PreStart() =>
-        Timers.StartPeriodicTimer("tick", ClockTick.Instance, TimeSpan.Zero, _settings.KeepAliveInterval);
+    protected override void PreStart() => Self.Tell(ClockTick.Instance);
 
     /// <inheritdoc/>
     protected override void PostStop()
     {
+        _timer.Cancel();
         foreach (MemberChannel channel in _channels.Values)
         {
             // The member would go on serving them until it drops the channel.
@@ -163,7 +166,24 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
     }
 
+    // Each tick sets the timer for the next, so a late one is not followed by a burst that would count as silence.
     private void Tick()
+    {
+        _timer.Set(_settings.KeepAliveInterval);
+        if (_settings.Pool.Tick())
+        {
+            SendKeepAlives();
+        }
+
+        TimeSpan now = _settings.Clock();
+        foreach (RemoteCall late in _unassigned.Values.Where(call => call.Deadline <= now).ToArray())
+        {
+            _unassigned.Remove(late.Opening.Call);
+            late.Fail(new RequestTimeoutException(WhyUnserved()));
+        }
+    }
+
+    private void SendKeepAlives()
     {
         HashSet<string> addresses = new(_settings.Contacts().Concat(_cluster.MemberAddresses), _channels.Comparer);
         foreach (MemberChannel gone in _channels.Values.Where(c => !addresses.Contains(c.Address)).ToArray())
@@ -183,16 +203,10 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
 
         Rebalance();
-        _settings.Servers?.Tick(LeaderChannel is not null, _channels.Values.Where(channel => channel != _preferred));
+        _settings.Servers?.Tick(_channels.Values, _preferred, reachesLeader: LeaderChannel is not null);
 
         // Not at each report: in a change of leader all members lack the new one for a moment.
         MoveCallsFrom(channel => !IsCurrent(channel));
-        TimeSpan now = _settings.Clock();
-        foreach (RemoteCall late in _unassigned.Values.Where(call => call.Deadline <= now).ToArray())
-        {
-            _unassigned.Remove(late.Opening.Call);
-            late.Fail(new RequestTimeoutException(WhyUnserved()));
-        }
     }
 
     // The last report stands while no member responds: the restored one may be restarting.
@@ -209,7 +223,8 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     {
         if (_settings.Servers is { } servers)
         {
-            return servers.Problem ?? "No server of the connection string could serve the request in time.";
+            return servers.WhyUnserved(_settings.Pool)
+                ?? "No server of the connection string could serve the request in time.";
         }
 
         MemberChannel? foreign = _channels.Values.FirstOrDefault(
@@ -351,6 +366,9 @@ internal sealed record RemoteClientSettings(
 
     /// <summary>The links of a connection string; null over Akka.Remote.</summary>
     public ServerLinks? Servers { get; init; }
+
+    /// <summary>Watches the thread pool.</summary>
+    public ThreadPoolProbe Pool { get; init; } = new();
 
     /// <summary>Receives whether the members wait for an automatic restore.</summary>
     public Action<bool>? PublishRestore { get; init; }

@@ -9,16 +9,32 @@ namespace HarmonyDB.Dataless;
 /// <param name="NeedsOperator">Whether it lasts until a setting or the server is changed.</param>
 internal sealed record LinkFailure(string Text, bool NeedsOperator = true)
 {
+    /// <summary>Whether the server has rejected the login itself, and not only a token.</summary>
+    public bool RejectsLogin { get; private init; }
+
     /// <summary>Describes the exception of a link with these options.</summary>
-    public static LinkFailure Of(Exception failure, EtcdClientOptions options) => failure is not EtcdException call
-        ? new(failure.Message)
-        : OfLogin(call, options.Credentials?.Name) ?? OfConnection(call) ?? call.StatusCode switch
+    public static LinkFailure Of(Exception failure, EtcdClientOptions options)
+    {
+        if (failure is not EtcdException call)
         {
-            GrpcStatusCode.Unimplemented =>
+            return new(failure.Message);
+        }
+
+        if (OfLogin(call, options.Credentials?.Name) is { } login)
+        {
+            return login with { RejectsLogin = login.NeedsOperator };
+        }
+
+        return OfConnection(call) ?? call switch
+        {
+            { IsUnknownMethod: true } =>
                 new("A connection string needs HarmonyDB 0.8.0 or later on the server. Upgrade all members."),
-            GrpcStatusCode.FailedPrecondition => new(Sentence(call)),
+            { StatusCode: GrpcStatusCode.Unimplemented, Detail: "" } =>
+                new("A proxy has no route for the call. Let it pass all paths to the servers, as gRPC."),
+            { StatusCode: GrpcStatusCode.Unimplemented or GrpcStatusCode.FailedPrecondition } => new(Sentence(call)),
             _ => new(Sentence(call), NeedsOperator: false),
         };
+    }
 
     private static string Sentence(EtcdException call) => $"{call.Detail.TrimEnd('.')}.";
 

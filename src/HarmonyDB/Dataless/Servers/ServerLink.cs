@@ -1,43 +1,62 @@
-using System.Threading.Channels;
 using Akka.Actor;
-using Google.Protobuf;
-using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Dataless;
 
 /// <summary>
-/// One gRPC stream to a server, as the actor reference of a member. Like Akka.Remote, it drops messages while it has no
-/// connection. It has no timer: the channel's keep-alives open the stream, and measure its silence.
+/// Keeps one stream open to an endpoint, and is the actor reference of the member behind it. Like Akka.Remote, it drops
+/// messages while it has no stream. It has no timer: it counts keep-alives.
 /// </summary>
-/// <remarks>Thread-safe. Each stream has a connection of its own, which a balancer may give to any member.</remarks>
+/// <remarks>
+/// A silent stream may only be slow. So it stays open while others are tried beside it, and is replaced by the first
+/// that responds sooner. Thread-safe.
+/// </remarks>
 /// <param name="name">Unique among the node's links.</param>
-/// <param name="options">With the link's only endpoint.</param>
-internal sealed class ServerLink(string name, EtcdClientOptions options) : ActorRefBase
+/// <param name="target">Where its streams go.</param>
+internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
 {
-    // In keep-alives. The channel gives up much sooner, but a stream that is only slow must not be cut.
-    private const int MaxSilence = 20;
+    // All times are in keep-alives.
+    private const int SilenceUntilRetry = 3;
+    private const int MaxSilence = 100;
+    private const int MaxOpeningAge = 34;
+
+    // A balancer may give several attempts in a row to a server that hangs. A cold process needs longer for its first.
+    private const int MaxOpening = 3;
+    private const int AttemptInterval = 2;
+    private const int FirstAttemptInterval = 7;
+
+    // The first attempt after a stream has ended may find that the token has expired, so two are made at once.
+    private const int ImmediateRetries = 2;
+    private const int MaxImmediateRetriesPerTick = 16;
     private const int MaxPause = 2;
 
     // A wrong password costs the server a hash for each attempt.
     private const int MaxPauseAfterRejection = 16;
 
+    // Streams that fail this soon after this many bytes, several in a row, have met a proxy's limit of size.
+    private const int CutAge = 10;
+    private const int CutBytes = 256 << 10;
+    private const int CutsUntilWarning = 2;
+    private const int PacedBytesAfterCut = 4 << 20;
+
     private readonly Lock _gate = new();
-    private readonly LoginSession? _login = options.Credentials is { } credentials ? new(credentials) : null;
-    private Attempt? _attempt;
-    private ulong _channel;
+    private readonly LoginSession? _login = target.Options.Credentials is { } credentials ? new(credentials) : null;
+    private readonly List<ServerStream> _opening = [];
+    private ServerStream? _current;
     private IActorRef _caller = ActorRefs.Nobody;
     private IActorRef _writer = ActorRefs.Nobody;
     private long _generation;
     private int _failures;
     private int _pause;
+    private int _immediateRetries;
+    private int _cuts;
 
     /// <summary>No actor has this path: only the reference reaches the link.</summary>
     public override ActorPath Path { get; } = new RootActorPath(Address.AllSystems) / $"harmony-link-{name}";
 
     /// <summary>The server's URL.</summary>
-    public string Endpoint => options.Endpoints[0];
+    public string Endpoint => target.Options.Endpoints[0];
 
     /// <summary>Identifies the stream. The batches that were sent on another are lost.</summary>
     public string Route => $"{name}/{Volatile.Read(ref _generation)}";
@@ -45,25 +64,57 @@ internal sealed class ServerLink(string name, EtcdClientOptions options) : Actor
     /// <summary>Why the last stream failed; null once a server has responded.</summary>
     public LinkFailure? Failure { get; private set; }
 
+    /// <summary>Whether a proxy seems to end the streams for their size.</summary>
+    public bool MeetsSizeLimit => Volatile.Read(ref _cuts) >= CutsUntilWarning;
+
     /// <summary>The name of the link that has a <see cref="Route"/>.</summary>
     public static string NameIn(string route) => route[..route.IndexOf('/', StringComparison.Ordinal)];
 
-    /// <summary>Closes the stream. The next keep-alive opens another.</summary>
+    /// <summary>Counts a keep-alive, and opens a stream if one is due.</summary>
+    /// <returns>Whether anything has arrived since the last call, if only a part of a message.</returns>
+    public bool Tick()
+    {
+        lock (_gate)
+        {
+            _immediateRetries = 0;
+            _current?.Tick();
+            if (_current?.Silence > MaxSilence)
+            {
+                _current.Close();
+            }
+
+            _opening.ForEach(stream => stream.Tick());
+            _opening.FindAll(stream => stream.Age > MaxOpeningAge).ForEach(stream => stream.Close());
+            if (!NeedsStream())
+            {
+                CloseOpening();
+            }
+            else if (_pause-- <= 0 && HasRoomForAttempt())
+            {
+                Open();
+            }
+
+            return _current?.Silence == 0;
+        }
+    }
+
+    /// <summary>Closes the stream, and opens another.</summary>
     public void Disconnect()
     {
         lock (_gate)
         {
-            _ = _attempt?.End.CancelAsync();
+            _current?.Close();
         }
     }
 
-    /// <summary>Closes the stream of a node that has stopped.</summary>
+    /// <summary>Closes the streams of a node that has stopped.</summary>
     public void Stop()
     {
         lock (_gate)
         {
-            (_caller, _writer) = (ActorRefs.Nobody, ActorRefs.Nobody);
-            Disconnect();
+            _current?.Close();
+            _current = null;
+            CloseOpening();
         }
     }
 
@@ -72,147 +123,115 @@ internal sealed class ServerLink(string name, EtcdClientOptions options) : Actor
     {
         lock (_gate)
         {
-            if (message is not ClientFrames frames)
+            if (message is ClientFrames frames)
+            {
+                _caller = sender;
+                _current?.Send(new ConnectRequest { Calls = frames });
+            }
+            else
             {
                 _writer = sender;
-                _attempt?.Send((ForwardedBatch)message);
+                _current?.Batches.Add((ForwardedBatch)message);
+            }
+        }
+    }
+
+    private bool NeedsStream() => _current is null || _current.Silence >= SilenceUntilRetry;
+
+    private bool HasRoomForAttempt() => _opening.Count == 0
+        || (_opening.Count < MaxOpening
+            && _opening[^1].Age >= (_generation == 0 ? FirstAttemptInterval : AttemptInterval));
+
+    private void Open()
+    {
+        // Without a sign of a limit, only the first batch travels alone.
+        var stream = new ServerStream(_cuts > 0 ? PacedBytesAfterCut : 1);
+        _opening.Add(stream);
+        _ = Task.Run(async () => Ended(
+            stream,
+            await stream.RunAsync(target, _login, response => Deliver(stream, response)).ConfigureAwait(false)));
+    }
+
+    private void CloseOpening()
+    {
+        _opening.ForEach(stream => stream.Close());
+        _opening.Clear();
+    }
+
+    private void Deliver(ServerStream stream, ConnectResponse response)
+    {
+        lock (_gate)
+        {
+            if (_opening.Remove(stream))
+            {
+                CloseOpening();
+                _current?.Close();
+                SwitchTo(stream);
+            }
+
+            if (stream != _current)
+            {
                 return;
             }
 
-            (_caller, _channel) = (sender, frames.Channel);
-            if (frames.Frames.Count == 0)
+            _failures = 0;
+            _pause = 0;
+            Failure = null;
+            stream.Batches.AtServer = response.Resumable ?? stream.Batches.AtServer;
+            foreach (ForwardedBatchAnswerMessage outcome in response.Outcomes)
             {
-                Tick();
+                stream.Batches.Completed();
+                _writer.Tell(PeerSerializer.FromWire(outcome), this);
             }
 
-            _attempt?.Send(new ConnectRequest { Calls = frames });
-        }
-    }
-
-    private static async Task SendAsync(Attempt attempt, EtcdStream<ConnectRequest, ConnectResponse> stream)
-    {
-        try
-        {
-            await foreach (ConnectRequest request in attempt.Unsent.Reader.ReadAllAsync().ConfigureAwait(false))
+            if (response.Calls is { } frames)
             {
-                await stream.WriteAsync(request).ConfigureAwait(false);
+                _caller.Tell(frames, this);
             }
         }
-        catch (EtcdException)
-        {
-            // The read reports why the call has ended.
-        }
     }
 
-    private void Tick()
+    private void Ended(ServerStream stream, LinkFailure? failure)
     {
-        if (_attempt is null && _pause-- <= 0)
-        {
-            Attempt attempt = _attempt = new();
-            _ = Task.Run(() => RunAsync(attempt));
-        }
-        else if (_attempt is { IsOpen: true } && ++_attempt.Silence > MaxSilence)
-        {
-            Disconnect();
-        }
-    }
-
-    private async Task RunAsync(Attempt attempt)
-    {
-        BackgroundWork.Begin();
-        LinkFailure? failure = null;
-        try
-        {
-            await ExchangeAsync(attempt).ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            failure = attempt.End.IsCancellationRequested ? null : LinkFailure.Of(e, options);
-        }
-
         lock (_gate)
         {
-            attempt.Unsent.Writer.Complete();
-            (_attempt, Failure) = (null, failure);
-            _pause = Math.Min(_failures++, failure is { NeedsOperator: true } ? MaxPauseAfterRejection : MaxPause);
-            _generation++;
-
-            // Sequence 0 resets the channel.
-            _caller.Tell(new MemberFrames { Channel = _channel }, this);
-        }
-    }
-
-    private async Task ExchangeAsync(Attempt attempt)
-    {
-        CancellationToken end = attempt.End.Token;
-        using var client = new EtcdClient(options, handler: null, _login);
-        using EtcdStream<ConnectRequest, ConnectResponse> stream = await client.Transport
-            .OpenAsync(
-                client.Current, EtcdMethods.Connect, ConnectResponse.Parser, options.RequestTimeout, end,
-                new ConnectRequest(), goesOn: true)
-            .ConfigureAwait(false);
-        attempt.IsOpen = true;
-        _ = SendAsync(attempt, stream);
-        try
-        {
-            // Cheaper than a token for each read.
-            using CancellationTokenRegistration closing = end.Register(stream.Dispose);
-            while (await stream.ReadAsync(CancellationToken.None).ConfigureAwait(false) is { } response)
+            if (stream == _current)
             {
-                Deliver(attempt, response);
+                bool isCut = failure is not null && stream.Age < CutAge && stream.Batches.SentBytes >= CutBytes;
+                _cuts = isCut ? _cuts + 1 : 0;
+                SwitchTo(null);
             }
-        }
-        catch (EtcdException e) when (EtcdErrors.AsksForLogin(e.Detail))
-        {
-            stream.RejectLogin?.Invoke();
-            throw;
-        }
-    }
-
-    private void Deliver(Attempt attempt, ConnectResponse response)
-    {
-        IActorRef caller, writer;
-        lock (_gate)
-        {
-            (attempt.Silence, _failures, Failure) = (0, 0, null);
-            (caller, writer) = (_caller, _writer);
-        }
-
-        foreach (ForwardedBatchAnswerMessage outcome in response.Outcomes)
-        {
-            writer.Tell(PeerSerializer.FromWire(outcome), this);
-        }
-
-        if (response.Calls is { } frames)
-        {
-            caller.Tell(frames, this);
-        }
-    }
-
-    private sealed class Attempt
-    {
-        // Bounded by the window of writes and by the open calls.
-        public Channel<ConnectRequest> Unsent { get; } =
-            Channel.CreateUnbounded<ConnectRequest>(new() { SingleReader = true });
-
-        // It has no timer and is not linked, so it needs no disposal.
-        public CancellationTokenSource End { get; } = new();
-
-        public bool IsOpen { get; set; }
-
-        public int Silence { get; set; }
-
-        public void Send(ConnectRequest request) => Unsent.Writer.TryWrite(request);
-
-        public void Send(ForwardedBatch batch)
-        {
-            const int PartBytes = FrameBatch.MaxPieceBytes;
-            for (; batch.Payload.Length > PartBytes; batch = batch with { Payload = batch.Payload[PartBytes..] })
+            else if (!_opening.Remove(stream))
             {
-                Send(new ConnectRequest { BatchPart = UnsafeByteOperations.UnsafeWrap(batch.Payload[..PartBytes]) });
+                // Another stream has replaced it, or the node has stopped.
+                return;
             }
 
-            Send(new ConnectRequest { Batch = PeerSerializer.ToWire(batch) });
+            Failure = failure;
+            _failures++;
+            if (failure is { NeedsOperator: true })
+            {
+                _pause = Math.Min(1 << Math.Min(_failures - 1, 8), MaxPauseAfterRejection);
+            }
+            else if (_failures > ImmediateRetries)
+            {
+                _pause = Math.Min(_failures - ImmediateRetries - 1, MaxPause);
+            }
+            else if (NeedsStream() && _opening.Count == 0 && _immediateRetries++ < MaxImmediateRetriesPerTick)
+            {
+                Open();
+            }
         }
+    }
+
+    private void SwitchTo(ServerStream? stream)
+    {
+        _current = stream;
+        _generation++;
+        _caller.Tell(new StreamChanged(name), this);
     }
 }
+
+/// <summary>From a link to <see cref="RemoteClientActor"/>: it has another stream, or none.</summary>
+/// <param name="Link">The link's name.</param>
+internal sealed record StreamChanged(string Link) : ILocalMessage;

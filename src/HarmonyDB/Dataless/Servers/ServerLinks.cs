@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using HarmonyDB.Messages;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Telemetry;
@@ -5,7 +6,9 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Dataless;
 
 /// <summary>The links to the servers of a connection string: looks for the leader, and reports outages.</summary>
-/// <remarks>What takes channels is for <see cref="RemoteClientActor"/>'s thread. The rest is thread-safe.</remarks>
+/// <remarks>
+/// Only <see cref="RemoteClientActor"/> may call the methods that take channels. The rest is thread-safe.
+/// </remarks>
 internal sealed class ServerLinks
 {
     // In keep-alives. The least is longer than an election.
@@ -18,7 +21,10 @@ internal sealed class ServerLinks
     // No request waits for a link longer than its own timeout, and a cold process needs time for TLS and the login.
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<string, ServerLink> _links = [];
+    private readonly ConcurrentDictionary<string, ServerLink> _links = [];
+    private readonly List<string> _names = [];
+    private readonly EtcdClientOptions _options;
+    private readonly ulong _application = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
     private readonly Queue<ulong> _rivals = [];
     private readonly NodeLog _log;
     private (string Endpoint, string Text)[] _rejections = [];
@@ -26,6 +32,7 @@ internal sealed class ServerLinks
     private volatile string? _problem;
     private volatile string? _compactionCause;
     private bool _hasWarnedOfCompaction;
+    private bool _hasWarnedOfSizeLimit;
     private bool _hasLoggedConnection;
     private int _ticksWithoutRoute;
     private int _ticksSinceSearch;
@@ -35,26 +42,40 @@ internal sealed class ServerLinks
     public ServerLinks(EtcdClientOptions options, NodeLog log)
     {
         _log = log;
-        options = options with { ConnectTimeout = OpenTimeout, RequestTimeout = 2 * OpenTimeout };
-
-        // One address may be a balancer's. A second link looks for the leader behind it, and stands by.
-        foreach (string endpoint in options.Endpoints is [var only] ? [only, only] : options.Endpoints)
+        _options = options with
         {
-            string name = $"{_links.Count}";
-            _links.Add(name, new ServerLink(name, options with { Endpoints = [endpoint] }));
-        }
-
+            ConnectTimeout = OpenTimeout,
+            RequestTimeout = 2 * OpenTimeout,
+            Addresses = options.Addresses ?? new HostAddresses(),
+        };
+        AddLinks();
         _problem = $"No server has responded yet: {string.Join(", ", options.Endpoints)}.";
     }
 
     /// <summary>The links' names, which serve as the addresses of their channels.</summary>
-    public IEnumerable<string> Names => _links.Keys;
+    public IEnumerable<string> Names => _names;
 
     /// <summary>Why no server leads to a leader, with the remedy; null if one does.</summary>
     public string? Problem => _problem;
 
+    /// <summary>Whether no server can be used, and one has rejected the login.</summary>
+    public bool IsLoginRejected =>
+        _problem is not null && _links.Any(link => link.Value.Failure is { RejectsLogin: true });
+
     /// <summary>The link of a name.</summary>
     public ServerLink this[string name] => _links[name];
+
+    /// <summary>The cause of a timeout, with its remedy; null if none is known.</summary>
+    public string? WhyUnserved(ThreadPoolProbe pool)
+    {
+        // While the pool is blocked, silence shows nothing. A failure that a link has seen is still real.
+        if (pool.Problem is { } blocked)
+        {
+            return _links.Any(link => link.Value.Failure is not null) ? $"{blocked} {_problem}".TrimEnd() : blocked;
+        }
+
+        return _problem;
+    }
 
     /// <summary>Logs a warning once, if the servers turn out not to compact.</summary>
     /// <param name="cause">The call of the application that rewrites keys all the time.</param>
@@ -70,7 +91,11 @@ internal sealed class ServerLinks
                 && !_rivals.Contains(other))
             {
                 _rivals.Enqueue(other);
-                _ = _rivals.Count > MaxRivals ? _rivals.Dequeue() : 0;
+                if (_rivals.Count > MaxRivals)
+                {
+                    _rivals.Dequeue();
+                }
+
                 _log.ServerRejected(_links[channel.Address].Endpoint, Describe(channel, pinnedClusterId: 0));
             }
         }
@@ -119,9 +144,19 @@ internal sealed class ServerLinks
     }
 
     /// <summary>Counts a keep-alive. While no link ends at the leader, the spare ones reconnect with backoff.</summary>
-    public void Tick(bool reachesLeader, IEnumerable<MemberChannel> spare)
+    /// <param name="channels">All channels.</param>
+    /// <param name="preferred">The one that gets new calls; null for none.</param>
+    /// <param name="reachesLeader">Whether one of them ends at the leader.</param>
+    public void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader)
     {
+        foreach (MemberChannel channel in channels.Where(channel => _links[channel.Address].Tick()))
+        {
+            channel.ConfirmAlive();
+        }
+
+        AddLinks();
         LogNewRejections();
+        WarnOfSizeLimit();
         if (_problem is { } problem && ++_ticksWithoutRoute == TicksUntilWarning)
         {
             _hasLoggedConnection = false;
@@ -135,6 +170,7 @@ internal sealed class ServerLinks
         else if (++_ticksSinceSearch >= _searchPause)
         {
             (_ticksSinceSearch, _searchPause) = (0, Math.Min(_searchPause + 2, MaxSearchPause));
+            IEnumerable<MemberChannel> spare = channels.Where(channel => channel != preferred);
             foreach (MemberChannel channel in spare.Where(channel => channel is { State: not null, CanMove: true }))
             {
                 _links[channel.Address].Disconnect();
@@ -148,6 +184,37 @@ internal sealed class ServerLinks
         foreach (ServerLink link in _links.Values)
         {
             link.Stop();
+        }
+    }
+
+    // A host name gets a link for each of its addresses, once they are known. A single address may be a balancer's, so
+    // it gets a second link, which looks for the leader behind it, and stands by.
+    private void AddLinks()
+    {
+        int minimum = _options.Endpoints.Count == 1 ? 2 : 1;
+        foreach ((int index, string endpoint) in _options.Endpoints.Index())
+        {
+            int count = Math.Max(minimum, _options.Addresses!.CountOf(_options.UrlOf(endpoint)!));
+            for (int number = 0; number < count; number++)
+            {
+                string name = $"{index}.{number}";
+                if (!_links.ContainsKey(name))
+                {
+                    _links[name] = new(name, new(_options with { Endpoints = [endpoint] }, number, _application));
+                    _names.Add(name);
+                }
+            }
+        }
+    }
+
+    private void WarnOfSizeLimit()
+    {
+        if (!_hasWarnedOfSizeLimit && _links.Values.FirstOrDefault(link => link.MeetsSizeLimit) is { } limited)
+        {
+            _hasWarnedOfSizeLimit = true;
+            _log.DoubtfulSetting(
+                $"The streams to {limited.Endpoint} keep ending during large writes, which makes those slow. A proxy "
+                + "may limit the size of a request, as with HTTP status 413. In nginx, set client_max_body_size 0.");
         }
     }
 
@@ -170,8 +237,7 @@ internal sealed class ServerLinks
 
     private string Describe(MemberChannel channel, ulong pinnedClusterId) => channel.State switch
     {
-        null => _links[channel.Address].Failure?.Text
-            ?? "No response. The server or the network may be down, or this process's thread pool blocked.",
+        null => _links[channel.Address].Failure?.Text ?? "No response. The server or the network may be down.",
         MemberState { ClusterId: var id } when _rivals.Contains(id) =>
             $"The server has another database: cluster {id:x16}, while this application uses {_cluster:x16}. List "
             + "only the members of one in Endpoints, and restart the application.",

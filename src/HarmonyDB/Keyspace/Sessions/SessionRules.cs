@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
@@ -10,8 +11,18 @@ internal static class SessionRules
     /// <summary>Set in the id of a network client's session.</summary>
     public const ulong ClientBit = 1UL << 63;
 
+    /// <summary>Set, with <see cref="ClientBit"/>, in the id of a session that outlasts a login.</summary>
+    public const ulong OutlastsLoginBit = 1UL << 62;
+
     /// <summary>Whether a session belongs to a network client's login, and not to a node.</summary>
     public static bool IsOfClient(ulong id) => (id & ClientBit) != 0;
+
+    /// <summary>Whether a request of this session that was rejected for its login can be sent again.</summary>
+    public static bool OutlastsLogin(ulong id) => IsOfClient(id) && (id & OutlastsLoginBit) != 0;
+
+    /// <summary>Whether a command was rejected only because its login is outdated or missing.</summary>
+    public static bool IsLoginRefusal(CommandResult result) => result.Refusal == CommandRefusal.AuthRefused
+        && (AuthRefusal)result.AuthRefusal is AuthRefusal.OldRevision or AuthRefusal.UserNameEmpty;
 
     /// <summary>What is wrong with the request; null when nothing is.</summary>
     /// <param name="request">Its session and sequence.</param>

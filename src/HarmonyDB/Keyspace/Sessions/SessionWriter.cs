@@ -43,8 +43,9 @@ internal sealed class SessionWriter
     /// <param name="index">The entry that registers it.</param>
     /// <param name="offset">Added to its id. It never decreases.</param>
     /// <param name="owner">The login of the network client that registers it; null for a node.</param>
+    /// <param name="outlastsLogin">For a network client: see <see cref="SessionRules.OutlastsLogin"/>.</param>
     /// <returns>Its id: never 0, and never another session's.</returns>
-    public ulong Register(ulong index, ulong offset, string? owner)
+    public ulong Register(ulong index, ulong offset, string? owner, bool outlastsLogin = false)
     {
         EndEntry(index);
         if (SessionEviction.Choose(Sessions, owner) is { } evicted)
@@ -52,9 +53,13 @@ internal sealed class SessionWriter
             Remove(evicted);
         }
 
-        // An entry has at most 2^16 commands. The sum stays below ClientBit for 2^46 entries and 60,000 restores.
+        // An entry has at most 2^16 commands. The sum stays below both bits for 2^45 entries and 30,000 restores.
         var id = (ulong)checked((long)((index << 16) + offset + _registered++));
-        id |= owner is null ? 0 : SessionRules.ClientBit;
+        if (owner is not null)
+        {
+            id |= SessionRules.ClientBit | (outlastsLogin ? SessionRules.OutlastsLoginBit : 0);
+        }
+
         var session = new Session(id, new SessionRecord(index, 0, 0, 0, owner ?? ""));
         _known[id] = session;
         Write(session, isNew: true);
@@ -78,7 +83,7 @@ internal sealed class SessionWriter
 
     /// <summary>The result for a request that was applied before, or whose result has been evicted.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="user">Its caller's login; null for trusted code.</param>
+    /// <param name="user">Its caller's login; null if the session's owner is not checked.</param>
     /// <param name="index">The entry that has it.</param>
     /// <returns>
     /// The first result, or a rejection. Null if the request must be applied now; pass its result to <see cref="Keep"/>
@@ -86,9 +91,19 @@ internal sealed class SessionWriter
     /// </returns>
     public CommandResult? Recall(SessionSequence request, string? user, ulong index)
     {
+        if (Find(request.Id) is not { } session)
+        {
+            return Expired();
+        }
+
+        // A session from before authentication was enabled goes to the first login that uses it.
+        if (user is not null && session.Record.Owner.Length == 0 && SessionRules.OutlastsLogin(request.Id))
+        {
+            session.Record = session.Record with { Owner = user };
+        }
+
         // A node's session carries the commands of any caller. A client's does not exist for other logins.
-        if (Find(request.Id) is not { } session
-            || (SessionRules.IsOfClient(request.Id) && user is not null && user != session.Record.Owner))
+        if (SessionRules.IsOfClient(request.Id) && user is not null && user != session.Record.Owner)
         {
             return Expired();
         }
