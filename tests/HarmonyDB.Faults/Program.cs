@@ -77,8 +77,9 @@ const string Usage = """
                     repeated or skipped
                     --rounds N (30)  --seed N (random)
       connected     two applications with a connection string, TLS and expiring tokens, under kills, cut connections,
-                    pauses and restarts; nothing may be lost or doubled, and no actor may stop
+                    pauses, restarts and new logins; nothing may be lost or doubled, and no actor may stop
                     --rounds N (48)  --seed N (random)
+                    --through A,B (list,balancer): each is list, balancer, name (needs root), nginx or haproxy
       databases     two databases in one Akka.Cluster of six under kills and partitions; no event may be lost, and
                     one must work while the other has no quorum (needs root and iproute2)
                     --rounds N (6)  --seed N (random)
@@ -140,7 +141,7 @@ try
 {
     var arguments = new Arguments(
         args,
-        "--splits", "--tasks", "--min-pool-threads", "--transport", "--settings",
+        "--splits", "--tasks", "--min-pool-threads", "--transport", "--settings", "--through",
         "--only", "--store-mib", "--round-trip-ms", "--flush-ms", "--read-leases",
         "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses",
         "--longest", "--cuts", "--file-system", "--folder", "--seconds",
@@ -201,7 +202,9 @@ try
         case "journal":
             return await JournalRun.RunAsync(arguments.Number("--rounds", 30, 1, 1_000), seed, stopping.Token);
         case "connected":
-            return await ConnectedRun.RunAsync(arguments.Number("--rounds", 48, 1, 1_000), seed, stopping.Token);
+            return await ConnectedRun.RunAsync(
+                arguments.Number("--rounds", 48, 1, 1_000), arguments.Text("--through", "list,balancer"), seed,
+                stopping.Token);
         case ConnectedNode.Verb:
             return await ConnectedNode.RunAsync(arguments, seed);
         case "databases":

@@ -18,16 +18,16 @@ internal sealed class ConnectedRun : IAsyncDisposable
     private readonly Stopwatch _time = Stopwatch.StartNew();
     private readonly SecuredServers _login;
     private readonly ClusterProcesses _servers;
-    private readonly TcpProxy[] _direct;
-    private readonly TcpProxy _balancer;
+    private readonly Routes _routes;
+    private readonly (Uri[] Endpoints, string[] Launcher)[] _routeOf;
     private readonly Random _random;
     private readonly CancellationToken _stopping;
 
-    private ConnectedRun(int seed, CancellationToken stopping)
+    private ConnectedRun(string[] through, int seed, CancellationToken stopping)
     {
         (_random, _stopping) = (new Random(seed), stopping);
         var authority = TestCertificate.Root("faults CA");
-        var tls = authority.Issue("server").Write(_root, authority.Pem);
+        var tls = authority.Issue("server", hosts: ["127.0.0.1", ManualProxy.Host]).Write(_root, authority.Pem);
         _login = new SecuredServers(tls.TrustedCa);
         _servers = new ClusterProcesses(new()
         {
@@ -41,14 +41,25 @@ internal sealed class ConnectedRun : IAsyncDisposable
                 {{(seed % 2 == 0 ? "" : PrepareJwt())}}
                 """,
         });
-        _direct = [.. _servers.Nodes.Select(server => new TcpProxy(server.ClientPort))];
-        _balancer = new TcpProxy([.. _servers.Nodes.Select(server => server.ClientPort)]);
+        _routes = new Routes(_root, [.. _servers.Nodes.Select(server => server.ClientPort)], tls);
+        _routeOf = [.. through.Select(_routes.Add)];
     }
 
-    public static async Task<int> RunAsync(int rounds, int seed, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(int rounds, string through, int seed, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"connected: two applications and three servers, {rounds} faults, seed {seed}");
-        await using var run = new ConnectedRun(seed, cancellationToken);
+        string[] kinds = through.Split(',');
+        if (kinds.Length != ConnectedNode.Count || kinds.Except(Routes.Kinds).Any())
+        {
+            throw new FormatException($"'--through {through}': two of {string.Join(", ", Routes.Kinds)}.");
+        }
+
+        if (kinds.Select(Routes.Obstacle).OfType<string>().FirstOrDefault() is { } obstacle)
+        {
+            return Skip.Because(obstacle);
+        }
+
+        Console.WriteLine($"connected: two applications through {through}, {rounds} faults, seed {seed}");
+        await using var run = new ConnectedRun(kinds, seed, cancellationToken);
         await run.StartAsync();
         await run.InjectAsync(rounds);
         return await run.CheckAsync();
@@ -57,8 +68,7 @@ internal sealed class ConnectedRun : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         KillApplications();
-        Array.ForEach(_direct, proxy => proxy.Dispose());
-        _balancer.Dispose();
+        _routes.Dispose();
         await _servers.DisposeAsync();
         Directory.Delete(_root, recursive: true);
     }
@@ -84,7 +94,7 @@ internal sealed class ConnectedRun : IAsyncDisposable
 
     private async Task InjectAsync(int rounds)
     {
-        var ofServers = new ServerFaults(_servers, [.. _direct, _balancer], _random, _stopping);
+        var ofServers = new ServerFaults(_servers, _routes, _login, _random, _stopping);
         (string Name, Func<Task> Inject)[] faults = [.. ofServers.All, ("an application was killed", ReplaceAsync)];
         for (int round = 0; round < rounds; round++)
         {
@@ -145,7 +155,7 @@ internal sealed class ConnectedRun : IAsyncDisposable
         figures.Add("events-read-by-tag", _history.Of("read").Length, "events");
         figures.Add("projection-samples", _history.Of("chain").Length, "samples");
         figures.Add("items-counted", Highest("outbox"), "items");
-        figures.Add("responses-dropped", _direct.Append(_balancer).Sum(proxy => proxy.DroppedBytes), "bytes");
+        figures.Add("responses-dropped", _routes.Hops.Sum(hop => hop.DroppedBytes), "bytes");
         figures.Print(Console.Out);
         string[] violations = [.. _history.Violations().Take(20)];
         Array.ForEach(violations, violation => Console.WriteLine($"VIOLATION: {violation}"));
@@ -164,7 +174,9 @@ internal sealed class ConnectedRun : IAsyncDisposable
             if ((Problem() ?? (waited.Elapsed > Limit ? "Timed out." : null)) is { } problem)
             {
                 IEnumerable<string> logs = _applications.Select(app => $"\n--- application {app.Key}\n{app.Value.Log}")
-                    .Concat(_servers.Nodes.Select(server => $"\n--- {server.Name}\n{server.LastOutput()}"));
+                    .Concat(_servers.Nodes.Select(server => $"\n--- {server.Name}\n{server.LastOutput()}"))
+                    .Concat(_routes.Proxies.SelectMany(
+                        proxy => File.ReadLines(proxy.LogFile).TakeLast(10).Select(line => $"\nproxy: {line}")));
                 throw new InvalidOperationException($"While waiting until {what}: {problem}{string.Concat(logs)}");
             }
         }
@@ -189,14 +201,14 @@ internal sealed class ConnectedRun : IAsyncDisposable
     private JournalProcess Start(int index, bool isFounder)
     {
         _applications.GetValueOrDefault(index)?.Dispose();
-        TcpProxy[] proxies = index == 0 ? _direct : [_balancer];
         string[] command =
         [
+            .. _routeOf[index].Launcher,
             "dotnet", typeof(ConnectedRun).Assembly.Location, ConnectedNode.Verb,
             "--members", string.Join(',', _ports),
             "--nodes", $"{index}",
             "--case", isFounder ? "founder" : "joiner",
-            "--settings", _login.ConnectionString(proxies.Select(proxy => proxy.Endpoint)),
+            "--settings", _login.ConnectionString(_routeOf[index].Endpoints),
             "--seed", $"{_random.Next()}",
         ];
         return _applications[index] = new JournalProcess(command, _history.Record);

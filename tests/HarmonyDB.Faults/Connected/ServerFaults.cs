@@ -4,7 +4,7 @@ namespace HarmonyDB.Faults.Connected;
 
 /// <summary>Faults of the servers and of the connections to them. After each, all servers are started.</summary>
 internal sealed class ServerFaults(
-    ClusterProcesses servers, TcpProxy[] proxies, Random random, CancellationToken stopping)
+    ClusterProcesses servers, Routes routes, SecuredServers login, Random random, CancellationToken stopping)
 {
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(30);
 
@@ -17,6 +17,10 @@ internal sealed class ServerFaults(
         ("the servers restarted one by one", RollAsync),
         ("the leader was killed in a cut", async () => await CutAsync(await LeaderAsync())),
         ("a server was paused, and another killed", PauseAndKillAsync),
+        ("all connections fell silent", SilenceAsync),
+        ("the proxies were reloaded, and the user's role was changed", ReloadAsync),
+        ("the password was set again", SetPasswordAsync),
+        ("the password was set again in a cut", SetPasswordInCutAsync),
     ];
 
     /// <summary>Waits until all servers follow one leader.</summary>
@@ -25,11 +29,34 @@ internal sealed class ServerFaults(
     // The writes whose responses are dropped are committed, and will be sent again.
     private async Task CutAsync(params NodeProcess[] victims)
     {
-        Array.ForEach(proxies, proxy => proxy.DropResponses());
+        routes.Hops.ForEach(hop => hop.DropResponses());
         await Task.Delay(random.Next(200, 700), stopping);
         Task restarted = KillAsync(victims);
-        Array.ForEach(proxies, proxy => proxy.Cut());
+        routes.Hops.ForEach(hop => hop.Cut());
         await restarted;
+    }
+
+    private Task SilenceAsync()
+    {
+        routes.Hops.ForEach(hop => hop.Forget());
+        return Task.CompletedTask;
+    }
+
+    private async Task ReloadAsync()
+    {
+        routes.Proxies.ForEach(proxy => proxy.Reload());
+        login.ChangeRole(await LeaderAsync());
+    }
+
+    private async Task SetPasswordAsync() => await login.SetPasswordAsync(await LeaderAsync(), stopping);
+
+    // The rejections of the writes in flight are lost.
+    private async Task SetPasswordInCutAsync()
+    {
+        NodeProcess leader = await LeaderAsync();
+        routes.Hops.ForEach(hop => hop.DropResponses());
+        await login.SetPasswordAsync(leader, stopping);
+        await CutAsync();
     }
 
     private async Task KillAsync(params NodeProcess[] victims)

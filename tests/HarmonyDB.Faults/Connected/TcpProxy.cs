@@ -5,18 +5,27 @@ using System.Net.Sockets;
 namespace HarmonyDB.Faults.Connected;
 
 /// <summary>A load balancer on loopback: each connection goes to the next port in turn, even if that is down.</summary>
+/// <remarks>Without ports it accepts no connection, so those that the kernel has accepted get no response.</remarks>
 internal sealed class TcpProxy : IDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
+
+    // True for a connection that passes nothing more.
     private readonly ConcurrentDictionary<Socket, bool> _clients = new();
     private volatile bool _dropsResponses;
     private long _droppedBytes;
 
     public TcpProxy(params int[] ports)
+        : this(new IPEndPoint(IPAddress.Loopback, 0), ports)
     {
+    }
+
+    public TcpProxy(IPEndPoint address, params int[] ports)
+    {
+        _listener = new TcpListener(address);
         _listener.Start();
         Endpoint = new Uri($"https://{_listener.LocalEndpoint}");
-        _ = AcceptAsync(ports);
+        _ = ports is [] ? Task.CompletedTask : AcceptAsync(ports);
     }
 
     public Uri Endpoint { get; }
@@ -25,6 +34,15 @@ internal sealed class TcpProxy : IDisposable
 
     /// <summary>Passes only requests on, until the next <see cref="Cut"/>.</summary>
     public void DropResponses() => _dropsResponses = true;
+
+    /// <summary>As a firewall that has lost its state: the open connections fall silent, and new ones work.</summary>
+    public void Forget()
+    {
+        foreach (Socket client in _clients.Keys)
+        {
+            _clients.TryUpdate(client, true, false);
+        }
+    }
 
     /// <summary>Closes all connections, and keeps accepting new ones.</summary>
     public void Cut()
@@ -61,7 +79,7 @@ internal sealed class TcpProxy : IDisposable
     private async Task ForwardAsync(Socket client, int port)
     {
         using var server = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        _clients[client] = true;
+        _clients[client] = false;
         try
         {
             client.NoDelay = server.NoDelay = true;
@@ -84,7 +102,7 @@ internal sealed class TcpProxy : IDisposable
         Memory<byte> buffer = new byte[16 << 10];
         while (await source.ReceiveAsync(buffer) is var count and > 0)
         {
-            if (mayDrop && _dropsResponses)
+            if ((mayDrop && _dropsResponses) || _clients.GetValueOrDefault(mayDrop ? target : source))
             {
                 Interlocked.Add(ref _droppedBytes, count);
             }

@@ -16,9 +16,29 @@ public sealed class SecuredServers(string? caFile)
     public async Task CreateAsync(ClusterProcesses servers, CancellationToken cancellationToken)
     {
         NodeProcess leader = await servers.LeaderAsync(servers.Nodes, cancellationToken);
-        Run(leader, "user", "add", "root", "--no-password");
+        Run(leader, "user", "add", $"root:{_password}");
         Run(leader, "user", "add", $"{User}:{_password}", "--application");
         Run(leader, "auth", "enable");
+    }
+
+    /// <summary>Sets the password that the user has already, which ends its logins.</summary>
+    public async Task SetPasswordAsync(NodeProcess server, CancellationToken cancellationToken)
+    {
+        using var client = new EtcdClient(
+            EtcdClientOptions.Parse(ConnectionString([server.Endpoint])) with
+            {
+                ConnectTimeout = TimeSpan.FromSeconds(30),
+                RequestTimeout = TimeSpan.FromSeconds(30),
+            });
+        await client.UserChangePasswordAsync(new() { Name = User, Password = _password }, cancellationToken);
+    }
+
+    /// <summary>Grants the user's role a permission that it does not need, and revokes it.</summary>
+    public void ChangeRole(NodeProcess server)
+    {
+        string[] asRoot = ["--user", $"root:{_password}", "--timeout", "30s"];
+        Run(server, ["role", "grant-permission", User, "read", "/other", .. asRoot]);
+        Run(server, ["role", "revoke-permission", User, "/other", .. asRoot]);
     }
 
     public string ConnectionString(IEnumerable<Uri> endpoints) =>
