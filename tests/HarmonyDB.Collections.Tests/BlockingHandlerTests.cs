@@ -36,6 +36,20 @@ public sealed class BlockingHandlerTests
         await host.StopAsync();
     }
 
+    [Fact]
+    public void MinimumThatTheApplicationSetsMeanwhile_Stays()
+    {
+        ThreadPool.GetMinThreads(out int before, out int ports);
+        int added = Client.ThreadPoolMinimum.Add(16);
+        ThreadPool.SetMinThreads(before + 20, ports);
+
+        int returned = Client.ThreadPoolMinimum.Add(-added);
+
+        int after = MinThreads();
+        ThreadPool.SetMinThreads(before, ports);
+        Assert.Equal((16, -16, before + 20), (added, returned, after));
+    }
+
     private static int MinThreads()
     {
         ThreadPool.GetMinThreads(out int workers, out _);
