@@ -48,8 +48,9 @@ public sealed class HarmonyWorkerOptions
     }
 
     /// <summary>
-    /// Whether a worker whose handler has thrown for eight items in a row takes only one retry a second, until an item
-    /// succeeds. That keeps an outage from using up the attempts of a backlog. Default: true.
+    /// Whether a worker whose handler has thrown for eight items in a row takes only one retry a second, until a
+    /// handler returns. That keeps an outage from using up the attempts of a backlog. An item's first retry does not
+    /// wait if it leaves two attempts or more. Default: true.
     /// </summary>
     public bool TrickleRetries { get; set; } = true;
 

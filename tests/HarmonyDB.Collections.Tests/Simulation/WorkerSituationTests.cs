@@ -22,6 +22,8 @@ public sealed class WorkerSituationTests
         ["flaky items beside a broken node"] = new(FlakyBesideBrokenNode, Attempts: 3, Nodes: 2),
         ["a job on a broken node"] = new(JobBesideBrokenNode, Nodes: 2, JobAttempts: 2),
         ["good items behind bad ones"] = new(GoodBehindBad, Attempts: 3),
+        ["a flaky item behind bad ones"] = new(FlakyBehindBad),
+        ["an outage with four attempts"] = new(w => Outage(w, items: 500, seconds: 40), Attempts: 4),
         ["a cancellation during failures"] = new(CancelDuringFailures),
         ["dead letters are requeued while they fail"] = new(RequeueWhileFailing, Attempts: 2),
         ["one failing item keeps its backoff"] = new(ExactBackoff, RetryDelay: 0.001, Attempts: 12),
@@ -176,6 +178,13 @@ public sealed class WorkerSituationTests
         Succeed(world, world.Enqueue(20), 0.2);
         Assert.True(world.Drains(210));
         Assert.Equal(bad, world.DeadLetters());
+    }
+
+    private static void FlakyBehindBad(WorkerWorld world)
+    {
+        world.Enqueue(120, Does.Fail);
+        world.Run(0.5);
+        Succeed(world, world.Enqueue(1, Does.FailOnce), 3);
     }
 
     private static void CancelDuringFailures(WorkerWorld world)

@@ -10,6 +10,8 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
     /// <summary>How long other nodes have to take a retry. A broken node could otherwise win every race.</summary>
     public static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
 
+    private const int MinAttemptsAfterFreeRetry = 2;
+
     private volatile bool _hasSucceeded;
 
     /// <summary>Raised when the reason for which an item waits may have ended.</summary>
@@ -67,7 +69,7 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
             return (null, until);
         }
 
-        if (item.Attempts > 0 && TricklesRetries && Trickle.Holds(item))
+        if (IsTrickled(item) && Trickle.Holds(item))
         {
             return (null, long.MaxValue);
         }
@@ -91,6 +93,14 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
         Solo.NoteTaken(null, now);
         return (null, now);
     }
+
+    // A first retry passes if the item then has two attempts left, so a sound item does not wait behind bad ones.
+    private bool IsTrickled(QueueRecord item) => TricklesRetries && item.Attempts switch
+    {
+        0 => false,
+        1 => maxAttempts - 2 < MinAttemptsAfterFreeRetry,
+        _ => true,
+    };
 
     // This node may be broken, so the last attempt belongs to the others while they answer.
     private long ReservedUntil(QueueRecord item, long now) => !roster.HasOthers(now) ? roster.ReturnDeadline
