@@ -185,6 +185,54 @@ public sealed class BurstTests(SharedCluster shared)
         Assert.Equal(0, await pages.CountAsync());
     }
 
+    [Fact]
+    public async Task HandleWrite_PassesBodies_ThatHoldAllTheirRoom()
+    {
+        var collections = new HarmonyCollections(_link.Database, Tight);
+        HarmonyDictionary<int, string> pages = await FillAsync(collections, 41);
+        var commits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _link.BeforeWrite = _ => commits.Task;
+        (int reads, bool isEdited) = (0, false);
+        Task[] bodies = [.. Enumerable.Range(1, 40).Select(i => collections.TransactAsync(async _ =>
+        {
+            await pages.RemoveAsync(i);
+            Interlocked.Increment(ref reads);
+        }))];
+        await Poll.UntilAsync("the room is full", () => reads >= 10);
+
+        Task edit = pages.TryUpdateAsync(0, _ => $"{isEdited = true}").AsTask();
+
+        await Poll.UntilAsync("the entry was read", () => isEdited);
+        commits.SetResult();
+        await Task.WhenAll([edit, .. bodies]);
+    }
+
+    [Fact]
+    public async Task Bodies_ThatAwaitOtherTransactions_EndOnAFullHeap()
+    {
+        var collections = new HarmonyCollections(_link.Database, Tight with { HeapHasSpace = () => false });
+        HarmonyDictionary<int, string> pages = await FillAsync(collections, 31);
+        (int running, int most) = (0, 0);
+
+        await Task.WhenAll(Enumerable.Range(1, 30).Select(i => collections.TransactAsync(async _ =>
+        {
+            await pages.RemoveAsync(i);
+            most = Math.Max(most, Interlocked.Increment(ref running));
+
+            // As through an actor: nothing shows that this transaction is awaited.
+            Task other;
+            using (ExecutionContext.SuppressFlow())
+            {
+                other = Task.Run(() => collections.TransactAsync(async _ => await pages.TryGetAsync(0)));
+            }
+
+            await other;
+            Interlocked.Decrement(ref running);
+        }))).WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.InRange(most, 1, 20);
+    }
+
     private static async Task<HarmonyDictionary<int, string>> FillAsync(HarmonyCollections collections, int count)
     {
         HarmonyDictionary<int, string> pages = collections.Open(new DictionaryDefinition<int, string>(NewName()));

@@ -56,7 +56,7 @@ internal sealed class StandaloneScope(
     public override ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
         CommitsAlone()
-            ? runner.RunForApplicationAsync(operation, readsLocally: true, cancellationToken)
+            ? runner.RunForApplicationAsync(operation, readsLocally: true, hasUsersBody: false, cancellationToken)
             : ReadAsync(operation, cancellationToken);
 
     public override ValueTask<T> ReadAsync<T>(

@@ -42,7 +42,8 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
     public Task<T> RunAsync<T>(Func<ICollectionScope, Task<T>> body, bool readsLocally, CancellationToken token) =>
         ScopeOf(runner) is { } outer
             ? outer.NestAsync(body)
-            : runner.RunForApplicationAsync(tx => AttemptAsync(body, tx, token), readsLocally, token).AsTask();
+            : runner.RunForApplicationAsync(
+                tx => AttemptAsync(body, tx, token), readsLocally, hasUsersBody: true, token).AsTask();
 
     private async ValueTask<T> AttemptAsync<T>(
         Func<ICollectionScope, Task<T>> body, Transaction transaction, CancellationToken token)

@@ -45,6 +45,9 @@ public sealed record CollectionOptions
     /// <summary>The memory for what running transactions have read. Beyond it, large reads wait.</summary>
     internal long ReadRoomBytes { get; init; } = Budgets.Process.MaxBytes / 6;
 
+    /// <summary>Whether slow transactions may hold more than that.</summary>
+    internal Func<bool> HeapHasSpace { get; init; } = ReadRoom.HeapHasSpace;
+
     /// <summary>The name of this node in claims, records of attempts and owners of projections.</summary>
     internal string NodeName { get; init; } = Environment.MachineName;
 

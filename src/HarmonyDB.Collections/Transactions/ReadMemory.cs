@@ -5,20 +5,23 @@ namespace HarmonyDB.Collections;
 /// <summary>The room that one attempt holds for what it has read, until it is disposed. Thread-safe.</summary>
 internal sealed class ReadMemory : IDisposable
 {
-    // Rule 3: a slow body may even be waiting for a transaction that needs its room.
-    private static readonly TimeSpan SlowBody = TimeSpan.FromSeconds(1);
-
     private readonly Lock _gate = new();
+    private readonly ReadRoom _room;
     private readonly Timer _slow;
-    private PermitGate.Pass? _room;
+    private PermitGate.Pass? _pass;
+    private bool _hasPassedWithoutRoom;
     private long _bytes;
 
-    public ReadMemory(PermitGate.Pass room, long bytes)
+    /// <param name="room">Where it has waited.</param>
+    /// <param name="pass">Its share; null if it was let pass without one.</param>
+    /// <param name="bytes">What it has read so far.</param>
+    public ReadMemory(ReadRoom room, PermitGate.Pass? pass, long bytes)
     {
-        (_room, _bytes) = (room, bytes);
+        (_room, _pass, _bytes) = (room, pass, bytes);
+        _hasPassedWithoutRoom = pass is null;
         Budgets.ReadSets.Add(bytes);
         _slow = new Timer(_ => MakeWay());
-        _slow.Change(SlowBody, SlowBody);
+        _slow.Change(ReadRoom.SlowAfter, ReadRoom.SlowAfter);
     }
 
     /// <summary>Attempts that have read little pass those that have read much.</summary>
@@ -31,7 +34,7 @@ internal sealed class ReadMemory : IDisposable
         {
             long more = Math.Max(0, bytes - _bytes);
             _bytes += more;
-            _room?.Grow(LaneOf(bytes), more);
+            _pass?.Grow(LaneOf(bytes), more);
             Budgets.ReadSets.Add(more);
         }
     }
@@ -43,10 +46,9 @@ internal sealed class ReadMemory : IDisposable
     {
         lock (_gate)
         {
-            _slow.Dispose();
-            _room?.Dispose();
+            Release();
             Budgets.ReadSets.Add(-_bytes);
-            (_room, _bytes) = (null, 0);
+            _bytes = 0;
         }
     }
 
@@ -55,12 +57,22 @@ internal sealed class ReadMemory : IDisposable
     {
         lock (_gate)
         {
-            if (Budgets.ReadSets.Bytes < Budgets.Process.MaxBytes / 2)
+            if (_room.TryMakeWay())
             {
-                _slow.Dispose();
-                _room?.Dispose();
-                _room = null;
+                Release();
             }
+        }
+    }
+
+    private void Release()
+    {
+        _slow.Dispose();
+        _pass?.Dispose();
+        _pass = null;
+        if (_hasPassedWithoutRoom)
+        {
+            _hasPassedWithoutRoom = false;
+            _room.EndPassed();
         }
     }
 }

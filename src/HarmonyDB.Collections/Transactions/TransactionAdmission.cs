@@ -7,10 +7,9 @@ namespace HarmonyDB.Collections;
 /// body starts at once, and holds only memory. A retry keeps its place. One call at a time.
 /// </summary>
 /// <param name="reads">The permits for reads that take a round trip. The database has those for commits.</param>
-/// <param name="room">The permits for the memory of what attempts have read.</param>
-/// <param name="roomBytes">Their window.</param>
+/// <param name="room">Bounds the memory of what attempts have read.</param>
 /// <param name="patience">How long a request may wait.</param>
-internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, long roomBytes, TimeSpan patience)
+internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, TimeSpan patience)
 {
     // A larger commit counts against the node's max-pending-bytes, like a put.
     private const int MaxBacklogBytes = 256 << 10;
@@ -61,7 +60,7 @@ internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, lo
     public Task? Keep(long bytes, CancellationToken token)
     {
         // One long scan must leave room for others.
-        long weight = Math.Min(MemoryPerByteRead * (_bytesRead + bytes), roomBytes / 4);
+        long weight = Math.Min(MemoryPerByteRead * (_bytesRead + bytes), room.Bytes / 4);
         if (_memory is null && weight > Budgets.CallBytes
             && EnterRoomAsync(weight, token) is { IsCompletedSuccessfully: false } wait)
         {
@@ -100,9 +99,8 @@ internal sealed class TransactionAdmission(PermitGate reads, PermitGate room, lo
         _room ??= new Ticket(Lane.Transactions, default);
         WaitsForRoom = true;
         TimeSpan limit = patience > MinRoomPatience ? patience : MinRoomPatience;
-        PermitGate.Pass? pass =
-            await room.EnterAsync(ReadMemory.LaneOf(weight), weight, limit, _room, token).ConfigureAwait(false);
+        ReadMemory? entered = await room.EnterAsync(weight, limit, _room, token).ConfigureAwait(false);
         WaitsForRoom = false;
-        _memory = new ReadMemory(pass ?? throw NotStarted(token), weight);
+        _memory = entered ?? throw NotStarted(token);
     }
 }

@@ -45,7 +45,10 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private static readonly TimeSpan MinPatience = TimeSpan.FromSeconds(30);
 
     private readonly PermitGate _reads = new(Budgets.MinTransactionReads, Budgets.MaxTransactionReads);
-    private readonly PermitGate _room = new(options.ReadRoomBytes, options.ReadRoomBytes);
+
+    // A body may await a handle's write, which therefore never waits for the room of bodies.
+    private readonly ReadRoom _roomOfBodies = new(options.ReadRoomBytes, options.HeapHasSpace);
+    private readonly ReadRoom _roomOfHandles = new(options.ReadRoomBytes, options.HeapHasSpace);
     private readonly LineEntrances _entrances = new();
     private readonly ExpiryLeases _leases = new(database, slack: 0.01);
     private volatile bool _areLinesDenied;
@@ -78,8 +81,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     public TurnOwner NewTurnOwner() => new(database, TurnPatience);
 
-    public TransactionAdmission NewAdmission() =>
-        new(_reads, _room, options.ReadRoomBytes, Timeout > MinPatience ? Timeout : MinPatience);
+    /// <param name="hasUsersBody">Whether it is for <c>TransactAsync</c>, and not for a handle's operation.</param>
+    public TransactionAdmission NewAdmission(bool hasUsersBody) =>
+        new(_reads, hasUsersBody ? _roomOfBodies : _roomOfHandles, Timeout > MinPatience ? Timeout : MinPatience);
 
     /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
     public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
@@ -96,9 +100,11 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     /// <summary>Runs a transaction that the application has asked for, perhaps in a burst.</summary>
     public ValueTask<T> RunForApplicationAsync<T>(
-        Func<Transaction, ValueTask<T>> body, bool readsLocally, CancellationToken token) =>
-        RunAsync(
-            body, new(Stopwatch.GetTimestamp(), readsLocally) { Admission = NewAdmission() }, NewTurnOwner(), token);
+        Func<Transaction, ValueTask<T>> body, bool readsLocally, bool hasUsersBody, CancellationToken token)
+    {
+        var plan = new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally) { Admission = NewAdmission(hasUsersBody) };
+        return RunAsync(body, plan, NewTurnOwner(), token);
+    }
 
     public async ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> body, AttemptPlan plan, TurnOwner turns, CancellationToken token)

@@ -63,7 +63,7 @@ internal sealed class UpdateCombiner(TransactionRunner runner, bool combinesWatc
 
     // The callers of this process do not conflict, so one loss already shows that another process wants the key.
     private AttemptPlan PlanFrom(long started) =>
-        new(started, ReadsLocally: true, LossesBeforeTurn: 1) { Admission = runner.NewAdmission() };
+        new(started, ReadsLocally: true, LossesBeforeTurn: 1) { Admission = runner.NewAdmission(hasUsersBody: false) };
 
     // A call leaves a stalled lane: the delegate ahead of it may be blocked, even on this call.
     private async Task WaitInLaneAsync(Lane lane, Call call)

@@ -91,7 +91,7 @@ public static class HarmonyJobExtensions
         return services.AddSingleton<IHostedService>(provider =>
             new HostedWorker(provider, $"The job \"{name}\"", options.Worker, collections =>
             {
-                ILogger log = provider.GetRequiredService<ILogger<TJob>>();
+                ILogger log = HostLoggers.For<TJob>(provider);
                 var store = new JobStore(collections, name, schedule, options);
                 var registration = new JobRegistration(store, log);
                 var consumer = new JobConsumer<TJob>(provider, store, options);

@@ -11,7 +11,7 @@ internal abstract partial class ScopedConsumer<TItem, THandler>(
     : QueueConsumer<TItem>(queue, options.ClaimFor)
     where THandler : class
 {
-    protected ILogger Logger { get; } = services.GetRequiredService<ILogger<THandler>>();
+    protected ILogger Logger { get; } = HostLoggers.For<THandler>(services);
 
     protected override bool TricklesRetries => options.TrickleRetries;
 
