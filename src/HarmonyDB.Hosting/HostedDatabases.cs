@@ -200,7 +200,8 @@ internal sealed class HostedDatabases : Setup, IExtension
             }
 
             _isPrepared = true;
-            return SetupOf<LoggerFactorySetup>(system)?.LoggerFactory;
+            return HostLoggers.Of(type => ServiceOf(system, type), () => system) as HostLoggers
+                ?? SetupOf<LoggerFactorySetup>(system)?.LoggerFactory;
         }
     }
 
@@ -212,7 +213,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                 + $"Akka.Hosting {AkkaChanges.TestedVersion}."];
         }
 
-        var host = new HostConfiguration(type => ServiceOf(system, type));
+        var host = new HostConfiguration(type => ServiceOf(system, type), () => system);
 
         // Only now, so that they rank below all of the application's settings, in whatever order those were added.
         if (ConnectionOf(host) is { IsEmpty: false } connection)

@@ -77,6 +77,7 @@ public static class HarmonyPersistenceHostingExtensions
             {
                 journal.WithHealthCheck();
                 journalBuilder?.Invoke(journal);
+                ChosenFailureStatus.Apply(journal);
             });
             RequireDatabase(builder, journalOptions.PluginId);
         }
@@ -87,6 +88,7 @@ public static class HarmonyPersistenceHostingExtensions
             {
                 snapshots.WithHealthCheck();
                 snapshotBuilder?.Invoke(snapshots);
+                ChosenFailureStatus.Apply(snapshots);
             });
             RequireDatabase(builder, snapshotOptions.PluginId);
         }

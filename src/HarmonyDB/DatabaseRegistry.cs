@@ -24,6 +24,8 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
     private readonly Lazy<IActorRef> _secondCluster =
         new(() => system.SystemActorOf(Props.Create<SecondClusterActor>(), SecondClusterActor.Name));
 
+    private bool _checksFrameSizes;
+
     /// <summary>A database of a system, started if need be. A failure to start is remembered.</summary>
     public static OpenDatabase Open(ActorSystem system, string? database, ILoggerFactory? loggers)
     {
@@ -108,7 +110,15 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         if (system.Settings.HasCluster)
         {
             _secondCluster.Value.Tell(new SecondClusterActor.Database(
-                setup.Settings.DatabaseName ?? "", () => header(0).ClusterId, () => (started as HarmonyDb)?.View, log));
+                setup.Settings.DatabaseName ?? "",
+                setup.Settings.Discovery.DownsSelf,
+                () => header(0).ClusterId,
+                () => (started as HarmonyDb)?.View,
+                log));
+            if (FrameSizeCheckActor.IsNeeded(system) && !Interlocked.Exchange(ref _checksFrameSizes, true))
+            {
+                system.SystemActorOf(Props.Create(() => new FrameSizeCheckActor(setup.Settings, log)));
+            }
         }
 
         shortage.Remind(log);

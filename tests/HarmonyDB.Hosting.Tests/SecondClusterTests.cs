@@ -1,9 +1,12 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
+using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Remoting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -26,6 +29,8 @@ public sealed class SecondClusterTests : IAsyncLifetime
     private readonly TestHosts _hosts = new();
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(7);
     private readonly Dictionary<int, ActorSystem> _nodes = [];
+    private int[] _servers = [];
+    private int? _keepsRunning;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -77,6 +82,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
         IHost seed = await StartAsync(0, areListed: false, AddressOf(0));
 
         await AssertSplitLastsAsync(seed);
+        Assert.True(_hosts.HasWarned("is the only seed node"));
         await WriteAsync(0, 6);
     }
 
@@ -93,6 +99,37 @@ public sealed class SecondClusterTests : IAsyncLifetime
         await AssertSplitLastsAsync(voter);
         await _nodes[2].Terminate();
         await WriteAsync(0, 1);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(new[] { 2 })]
+    [InlineData(new[] { 0, 1 })]
+    public async Task ServersAndEmbeddedNodes_AnswerEachOther(int[] servers)
+    {
+        _servers = servers;
+        await FormAsync([0, 1, 2]);
+        await WriteAsync(0, 1, 2);
+
+        await Task.WhenAll(_nodes[0].Terminate(), _nodes[1].Terminate());
+        await FormAsync([0, 1]);
+
+        await Poll.UntilAsync("the old cluster has ended", () => HasEnded(2));
+        Assert.True(_hosts.HasWarned("set harmony.cluster.down-self = off"));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task NodeThatMayNotDownItself_KeepsRunning_AndAnotherEnds()
+    {
+        _keepsRunning = 2;
+        await FormAsync([0, 1, 2, 3]);
+        await WriteAsync(0, 1, 2, 3);
+
+        await Task.WhenAll(_nodes[0].Terminate(), _nodes[1].Terminate());
+        await FormAsync([0, 1]);
+
+        await Poll.UntilAsync("the node without data has ended", () => HasEnded(3));
+        await WriteAsync(0, 1, 2);
+        Assert.Single(_hosts.Log.Lines, line => line.Contains("downs itself", StringComparison.Ordinal));
     }
 
     private async Task AssertSplitLastsAsync(IHost host)
@@ -114,9 +151,25 @@ public sealed class SecondClusterTests : IAsyncLifetime
     {
         foreach (int node in nodes)
         {
-            await StartAsync(node, areListed);
+            await (_servers.Contains(node) ? StartServerAsync(node) : StartAsync(node, areListed));
             Cluster.Get(_nodes[node]).Join(Cluster.Get(_nodes[nodes[0]]).SelfAddress);
         }
+    }
+
+    // With the ActorSystem of harmony start.
+    private async Task StartServerAsync(int node)
+    {
+        Config config = HarmonyConfig.Parse($$"""
+            {{Settings}}
+            akka { actor.provider = cluster, cluster.roles = [harmony], loglevel = OFF, stdout-loglevel = OFF }
+            harmony {
+              name = n, data-dir = {{HoconPath.Quote(Path.Combine(_hosts.Root, $"{node}"))}}, {{TestHosts.Settings}}
+              cluster { actor-system = shop, members-from-akka-cluster = on }
+              cluster.members = [{ name = n, raft-address = "127.0.0.1:{{_ports[node]}}" }]
+            }
+            """);
+        _nodes[node] = await NodeActorSystem.CreateAsync(config, _ => { });
+        HarmonyDb.Get(_nodes[node], _hosts.Log);
     }
 
     private async Task<IHost> StartAsync(int node, bool areListed, params string[] seeds)
@@ -126,6 +179,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
             .WithRemoting("127.0.0.1", _ports[node])
             .WithClustering(new() { SeedNodes = seeds, Roles = [node == 3 ? "web" : "harmony"] })
             .AddHocon(Settings, HoconAddMode.Prepend)
+            .AddHocon($"harmony.cluster.down-self = {(node == _keepsRunning ? "off" : "on")}", HoconAddMode.Prepend)
             .WithHarmonyDb(_hosts.In($"{node}", db => db.Members = members)));
         _nodes[node] = host.Services.GetRequiredService<ActorSystem>();
         return host;

@@ -13,7 +13,8 @@ namespace HarmonyDB.Hosting;
 /// without being asked for, so that a test or a deployment can set them for an application.
 /// </summary>
 /// <param name="serviceOf">Resolves a service of the host; null if there is none.</param>
-internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
+/// <param name="system">Returns the system that gets the warnings if the host has no logging provider.</param>
+internal sealed class HostConfiguration(Func<Type, object?> serviceOf, Func<Akka.Actor.ActorSystem?>? system = null)
 {
     private const string TemporaryKey = $"{OptionsSection.Name}:Temporary";
     private const string ConnectionKey = $"{OptionsSection.Name}:ConnectionString";
@@ -30,7 +31,7 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf)
         : Config.Empty;
 
     /// <summary>Logs a warning to the host's loggers.</summary>
-    public void Warn(string text) => (serviceOf(typeof(ILoggerFactory)) as ILoggerFactory)?
+    public void Warn(string text) => HostLoggers.Of(serviceOf, () => system?.Invoke())?
         .CreateLogger("HarmonyDB").LogWarning("{Text}", ConfigurationProblemException.Printable(text));
 
     /// <summary>Warns if the setting has made a database temporary where the host does not seem to be a test.</summary>

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Akka.Remote.Transport.DotNetty;
 using HarmonyDB.Messages;
 using HarmonyDB.Server.Client;
 
@@ -49,6 +50,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         {
             ConfigureArchive = ArchiveSetup.Of(system, database),
             CompactionCause = HostSetup.Of(system)?.CompactionCause(database),
+            SslSetup = SslSetupOf(system),
         };
         SettingNames.Check(given, reader.Problems);
         IReadOnlyList<MemberSettings> listed = reader.Members("harmony.cluster.members");
@@ -65,6 +67,10 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
             SetsMinPoolThreads = IsSetByApplication(config, "harmony.min-pool-threads"),
         };
     }
+
+    /// <summary>A system's TLS from code; null if it has none.</summary>
+    public static DotNettySslSetup? SslSetupOf(ActorSystem system) =>
+        system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } setup ? setup.Value : null;
 
     /// <summary>Why a text cannot name a database; null if it can.</summary>
     public static string? ProblemOfName(string? database) => database is null || NamePattern().IsMatch(database)
@@ -137,6 +143,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
             IsAutomatic = true,
             ConfigureArchive = given.ConfigureArchive,
             CompactionCause = given.CompactionCause,
+            SslSetup = given.SslSetup,
         };
         reader.Problems.AddRange(given.Problems);
         return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)

@@ -38,6 +38,9 @@ public sealed partial record DiscoverySettings
     /// <summary>Whether a node stays Unhealthy until it is Up in Akka.Cluster, however long that takes.</summary>
     internal bool ReadyNeedsJoin { get; private init; }
 
+    /// <summary>Whether a node downs itself if most voters are in another Akka.Cluster.</summary>
+    internal bool DownsSelf { get; private init; }
+
     internal static DiscoverySettings From(SettingsReader reader)
     {
         bool isOn = reader.Switch("harmony.cluster.members-from-akka-cluster");
@@ -46,6 +49,7 @@ public sealed partial record DiscoverySettings
             IsOn = isOn,
             Zone = ReadZone(reader, isOn),
             ReadyNeedsJoin = reader.Switch("harmony.cluster.ready-needs-join"),
+            DownsSelf = reader.Switch("harmony.cluster.down-self"),
             Role = reader.Text("harmony.cluster.role"),
             ExpectedMembers = reader.Number("harmony.cluster.expected-members", 1, 7),
             ReplaceAfter = reader.Duration(

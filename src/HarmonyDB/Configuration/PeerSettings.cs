@@ -42,15 +42,33 @@ public sealed record PeerSettings
             ($"{HostnamePath} {reader.Text(HostnamePath)}", reader.Text(HostnamePath)),
         ];
         string? open = Array.Find(hosts, h => h.Host is { Length: > 0 } && !HarmonySettings.IsLoopback(h.Host)).Setting;
-        if (open is not null && !isInsecure && !reader.AuthenticatesPeers)
+        if (open is not null && !isInsecure)
         {
-            (reader.IsAutomatic ? reader.Warnings : reader.Problems).Add(
+            CheckProtection(reader, open);
+        }
+
+        return settings;
+    }
+
+    private static void CheckProtection(SettingsReader reader, string open)
+    {
+        PeerProtection protection = PeerProtections.Of(reader, reader.SslSetup);
+        if (protection == PeerProtection.None)
+        {
+            // Only what the HOCON shows fails a start. Earlier releases did not see a setup, and accepted it.
+            bool isRefused = !reader.IsAutomatic && PeerProtections.Of(reader, null) == PeerProtection.None;
+            (isRefused ? reader.Problems : reader.Warnings).Add(
                 $"This member's {open} is not loopback, and its peers need no certificate. Anyone who reaches it can "
                 + "read and write everything: set cert-file, key-file and trusted-ca-file in harmony.peer.tls, or "
                 + "harmony.server.insecure = on if the network is private.");
         }
-
-        return settings;
+        else if (protection == PeerProtection.Unknown || PeerProtections.HasOtherTransport(reader))
+        {
+            reader.Warnings.Add(
+                $"This member's {open} is not loopback, and the application's own validator or transport decides who "
+                + "may connect. Any peer that it accepts can read and write everything. If it accepts only your "
+                + "nodes, set harmony.server.insecure = on to end this warning, or use harmony.peer.tls.");
+        }
     }
 }
 

@@ -22,8 +22,8 @@ internal static class RemotingDefaults
     /// <summary>Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.</summary>
     public const string StopTimeout = "akka.coordinated-shutdown.phases.before-actor-system-terminate.timeout = 15s";
 
-    // The largest request that any member may allow, and room for its envelope.
-    private const int FrameBytes = LimitSettings.RequestBytesLargest + (1 << 20);
+    /// <summary>The largest request that any member may allow, and room for its envelope.</summary>
+    public const int FrameBytes = LimitSettings.RequestBytesLargest + (1 << 20);
 
     private static string Tls => $$"""
 

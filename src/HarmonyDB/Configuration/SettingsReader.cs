@@ -37,15 +37,13 @@ internal sealed class SettingsReader
     /// <summary>The call of the application that turns on <c>compaction.mode = auto</c>, if any.</summary>
     public string? CompactionCause { get; init; }
 
+    /// <summary>The ActorSystem's TLS from code; null if it has none, or if there is no system yet.</summary>
+    public Akka.Remote.Transport.DotNetty.DotNettySslSetup? SslSetup { get; init; }
+
     /// <summary>Whether remoting encrypts.</summary>
     public bool UsesPeerTls => Switch(
         $"{HarmonyConfig.Tcp}.enable-ssl",
         otherwise: HasPeerPemFiles || Text($"{HarmonyConfig.Tcp}.ssl.certificate.path").Length > 0);
-
-    /// <summary>Whether remoting encrypts, and talks only to peers with a certificate that it trusts.</summary>
-    public bool AuthenticatesPeers => UsesPeerTls && (HasPeerPemFiles
-        || (Switch($"{HarmonyConfig.Tcp}.ssl.require-mutual-authentication", otherwise: true)
-            && !Switch($"{HarmonyConfig.Tcp}.ssl.suppress-validation")));
 
     /// <summary>Whether peer TLS is configured in <c>harmony.peer.tls</c> rather than in Akka.NET's section.</summary>
     public bool HasPeerPemFiles => Text("harmony.peer.tls.cert-file").Length > 0;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Remote.Transport.DotNetty;
 using HarmonyDB.Configuration;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
@@ -64,7 +65,7 @@ internal static class NodeRequirements
             RaisePoolMinimum(setup, log);
         }
 
-        Warn(system.Settings.Config, settings, log);
+        Warn(system.Settings.Config, settings, log, DatabaseSetup.SslSetupOf(system));
         if (settings.Discovery.IsOn && DowningDefaults.Doubt(system) is { } doubt)
         {
             log.DoubtfulSetting(doubt);
@@ -84,24 +85,23 @@ internal static class NodeRequirements
         [.. setup.Problems.Concat(SystemProblemsOf(system, setup)).Distinct().Select(setup.WithOwnPaths)];
 
     /// <summary>Warns of ActorSystem settings that work but are inadvisable.</summary>
-    public static void Warn(Config config, HarmonySettings settings, NodeLog log)
+    public static void Warn(Config config, HarmonySettings settings, NodeLog log, DotNettySslSetup? ssl = null)
     {
         foreach (string warning in settings.Warnings)
         {
             log.DoubtfulSetting(warning);
         }
 
-        if (CountPeerAuthorities(config) is > OwnAuthoritiesMaximum and var authorities)
+        if (CountPeerAuthorities(config, ssl) is > OwnAuthoritiesMaximum and var authorities)
         {
             log.TrustsMany(authorities);
         }
 
         var reader = new SettingsReader(config);
-        if (reader is { UsesPeerTls: true, HasPeerPemFiles: false }
-            && !reader.Switch(RemotingDefaults.HostNameCheck, otherwise: true))
+        if (PeerProtections.MissingHostNameCheck(reader, ssl) is { } setting)
         {
             log.DoubtfulSetting(
-                $"{RemotingDefaults.HostNameCheck} is off, so any accepted certificate passes for any HarmonyDB node. "
+                $"{setting} is off, so any accepted certificate passes for any HarmonyDB node. "
                 + $"Give each node a certificate for its own host, in {PeerTlsSettings.Section}.");
         }
 
@@ -119,9 +119,9 @@ internal static class NodeRequirements
     }
 
     /// <summary>How many authorities of this process can certify peers; 0 when no certificate makes a peer.</summary>
-    public static int CountPeerAuthorities(Config config)
+    public static int CountPeerAuthorities(Config config, DotNettySslSetup? ssl = null)
     {
-        if (new SettingsReader(config) is not { AuthenticatesPeers: true, HasPeerPemFiles: false })
+        if (PeerProtections.Of(new SettingsReader(config), ssl) != PeerProtection.ProcessAuthorities)
         {
             return 0;
         }

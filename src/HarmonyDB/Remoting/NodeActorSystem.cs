@@ -16,7 +16,7 @@ public static class NodeActorSystem
         akka.actor.serializers {
           json = {{Closed}}
           bytes = {{Closed}}
-          primitive = {{Closed}}
+          primitive = "HarmonyDB.Remoting.StringSerializer, HarmonyDB"
           proto = {{Closed}}
           daemon-create = {{Closed}}
           akka-misc = {{Closed}}
@@ -51,6 +51,10 @@ public static class NodeActorSystem
         ArgumentNullException.ThrowIfNull(warn);
         return CreateAsync(config, warn, LocalHostName.LookUpAsync, cancellationToken);
     }
+
+    /// <summary>Whether a system was made here.</summary>
+    internal static bool HasClosedPort(ActorSystem system) =>
+        $"\"{system.Settings.Config.GetString("akka.actor.serializers.akka-misc")}\"" == Closed;
 
     internal static async Task<ActorSystem> CreateAsync(
         Config config,

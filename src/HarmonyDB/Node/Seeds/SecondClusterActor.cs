@@ -18,6 +18,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
     /// <summary>Its name under <c>/system</c>.</summary>
     public const string Name = "second-cluster-check";
 
+    private const string DownSelfSetting = "harmony.cluster.down-self";
+
     private static readonly TimeSpan ReferralLifetime = TimeSpan.FromSeconds(10);
     private static readonly JsonSerializerOptions Json = new() { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
 
@@ -27,20 +29,29 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
     private readonly Dictionary<string, Database> _databases = [];
     private Database? _decider;
     private (Referral? Of, TimeSpan Until) _referral;
+    private bool _mayDown;
 
     public SecondClusterActor()
     {
         string? ofResolver = Context.System.Settings.Config.GetString($"{DowningDefaults.Lease}.database");
-        bool mayDown = DowningDefaults.ProviderOf(Context.System.Settings.Config) is [_, ..] provider
+        _mayDown = DowningDefaults.ProviderOf(Context.System.Settings.Config) is [_, ..] provider
             && Type.GetType(provider) != typeof(NoDowning);
         Receive<Database>(added =>
         {
             _databases[added.Name] = added;
+            _mayDown &= added.DownsSelf;
             _decider = _databases.GetValueOrDefault(SecondClusterRule.Decider(ofResolver, _databases.Keys)!);
+            if (_mayDown && _databases.Count == 1 && Seeds is [var only])
+            {
+                added.Log.DoubtfulSetting(
+                    $"{only} is the only seed node, so it founds a new Akka.Cluster when it restarts. Nodes that are "
+                    + "then in another one than most voters down themselves. List several seed nodes, or set "
+                    + $"{DownSelfSetting} = off if no singleton or shard can run twice.");
+            }
         });
         Receive<ClockTick>(_ =>
         {
-            if (Observe() && mayDown && !MustStay)
+            if (Observe() && !MustStay)
             {
                 Send(Contacts(), new Message { AskedAt = _clock.Elapsed });
             }
@@ -58,7 +69,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
 
     private Referral? Referred => _clock.Elapsed < _referral.Until ? _referral.Of : null;
 
-    private bool MustStay => SecondClusterRule.WouldRejoin(Seeds, Nodes.Except(Unreachable))
+    private bool MustStay => !_mayDown
+        || SecondClusterRule.WouldRejoin(Seeds, Nodes.Except(Unreachable))
         || SecondClusterRule.MayHoldBackARival(_decider?.View());
 
     protected override void PreStart() =>
@@ -112,7 +124,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
         _decider!.Log.Membership(
             LogLevel.Warning,
             $"This node downs itself, because most voters are in another Akka.Cluster: {string.Join(", ", voters)}. "
-            + "Singletons and shards would run twice. Restart it, so that it joins them.");
+            + "Singletons and shards would run twice. Restart it, so that it joins them. To keep it running "
+            + $"instead, set {DownSelfSetting} = off.");
 
         // Nodes without data may know nobody else to ask.
         Send(Nodes, new Message { Referral = new(database, voters) });
@@ -132,7 +145,8 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
     private string AddressOf(string node) => $"{_cluster.SelfAddress.Protocol}://{Context.System.Name}@{node}";
 
     /// <summary>A database that has started on this node. Without data, it has no view.</summary>
-    internal sealed record Database(string Name, Func<ulong> ClusterId, Func<ReplicaView?> View, NodeLog Log)
+    internal sealed record Database(
+        string Name, bool DownsSelf, Func<ulong> ClusterId, Func<ReplicaView?> View, NodeLog Log)
         : INoSerializationVerificationNeeded;
 
     /// <summary>A question, the same with its answer, or the voters that a node of this cluster should ask.</summary>
