@@ -143,9 +143,9 @@ public sealed class BurstTests(SharedCluster shared)
         var commits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _link.BeforeWrite = _ => commits.Task;
         (int edits, int attempts) = (0, 0);
-        Task[] holders = [.. Enumerable.Range(1, 40).Select(
-            i => pages.TryUpdateAsync(i, _ => $"{Interlocked.Increment(ref edits)}").AsTask())];
-        await Poll.UntilAsync("the room is full", () => edits >= 10);
+        Task[] holders = [.. Enumerable.Range(1, 40).Select(i => collections.TransactAsync(
+            _ => pages.TryUpdateAsync(i, _ => $"{Interlocked.Increment(ref edits)}").AsTask()))];
+        await Poll.UntilAsync("the bodies' room is full", () => edits >= 10);
 
         Task waiting = collections.TransactAsync(async _ =>
         {
