@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Bcrypt = BCrypt.Net.BCrypt;
 
 namespace HarmonyDB.Server.Services;
 
