@@ -52,11 +52,12 @@ if [ ! -d "$build" ]; then
     echo '</Solution>'
   } >"$sources/Release.slnx"
 
-  # Into a file: a build server would keep the caller's pipe open.
+  # Into a file: a build server would keep the caller's pipe open. The projects share one output directory, in which
+  # a library must not replace a dependency with its oldest version.
   dotnet build "$sources/Release.slnx" -o "$build.partial" --nologo -v q -clp:ErrorsOnly -m:1 \
     -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
     -p:GenerateDocumentationFile=false -p:ProduceReferenceAssembly=false -p:NuGetAudit=false \
-    -p:ShouldUnsetParentConfigurationAndPlatform=false -p:Optimize=true \
+    -p:ShouldUnsetParentConfigurationAndPlatform=false -p:Optimize=true -p:OldestDependencies=false \
     -p:CopyLocalLockFileAssemblies=true >"$sources/log" 2>&1 || { cat "$sources/log" >&2 && exit 1; }
   bash tests/scripts/compile-ahead.sh reuse "$build.partial"
   mv "$build.partial" "$build"
