@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs app.cs on the packages of the build, in the ways that .NET can start an application.
+# Runs app.cs on the packages of the build, in the ways that .NET can start an application. It has the oldest
+# Microsoft.Extensions, which ASP.NET Core replaces in the applications of packages.sh.
 #
 #   dotnet build -c Release && tests/scripts/delivery/app-models.sh [MODEL...]
 #
@@ -15,7 +16,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cp global.json "$work"
 version=$(sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
-version_of() { sed -n "s:.*Include=\"$1\" Version=\"\([^\"]*\)\".*:\1:p" Directory.Packages.props; }
+oldest_of() { sed -n "s:.*Update=\"$1\" Version=\"\[\?\([0-9.]*\).*:\1:p" Directory.Packages.props; }
+extensions=$(oldest_of Microsoft.Extensions.Hosting.Abstractions)
 
 {
   echo '<Solution>'
@@ -30,8 +32,8 @@ dotnet pack "$work/libraries.slnx" -c Release --no-build -o "$work/feed" -m:1 --
 mkdir "$work/app"
 cat - tests/scripts/delivery/app.cs >"$work/app/app.cs" <<DIRECTIVES
 #:package HarmonyDB.Persistence@$version
-#:package Akka.Cluster.Hosting@$(version_of Akka.Cluster.Hosting)
-#:package Microsoft.Extensions.Hosting@$(version_of Microsoft.Extensions.Hosting)
+#:package Akka.Cluster.Hosting@$(oldest_of Akka)
+#:package Microsoft.Extensions.Hosting@$extensions
 #:property RestoreAdditionalProjectSources=$work/feed
 #:property RestorePackagesPath=$work/cache
 #:property RestoreFallbackFolders=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
@@ -45,6 +47,7 @@ publish_and_run() {
     "$work/$model/app"
 }
 
+expected="apple, Succeeded, 1 member, Microsoft.Extensions $extensions"
 export Harmony__Hocon='limits.request-timeout = 60s'
 for model; do
   export Harmony__DataDirectory=$work/data-$model
@@ -54,7 +57,7 @@ for model; do
     ready-to-run) publish_and_run --no-self-contained -p:PublishSingleFile=true -p:PublishReadyToRun=true ;;
     trimmed) publish_and_run --self-contained -p:PublishTrimmed=true -p:TrimMode=partial ;;
     *) echo "Unknown model." && false ;;
-  esac >"$work/output" 2>&1 && grep -qxF 'apple, Succeeded, 1 member' "$work/output" || {
+  esac >"$work/output" 2>&1 && grep -qxF "$expected" "$work/output" || {
     echo "FAILED: $model"
     tail -n 40 "$work/output"
     exit 1

@@ -1,4 +1,5 @@
 // An application in one file, for app-models.sh. A node without data uses each feature that stores or sends JSON.
+using System.Reflection;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
@@ -10,6 +11,7 @@ using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -38,7 +40,11 @@ await jobs.RunNowAsync("report", token);
 JobOutcome? outcome = (await jobs.WaitAsync("report", token)).LastRun?.Outcome;
 
 int members = (await web.Services.GetRequiredService<IHarmonyDb>().StatusAsync(token)).Members.Count;
-Console.WriteLine($"{stored?.Item}, {outcome}, {members} member");
+string extensions = string.Join(" and ", new[] { typeof(IHost), typeof(ILogger), typeof(IHealthCheck) }
+    .Select(type => type.Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!)
+    .Select(version => version.InformationalVersion.Split('+')[0])
+    .Distinct());
+Console.WriteLine($"{stored?.Item}, {outcome}, {members} member, Microsoft.Extensions {extensions}");
 await web.StopAsync();
 await member.StopAsync();
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Packs src as it is built, checks each package's contents, and builds and runs samples/Counter outside
-# the checkout against the packages. Then installs the tool harmony. It uses no package source but the
-# packages that the build has restored.
+# Packs src as it is built, and checks each package's contents. Builds and runs two programs against the packages,
+# outside the checkout: samples/Counter, and oldest.cs on the oldest dependencies. Then installs the tool harmony. It
+# uses no package source but the packages that the build has restored.
 #
 #   dotnet build -c Release && tests/scripts/delivery/packages.sh
 set -euo pipefail
@@ -19,6 +19,13 @@ fail() {
 }
 
 version_of() { sed -n "s:.*Include=\"$1\" Version=\"\([^\"]*\)\".*:\1:p" Directory.Packages.props; }
+oldest_of() { sed -n "s:.*Update=\"$1\" Version=\"\[\?\([0-9.]*\).*:\1:p" Directory.Packages.props; }
+
+# dependencies_of NAME: the id and the lowest version of each dependency of a package, other than our own.
+dependencies_of() {
+  sed -n '/id="HarmonyDB/d; s/.*<dependency id="\([^"]*\)" version="\[\?\([0-9.]*\).*/\1 \2/p' \
+    "$work/cache/${1,,}/$version"/*.nuspec
+}
 
 libraries=()
 for project in src/*/*.csproj; do
@@ -66,11 +73,11 @@ sed -n '/^<configuration>/,/^<\/configuration>/p' docs/installation.md | sed "s|
   >"$work/nuget.config"
 
 # The packages go into a cache of their own, so that no later restore finds this build under a release's version.
-build_sample() {
-  dotnet build "$work/sample" -c Release -o "$work/out" --nologo -v q \
+build() {
+  dotnet build "$work/$1" -c Release -o "$work/out/$1" --nologo -v q \
     -p:RestorePackagesPath="$work/cache" -p:RestoreFallbackFolders="$restored" -p:RunAnalyzers=false
 }
-build_sample
+build sample
 
 for name in "${libraries[@]}"; do
   package=$work/cache/${name,,}/$version
@@ -85,6 +92,10 @@ for name in "${libraries[@]}"; do
   ! grep '<dependency id="HarmonyDB' "$package"/*.nuspec | grep -vF "version=\"[$version]\"" ||
     fail "the package $name accepts other versions of our packages"
   ! grep '<dependency id="Akka' "$package"/*.nuspec | grep -vF '1.6.0)' || fail "the package $name accepts Akka.NET 1.6"
+  while read -r id lowest; do
+    [ "$lowest" = "$(oldest_of "$id")" ] ||
+      fail "the package $name needs $id $lowest, which is not in the group Oldest of Directory.Packages.props"
+  done < <(dependencies_of "$name")
 done
 for name in HarmonyDB.{Archive.S3,Archive.Azure,AspNetCore}; do
   [ "$(grep -o 'id="HarmonyDB[^"]*' "$work/cache/${name,,}/$version"/*.nuspec)" = 'id="HarmonyDB.Abstractions' ] ||
@@ -94,8 +105,37 @@ grep -qF '"Microsoft.AspNetCore.App"' "$work/cache/harmonydb.aspnetcore/$version
   fail "the package HarmonyDB.AspNetCore does not reference ASP.NET Core"
 echo "${#libraries[@]} packages of version $version: ${libraries[*]}"
 
-(cd "$work" && dotnet out/Counter.dll) | tee "$work/output" || fail "the sample failed against the packages"
+(cd "$work" && dotnet out/sample/Counter.dll) | tee "$work/output" || fail "the sample failed against the packages"
 grep -qF 'spin limit 0, large objects from 524288' "$work/output" || fail "the runtime settings are not in effect"
+
+# This project names no other package, and none of the archive's, whose SDKs would raise a dependency.
+mkdir "$work/oldest"
+cp tests/scripts/delivery/oldest.cs samples/SampleNodes.cs "$work/oldest"
+cat >"$work/oldest/Oldest.csproj" <<PROJECT
+<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup>
+    <OutputType>Exe</OutputType>
+    <TargetFramework>net10.0</TargetFramework>
+    <Nullable>enable</Nullable>
+    <ImplicitUsings>enable</ImplicitUsings>
+    <NuGetAudit>false</NuGetAudit>
+  </PropertyGroup>
+  <ItemGroup>
+    <PackageReference Include="HarmonyDB.Persistence" Version="$version" />
+    <PackageReference Include="HarmonyDB.Server.Hosting" Version="$version" />
+    <PackageReference Include="HarmonyDB.TestKit" Version="$version" />
+  </ItemGroup>
+</Project>
+PROJECT
+build oldest
+dotnet "$work/out/oldest/Oldest.dll" "$work/loaded" || fail "the cluster failed on the oldest dependencies"
+
+# ASP.NET Core brings its own Microsoft.Extensions; app-models.sh runs on the oldest.
+for name in "${libraries[@]}"; do
+  [ ! -e "$work/out/oldest/$name.dll" ] || dependencies_of "$name"
+done | grep -v '^Microsoft\.Extensions\.' | sort -u >"$work/expected"
+! grep -vxFf "$work/loaded" "$work/expected" || fail "these were not loaded, but: $(sort "$work/loaded" | xargs)"
+echo "loaded: $(paste -sd, "$work/expected")"
 
 # The values of the two runtime settings in the sample's project, with a further property.
 runtime_settings() {
@@ -107,7 +147,7 @@ runtime_settings() {
 
 dotnet pack src/HarmonyDB.Abstractions -c Release --no-build -o "$feed" -p:PackageVersion=99.0.0 -m:1 --nologo -v q
 sed -i "/HarmonyDB.Abstractions/s/$version/99.0.0/" "$work/sample/Counter.csproj"
-! build_sample >"$work/mixed" && grep -q 'error.*same version.*Abstractions 99.0.0' "$work/mixed" ||
+! build sample >"$work/mixed" && grep -q 'error.*same version.*Abstractions 99.0.0' "$work/mixed" ||
   fail "packages of different versions are not rejected: $(tail -n 5 "$work/mixed")"
 
 (cd "$work" && dotnet tool install HarmonyDB.Cli --version "$version" --tool-path tool)
