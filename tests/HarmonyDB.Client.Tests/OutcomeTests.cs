@@ -68,6 +68,21 @@ public sealed class OutcomeTests
         Assert.Matches($"{status}, from a proxy .*{cause}", failure.Detail);
     }
 
+    [Fact]
+    public async Task Login_OnlyAProxyRespondsInClearText_SendsNoPassword()
+    {
+        var proxy =
+            new Node(takesRequest: true, () => new(HttpStatusCode.NotFound) { Version = HttpVersion.Version20 });
+        var options = new EtcdClientOptions { Endpoints = ["127.0.0.1:1"], Credentials = new("shop", "secret") };
+        using var client = new EtcdClient(options, proxy);
+
+        var failure = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new PutRequest()));
+
+        Assert.Contains("use https://", failure.Detail, StringComparison.Ordinal);
+        Assert.NotEqual(0, proxy.Received.Length);
+        Assert.Equal(-1, proxy.Received.ToArray().AsSpan().IndexOf("secret"u8));
+    }
+
     [Theory]
     [InlineData("db", true)]
     [InlineData("https://[::1]/", true)]
@@ -99,13 +114,15 @@ public sealed class OutcomeTests
     {
         public List<HttpContent> Requests { get; } = [];
 
+        public MemoryStream Received { get; } = new();
+
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
             Requests.Add(request.Content!);
             if (takesRequest)
             {
-                await request.Content!.CopyToAsync(Stream.Null, cancellationToken);
+                await request.Content!.CopyToAsync(Received, cancellationToken);
             }
 
             return respond();

@@ -32,6 +32,7 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
 
     // RFC 9113, section 7.
     private const long InadequateSecurity = 12;
+    private const long ProtocolError = 1;
 
     /// <summary>The failure of a call whose client was disposed.</summary>
     public static CallFailure Disposed(Exception cause) =>
@@ -131,13 +132,18 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     {
         if (HttpStatusIn(Status.Message) is { } status)
         {
-            return $"{Status.Message}, {DescribeProxy(status)}{PortAdvice(endpoint)}";
+            return $"{Status.Message}, {DescribeProxy(status)}{TlsAdvice(endpoint)}{PortAdvice(endpoint)}";
         }
 
         if (!IsRejection && IsClosedBeforeResponse(Cause))
         {
             string closed = endpoint.Scheme == Uri.UriSchemeHttps ? ClosedAfterHandshake : ClosedAtOnce;
             return closed + PortAdvice(endpoint);
+        }
+
+        if (Chain(Cause).Any(e => e is HttpProtocolException { ErrorCode: ProtocolError }))
+        {
+            return Status.Message + TlsAdvice(endpoint) + PortAdvice(endpoint);
         }
 
         bool isConnectionFailure = Cause is not null
@@ -153,6 +159,10 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
             502 or 503 or 504 => "it reaches no node; check that they run, and its addresses and TLS for them",
             _ => "see its log",
         };
+
+    // nginx responds to clear text on its TLS port in HTTP/1.1, and Traefik with status 404.
+    private static string TlsAdvice(Uri endpoint) =>
+        endpoint.Scheme == Uri.UriSchemeHttp ? "; if the port speaks TLS, use https://" : "";
 
     // Without a port, a URL has that of HTTP or HTTPS, which is right only behind a proxy.
     private static string PortAdvice(Uri endpoint) =>

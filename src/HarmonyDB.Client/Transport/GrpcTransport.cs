@@ -66,10 +66,9 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             throw new ObjectDisposedException("HarmonyDB.Server.Client.EtcdClient");
         }
 
-        if (HasPassword(path) && endpoint.Scheme == Uri.UriSchemeHttp)
+        if (HasPassword(path) && endpoint.Scheme == Uri.UriSchemeHttp && request.CalculateSize() > 0)
         {
-            // A port that speaks TLS rejects the request only after it has crossed the network.
-            await ProbeAsync(endpoint, deadline).ConfigureAwait(false);
+            await ProveClearTextAsync(endpoint, deadline).ConfigureAwait(false);
         }
 
         var login = path is EtcdMethods.Authenticate or EtcdMethods.HealthCheck ? null : Login;
@@ -218,8 +217,32 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         }
     }
 
-    // Returns once the port has given any response to a call that has no content and needs no login.
-    private async Task ProbeAsync(Uri endpoint, CallDeadline deadline)
+    // A port that speaks TLS rejects a password only after it has crossed the network. Traefik does so with status 404,
+    // which a proxy also sends if it passes only etcd's own paths. An empty login distinguishes the two.
+    private async Task ProveClearTextAsync(Uri endpoint, CallDeadline deadline)
+    {
+        if (await ProbeAsync(endpoint, deadline).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        try
+        {
+            var request = new AuthenticateRequest();
+            await CallAsync(
+                endpoint, EtcdMethods.Authenticate, request, AuthenticateResponse.Parser, isWrite: false, deadline)
+                .ConfigureAwait(false);
+        }
+        catch (EtcdException failure) when (failure.InnerException is null && IsOfNode(failure))
+        {
+            // Its rejection is the proof.
+        }
+    }
+
+    private static bool IsOfNode(EtcdException failure) => CallFailure.HttpStatusIn(failure.Detail) is null;
+
+    // Waits for any response to a call that has no content and needs no login. Returns whether a node gave it.
+    private async Task<bool> ProbeAsync(Uri endpoint, CallDeadline deadline)
     {
         try
         {
@@ -228,10 +251,11 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             await CallAsync(
                 endpoint, EtcdMethods.HealthCheck, request, HealthCheckResponse.Parser, isWrite: false, deadline)
                 .ConfigureAwait(false);
+            return true;
         }
         catch (EtcdException failure) when (failure.InnerException is null)
         {
-            // The status is a response, too.
+            return IsOfNode(failure);
         }
     }
 
