@@ -71,6 +71,11 @@ internal sealed class PendingWrites
 
     private int WaitingCount => _permits.Count;
 
+    // The cluster was upgraded after the session was registered. New commands wait until it is idle, and is replaced.
+    private bool IsSessionOutdated => RenewsLogin && _session.Id != 0 && !SessionRules.OutlastsLogin(_session.Id);
+
+    private bool CanNumber => _session.HasCapacity && !IsSessionOutdated;
+
     private long WaitingBytes => _permits.Weight - ((long)WaitingCount * Budgets.CommandWeight);
 
     /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
@@ -109,12 +114,7 @@ internal sealed class PendingWrites
             return false;
         }
 
-        // The cluster was upgraded after the session was registered.
-        if (RenewsLogin && _session is { Id: not 0, IsIdle: true } && !SessionRules.OutlastsLogin(_session.Id))
-        {
-            _session.Become(0);
-        }
-
+        DropOutdatedSession();
         var batch = new CommandBatch();
         var commands = new List<PendingCommand>();
         int bytes = 0;
@@ -504,7 +504,7 @@ internal sealed class PendingWrites
     {
         while (_permits.Peek(permit) is { } command)
         {
-            if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
+            if (!command.UsesSession || command.Command.Session is not null || CanNumber)
             {
                 return command;
             }
@@ -541,13 +541,22 @@ internal sealed class PendingWrites
             return;
         }
 
-        if (!_session.HasCapacity)
+        DropOutdatedSession();
+        if (!CanNumber)
         {
             Register();
             return;
         }
 
         Requeue(_waitingForSession.TakeAll());
+    }
+
+    private void DropOutdatedSession()
+    {
+        if (IsSessionOutdated && _session.IsIdle)
+        {
+            _session.Become(0);
+        }
     }
 
     private void Register()
@@ -584,7 +593,7 @@ internal sealed class PendingWrites
             return WriteOutcomes.Unanswered(WhyUnserved);
         }
 
-        if (!HasLeader || WhyUnserved is not null)
+        if (!HasLeader)
         {
             return WriteOutcomes.NoLeader(WhyUnserved);
         }
@@ -599,7 +608,7 @@ internal sealed class PendingWrites
             return WriteOutcomes.Failure(BatchOutcome.Overloaded, command.Command);
         }
 
-        return isHeld ? WriteOutcomes.NotStarted() : WriteOutcomes.NoLeader();
+        return isHeld && WhyUnserved is null ? WriteOutcomes.NotStarted() : WriteOutcomes.NoLeader(WhyUnserved);
     }
 
     private void Fail(PendingCommand command, HarmonyException failure)
