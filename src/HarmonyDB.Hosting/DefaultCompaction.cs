@@ -1,7 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.Dataless;
+using HarmonyDB.RemoteAccess;
 
 namespace HarmonyDB.Hosting;
 

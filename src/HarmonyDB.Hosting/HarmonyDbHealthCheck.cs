@@ -1,5 +1,5 @@
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Replication;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

@@ -1,5 +1,5 @@
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Requests;
 
 namespace HarmonyDB.Hosting;

@@ -5,9 +5,9 @@ using Akka.Cluster;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
 using HarmonyDB.Node;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Telemetry;
 using Microsoft.Extensions.Logging;
 

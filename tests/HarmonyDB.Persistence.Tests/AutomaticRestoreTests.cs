@@ -86,7 +86,7 @@ public sealed class AutomaticRestoreTests : IDisposable
             "all nodes know of the restore",
             () => cluster.Nodes.All(node => node.Database
                 is HarmonyDb { Serving.Restore: not RestoreWait.None }
-            or Dataless.DatalessDatabase { AwaitsRestore: true }));
+            or RemoteAccess.DatalessDatabase { AwaitsRestore: true }));
 
         Task[] waiting = [.. cluster.Nodes.Select(node => AppendAsync(node.System, Brief, isDefault: true))];
         await Task.WhenAll(cluster.Nodes.Select(node =>

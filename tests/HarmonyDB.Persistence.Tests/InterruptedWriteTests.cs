@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Persistence;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Streams;
 using HarmonyDB.Testing;
 using Xunit;

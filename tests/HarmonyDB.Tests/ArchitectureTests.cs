@@ -10,7 +10,7 @@ public sealed class ArchitectureTests
     // The top-level folders of src/HarmonyDB, top to bottom; "" is the project's root.
     private static readonly string[] Layers =
     [
-        "Coordination", "", "Node", "Dataless", "Streams", "Actors", "Requests", "Archive", "DataFolder",
+        "Coordination", "", "Node", "RemoteAccess", "Streams", "Actors", "Requests", "Archive", "DataFolder",
         "Housekeeping", "Remoting", "Configuration", "Telemetry", "Replication",
         "Leases", "Watches", "Keyspace", "Messages", "Dispatch",
     ];

@@ -1,7 +1,7 @@
 using HarmonyDB.Archive;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Node;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;

@@ -4,7 +4,7 @@ using Akka.Cluster;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.Dataless;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Replication;
 using Member = Akka.Cluster.Member;
 

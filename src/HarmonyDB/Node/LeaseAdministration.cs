@@ -1,9 +1,9 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;

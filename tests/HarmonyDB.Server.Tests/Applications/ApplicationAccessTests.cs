@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Server.Client;
 using Xunit;
 using static HarmonyDB.Server.Tests.AuthNode;

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Testing;

@@ -4,8 +4,8 @@ using Akka.Configuration;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Actors;
 using HarmonyDB.DataFolder;
-using HarmonyDB.Dataless;
 using HarmonyDB.Dispatch;
+using HarmonyDB.RemoteAccess;
 using Xunit;
 
 namespace HarmonyDB.Tests.Dispatch;

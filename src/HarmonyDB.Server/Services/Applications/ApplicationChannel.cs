@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 
 namespace HarmonyDB.Server.Services;
 

@@ -1,5 +1,5 @@
-using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 
 namespace HarmonyDB.Server.Services;
 

@@ -1,6 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.Dataless;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;

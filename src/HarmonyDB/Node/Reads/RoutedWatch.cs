@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
-using HarmonyDB.Dataless;
+using HarmonyDB.RemoteAccess;
 
 namespace HarmonyDB.Node;
 

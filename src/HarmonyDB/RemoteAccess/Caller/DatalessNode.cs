@@ -1,0 +1,134 @@
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Messages;
+using HarmonyDB.Requests;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
+
+namespace HarmonyDB.RemoteAccess;
+
+/// <summary>A node without data, as its callers see it: starts its actors, and holds what they share.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class DatalessNode : IVersionGate, IClientHost
+{
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly CancellationTokenSource _stopped = new();
+    private readonly long _started = TimeProvider.System.GetTimestamp();
+    private readonly ThreadPoolProbe _pool = new();
+    private readonly Func<string, ICanTell> _clients;
+    private readonly IActorRef _actor;
+    private volatile MemberState _cluster = new();
+    private volatile bool _awaitsRestore;
+    private TimeSpan _receivedAt;
+
+    /// <summary>Starts the node.</summary>
+    /// <param name="system">Where its actors run.</param>
+    /// <param name="settings">Its limits and timeouts.</param>
+    /// <param name="advice">Sentences to add to the error of a call that finds no member.</param>
+    /// <param name="contacts">The addresses at which members may be found now.</param>
+    /// <param name="servers">The links of a connection string; null for Akka.Remote.</param>
+    public DatalessNode(
+        ExtendedActorSystem system,
+        HarmonySettings settings,
+        string advice,
+        Func<IEnumerable<string>> contacts,
+        ServerLinks? servers = null)
+    {
+        (Settings, Servers) = (settings, servers);
+        _awaitsRestore = settings.Archive is { RestoreIfEmpty: true };
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, this);
+        var paths = new ActorPaths(system, settings.DatabaseName);
+        _clients = servers is null ? paths.Part("client") : route => servers[ServerLink.NameIn(route)];
+        var client = new RemoteClientSettings(
+            contacts,
+            servers is null ? paths.RemoteServer : name => servers[name],
+            settings.Raft.ElectionTimeoutMaximum / 2,
+            Clock,
+            ClientActor.Props(settings, this),
+            Started: Gateway.Connect,
+            Publish: state => (_cluster, _receivedAt) = (state, state.IsReceiving ? Clock() : _receivedAt),
+            Stopped: failure =>
+            {
+                Gateway.Stop(new NodeStoppedException("The node has stopped.", failure));
+                _ = _stopped.CancelAsync();
+                servers?.Stop();
+            })
+        {
+            PinnedClusterId = settings.ClusterId,
+            Advice = advice,
+            Servers = servers,
+            Pool = _pool,
+            PrefersLeader = true,
+            PublishRestore = isAwaited => _awaitsRestore = isAwaited,
+        };
+        _actor = system.ActorOf(RemoteClientActor.Props(client), paths.RootName);
+    }
+
+    /// <summary>The settings.</summary>
+    public HarmonySettings Settings { get; }
+
+    /// <summary>The links of its connection string; null if it uses Akka.Remote.</summary>
+    public ServerLinks? Servers { get; }
+
+    /// <inheritdoc cref="IEmbeddedDatabase.EndlessCalls"/>
+    public EndlessCalls EndlessCalls { get; } = new();
+
+    /// <summary>Whether the members wait for an automatic restore; until one responds, whether they may.</summary>
+    public bool AwaitsRestore => _awaitsRestore;
+
+    /// <summary>Takes writes, which go to the leader in the node's own session.</summary>
+    public RequestGateway Gateway { get; }
+
+    /// <inheritdoc/>
+    /// <remarks>A server takes no stream below version 7.</remarks>
+    public int KnownVersion =>
+        (int)Math.Max(Servers is null ? ClusterVersion.V1 : ClusterVersion.V7, _cluster.ClusterVersion);
+
+    ISpaceAdmission? IClientHost.Space => null;
+
+    HeldReads IClientHost.HeldReads => Gateway.HeldReads;
+
+    /// <summary>Starts a node that reaches the members through their servers. It does not wait for them.</summary>
+    public static DatalessNode Connect(
+        ExtendedActorSystem system, HarmonySettings settings, EtcdClientOptions options, ILogger logger)
+    {
+        var servers = new ServerLinks(options, new NodeLog(logger, settings.DatabaseName));
+        return new DatalessNode(system, settings, "", () => servers.Names, servers);
+    }
+
+    /// <inheritdoc/>
+    public TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
+
+    NodeFacts IClientHost.Describe(TimeSpan now) =>
+        new(_cluster.ClusterId, ServingState.Current, WhyUnserved: Servers?.WhyUnserved(_pool), ReceivedAt: _receivedAt)
+        {
+            RenewsLogin = Servers is not null && _cluster.ClusterVersion >= ClusterVersion.V8,
+            IsLoginRejected = Servers is { IsLoginRejected: true },
+        };
+
+    ICanTell IClientHost.Locate(string address) => _clients(address);
+
+    /// <summary>Makes calls on the members, each with this timeout.</summary>
+    public RemoteCaller Caller(TimeSpan timeout, bool isAnonymous = false) =>
+        new(_actor, timeout, _stopped.Token) { IsAnonymous = isAnonymous };
+
+    /// <summary>The header of a response of the leader at a revision.</summary>
+    public ResponseHeader Header(long revision)
+    {
+        MemberState cluster = _cluster;
+        return new ResponseHeader(cluster.ClusterId, cluster.Leader, revision, cluster.Term);
+    }
+
+    /// <inheritdoc/>
+    public Task RequireAsync(int version, TimeSpan timeout, CancellationToken cancellationToken) =>
+        KnownVersion >= version
+            ? Task.CompletedTask
+            : Caller(timeout).CallAsync(RemoteMethods.RequireVersion, version, cancellationToken);
+
+    /// <summary>Stops the node. Requests in flight fail.</summary>
+    public Task StopAsync() => _actor.GracefulStop(StopTimeout);
+}

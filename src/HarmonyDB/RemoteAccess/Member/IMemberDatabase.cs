@@ -1,0 +1,31 @@
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+using HarmonyDB.Replication;
+using HarmonyDB.Streams;
+
+namespace HarmonyDB.RemoteAccess;
+
+/// <summary>A member's database, with what nodes without data need beyond the public interface.</summary>
+internal interface IMemberDatabase : IHarmonyDb
+{
+    /// <summary>Commits the commands of event streams, and runs their queries.</summary>
+    StreamTransport StreamTransport { get; }
+
+    /// <summary>Whether network clients must log in, by this member's state.</summary>
+    /// <exception cref="RequestTimeoutException">The member has no data yet.</exception>
+    bool IsAuthEnabled { get; }
+
+    /// <summary>Runs a transaction that only reads.</summary>
+    Task<CommandResult> ReadAsync(
+        TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken);
+
+    /// <summary>The voters, after a quorum has confirmed that this member is up to date.</summary>
+    Task<VoterSets> ConfirmVotersAsync(CancellationToken cancellationToken);
+
+    /// <summary>Completes if the cluster is at this version or a newer one.</summary>
+    /// <exception cref="ClusterVersionException">It is not.</exception>
+    Task RequireVersionAsync(int version, CancellationToken cancellationToken);
+
+    /// <summary>A watch that fails if this member cannot start it in time, so that its caller tries another.</summary>
+    IAsyncEnumerable<WatchResponse> WatchOrFailAsync(WatchRequest request, CancellationToken cancellationToken);
+}

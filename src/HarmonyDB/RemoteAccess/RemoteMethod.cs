@@ -1,0 +1,87 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Google.Protobuf;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.RemoteAccess;
+
+/// <summary>What a member needs to serve one remote call.</summary>
+/// <param name="Database">The member's database, with the caller's timeout.</param>
+/// <param name="Progress">Raised when the caller asks a watch for its progress.</param>
+/// <param name="Cancellation">Cancelled when the caller has gone.</param>
+internal sealed record RemoteCallContext(
+    IMemberDatabase Database, WatchProgress Progress, CancellationToken Cancellation)
+{
+    /// <summary>Where the keys of the response count; null for nowhere.</summary>
+    public AnswerShare? Share { get; init; }
+}
+
+/// <summary>What a remote call changes.</summary>
+internal enum RemoteEffect
+{
+    /// <summary>Nothing that a second call would change again: a call that was lost may be repeated.</summary>
+    None,
+
+    /// <summary>The replicated state.</summary>
+    Changes,
+
+    /// <summary>Identifies the leader. Only the leader can serve it.</summary>
+    ChangesLeader,
+}
+
+/// <summary>An operation that a node without data calls on a member.</summary>
+internal abstract class RemoteMethod(string name, RemoteEffect effect)
+{
+    // The API's records travel as JSON: their member names are stable, and unknown members are ignored.
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        IgnoreReadOnlyProperties = true,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+    };
+
+    /// <summary>Its name on the wire.</summary>
+    public string Name => name;
+
+    /// <summary>Whether a call that was lost may be repeated.</summary>
+    public bool IsIdempotent => effect == RemoteEffect.None;
+
+    /// <summary>Whether only the leader can serve it.</summary>
+    public bool NeedsLeader => effect == RemoteEffect.ChangesLeader;
+
+    /// <summary>Decodes a request, runs it, and encodes the responses.</summary>
+    public abstract IAsyncEnumerable<byte[]> ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context);
+
+    /// <summary>Encodes a request or a response.</summary>
+    public static byte[] Encode<T>(T value) =>
+        value is IMessage message ? message.ToByteArray() : JsonSerializer.SerializeToUtf8Bytes(value, Json);
+
+    /// <summary>Decodes a request or a response.</summary>
+    public static T Decode<T>(ReadOnlySpan<byte> bytes)
+    {
+        if (!typeof(IMessage).IsAssignableFrom(typeof(T)))
+        {
+            return JsonSerializer.Deserialize<T>(bytes, Json) ?? throw new JsonException("The value is null.");
+        }
+
+        T message = Activator.CreateInstance<T>();
+        ((IMessage)message!).MergeFrom(bytes);
+        return message;
+    }
+}
+
+/// <summary>A remote operation with its request and response types.</summary>
+internal sealed class RemoteMethod<TRequest, TResponse>(
+    string name, RemoteEffect effect, Func<TRequest, RemoteCallContext, IAsyncEnumerable<TResponse>> serve)
+    : RemoteMethod(name, effect)
+{
+    /// <inheritdoc/>
+    public override async IAsyncEnumerable<byte[]> ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context)
+    {
+        await foreach (TResponse response in serve(Decode<TRequest>(request.Span), context).ConfigureAwait(false))
+        {
+            yield return Encode(response);
+        }
+    }
+}

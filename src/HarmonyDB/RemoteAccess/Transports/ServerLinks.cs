@@ -1,0 +1,248 @@
+using System.Collections.Concurrent;
+using HarmonyDB.Messages;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.RemoteAccess;
+
+/// <summary>The links to the servers of a connection string: looks for the leader, and reports outages.</summary>
+/// <remarks>
+/// Only <see cref="RemoteClientActor"/> may call the methods that take channels. The rest is thread-safe.
+/// </remarks>
+internal sealed class ServerLinks
+{
+    // In keep-alives. The least is longer than an election.
+    private const int MinSearchPause = 6;
+    private const int MaxSearchPause = 48;
+    private const int TicksUntilWarning = 16;
+
+    private const int MaxRivals = 64;
+
+    // No request waits for a link longer than its own timeout, and a cold process needs time for TLS and the login.
+    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<string, ServerLink> _links = [];
+    private readonly List<string> _names = [];
+    private readonly EtcdClientOptions _options;
+    private readonly ulong _application = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+    private readonly Queue<ulong> _rivals = [];
+    private readonly NodeLog _log;
+    private (string Endpoint, string Text)[] _rejections = [];
+    private ulong _cluster;
+    private volatile string? _problem;
+    private volatile string? _compactionCause;
+    private bool _hasWarnedOfCompaction;
+    private bool _hasWarnedOfSizeLimit;
+    private bool _hasLoggedConnection;
+    private int _ticksWithoutRoute;
+    private int _ticksSinceSearch;
+    private int _searchPause = MinSearchPause;
+
+    /// <summary>Creates the links, which are not connected yet.</summary>
+    public ServerLinks(EtcdClientOptions options, NodeLog log)
+    {
+        _log = log;
+        _options = options with
+        {
+            ConnectTimeout = OpenTimeout,
+            RequestTimeout = 2 * OpenTimeout,
+            Addresses = options.Addresses ?? new HostAddresses(),
+        };
+        AddLinks();
+        _problem = $"No server has responded yet: {string.Join(", ", options.Endpoints)}.";
+    }
+
+    /// <summary>The links' names, which serve as the addresses of their channels.</summary>
+    public IEnumerable<string> Names => _names;
+
+    /// <summary>Why no server leads to a leader, with the remedy; null if one does.</summary>
+    public string? Problem => _problem;
+
+    /// <summary>Whether no server can be used, and one has rejected the login.</summary>
+    public bool IsLoginRejected =>
+        _problem is not null && _links.Any(link => link.Value.Failure is { RejectsLogin: true });
+
+    /// <summary>The link of a name.</summary>
+    public ServerLink this[string name] => _links[name];
+
+    /// <summary>The cause of a timeout, with its remedy; null if none is known.</summary>
+    public string? WhyUnserved(ThreadPoolProbe pool)
+    {
+        // While the pool is blocked, silence shows nothing. A failure that a link has seen is still real.
+        if (pool.Problem is { } blocked)
+        {
+            return _links.Any(link => link.Value.Failure is not null) ? $"{blocked} {_problem}".TrimEnd() : blocked;
+        }
+
+        return _problem;
+    }
+
+    /// <summary>Logs a warning once, if the servers turn out not to compact.</summary>
+    /// <param name="cause">The call of the application that rewrites keys all the time.</param>
+    public void NeedCompaction(string cause) => _compactionCause ??= cause;
+
+    /// <summary>Whether the node may follow a cluster that has just reported a leader.</summary>
+    /// <remarks>One that has served beside the current one is another database, and not its restore.</remarks>
+    public bool Admits(ulong cluster, IEnumerable<MemberChannel> channels)
+    {
+        foreach (MemberChannel channel in cluster == _cluster ? channels : [])
+        {
+            if (channel.State is { Leader: not 0, ClusterId: var other } && other != cluster
+                && !_rivals.Contains(other))
+            {
+                _rivals.Enqueue(other);
+                if (_rivals.Count > MaxRivals)
+                {
+                    _rivals.Dequeue();
+                }
+
+                _log.ServerRejected(_links[channel.Address].Endpoint, Describe(channel, pinnedClusterId: 0));
+            }
+        }
+
+        return !_rivals.Contains(cluster);
+    }
+
+    /// <summary>Takes the state of the channels.</summary>
+    /// <param name="channels">All channels.</param>
+    /// <param name="route">The one that carries the writes; null if none can.</param>
+    /// <param name="pinnedClusterId">The only cluster that the node may use; 0 for any.</param>
+    public void Report(IEnumerable<MemberChannel> channels, MemberChannel? route, ulong pinnedClusterId)
+    {
+        if (route?.State is not { } state)
+        {
+            IEnumerable<string> causes =
+                from channel in channels
+                group _links[channel.Address].Endpoint by Describe(channel, pinnedClusterId) into cause
+                select $"{string.Join(", ", cause.Distinct())}: {cause.Key}";
+            _problem = $"No server of the connection string can be used. {string.Join(' ', causes)}";
+            return;
+        }
+
+        if (_cluster != 0 && _cluster != state.ClusterId)
+        {
+            _log.DoubtfulSetting(
+                $"The servers now have cluster {state.ClusterId:x16} instead of {_cluster:x16}. That is expected after "
+                + "a restore. Otherwise correct Endpoints; ClusterId keeps an application with one database.");
+        }
+
+        (_problem, _ticksWithoutRoute, _cluster) = (null, 0, state.ClusterId);
+        if (!_hasLoggedConnection)
+        {
+            _hasLoggedConnection = true;
+            _log.ServersReached($"{state.ClusterId:x16}", _links[route.Address].Endpoint);
+        }
+
+        if (!state.Compacts && !_hasWarnedOfCompaction && _compactionCause is { } user)
+        {
+            _hasWarnedOfCompaction = true;
+            _log.DoubtfulSetting(
+                $"{user} rewrites keys all the time, but the server {_links[route.Address].Endpoint} is not set to "
+                + "compact its history, so its store keeps growing. Set harmony.compaction.mode = periodic on every "
+                + "member.");
+        }
+    }
+
+    /// <summary>Counts a keep-alive. While no link ends at the leader, the spare ones reconnect with backoff.</summary>
+    /// <param name="channels">All channels.</param>
+    /// <param name="preferred">The one that gets new calls; null for none.</param>
+    /// <param name="reachesLeader">Whether one of them ends at the leader.</param>
+    public void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader)
+    {
+        foreach (MemberChannel channel in channels.Where(channel => _links[channel.Address].Tick()))
+        {
+            channel.ConfirmAlive();
+        }
+
+        AddLinks();
+        LogNewRejections();
+        WarnOfSizeLimit();
+        if (_problem is { } problem && ++_ticksWithoutRoute == TicksUntilWarning)
+        {
+            _hasLoggedConnection = false;
+            _log.ServersUnavailable(problem);
+        }
+
+        if (reachesLeader)
+        {
+            (_ticksSinceSearch, _searchPause) = (0, MinSearchPause);
+        }
+        else if (++_ticksSinceSearch >= _searchPause)
+        {
+            (_ticksSinceSearch, _searchPause) = (0, Math.Min(_searchPause + 2, MaxSearchPause));
+            IEnumerable<MemberChannel> spare = channels.Where(channel => channel != preferred);
+            foreach (MemberChannel channel in spare.Where(channel => channel is { State: not null, CanMove: true }))
+            {
+                _links[channel.Address].Disconnect();
+            }
+        }
+    }
+
+    /// <summary>Closes all links.</summary>
+    public void Stop()
+    {
+        foreach (ServerLink link in _links.Values)
+        {
+            link.Stop();
+        }
+    }
+
+    // A host name gets a link for each of its addresses, once they are known. A single address may be a balancer's, so
+    // it gets a second link, which looks for the leader behind it, and stands by.
+    private void AddLinks()
+    {
+        int minimum = _options.Endpoints.Count == 1 ? 2 : 1;
+        foreach ((int index, string endpoint) in _options.Endpoints.Index())
+        {
+            int count = Math.Max(minimum, _options.Addresses!.CountOf(_options.UrlOf(endpoint)!));
+            for (int number = 0; number < count; number++)
+            {
+                string name = $"{index}.{number}";
+                if (!_links.ContainsKey(name))
+                {
+                    _links[name] = new(name, new(_options with { Endpoints = [endpoint] }, number, _application));
+                    _names.Add(name);
+                }
+            }
+        }
+    }
+
+    private void WarnOfSizeLimit()
+    {
+        if (!_hasWarnedOfSizeLimit && _links.Values.FirstOrDefault(link => link.MeetsSizeLimit) is { } limited)
+        {
+            _hasWarnedOfSizeLimit = true;
+            _log.DoubtfulSetting(
+                $"The streams to {limited.Endpoint} keep ending during large writes, which makes those slow. A proxy "
+                + "may limit the size of a request, as with HTTP status 413. In nginx, set client_max_body_size 0.");
+        }
+    }
+
+    private void LogNewRejections()
+    {
+        (string Endpoint, string Text)[] current =
+        [
+            .. from link in _links.Values
+               let failure = link.Failure
+               where failure is { NeedsOperator: true }
+               select (link.Endpoint, failure.Text),
+        ];
+        foreach ((string endpoint, string text) in current.Except(_rejections))
+        {
+            _log.ServerRejected(endpoint, text);
+        }
+
+        _rejections = current;
+    }
+
+    private string Describe(MemberChannel channel, ulong pinnedClusterId) => channel.State switch
+    {
+        null => _links[channel.Address].Failure?.Text ?? "No response. The server or the network may be down.",
+        MemberState { ClusterId: var id } when _rivals.Contains(id) =>
+            $"The server has another database: cluster {id:x16}, while this application uses {_cluster:x16}. List "
+            + "only the members of one in Endpoints, and restart the application.",
+        MemberState { ClusterId: not 0 and var id } when pinnedClusterId != 0 && id != pinnedClusterId =>
+            $"The server has cluster {id:x16}, but cluster.id is {pinnedClusterId:x16}. Correct that, or Endpoints.",
+        _ => "The server knows no leader. A majority of the members must run: see harmony status.",
+    };
+}
