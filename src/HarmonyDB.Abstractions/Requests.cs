@@ -113,6 +113,9 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// <summary>Whether it reads one key, and its caller does not look at the response's header.</summary>
     internal bool HidesRevision { get; init; }
 
+    /// <summary>What else its caller will probably read; null for nothing. Transactions ignore it.</summary>
+    internal ReadAhead? Ahead { get; init; }
+
     /// <summary>
     /// The budget that the result's memory is charged to, or null. Only an in-process node charges it, and not for the
     /// reads of a transaction that writes.

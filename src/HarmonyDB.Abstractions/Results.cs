@@ -58,7 +58,11 @@ public sealed record DeleteRangeResult(ResponseHeader Header, long Deleted, IRea
 /// Number of keys in the range, whatever the limit and the filters; see <see cref="RangeRequest.WithoutCount"/>.
 /// </param>
 public sealed record RangeResult(ResponseHeader Header, IReadOnlyList<KeyValue> KeyValues, bool More, long Count)
-    : TxnOperationResult(Header);
+    : TxnOperationResult(Header)
+{
+    /// <summary>The first of the request's <see cref="ReadAhead.Keys"/>; null for one that does not exist.</summary>
+    internal IReadOnlyList<KeyValue?> Ahead { get => field ?? []; init => field = value.Count > 0 ? value : null; }
+}
 
 /// <summary>The result of a compaction.</summary>
 /// <param name="Header">Where and when. A compaction spends no revision.</param>

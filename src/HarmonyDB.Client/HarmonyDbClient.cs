@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Grpc;
 using Wire = HarmonyDB.Server.Etcd;
@@ -14,7 +15,7 @@ namespace HarmonyDB.Server.Client;
 /// when it is unavailable and nothing was written. Reads copy; <see cref="ReadConsistency.Serializable"/> ones may come
 /// from another node each time.
 /// </remarks>
-public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
+public sealed class HarmonyDbClient : IHarmonyDb, IReadsAhead, IDisposable
 {
     private readonly EtcdClient _etcd;
 
@@ -71,8 +72,15 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public async Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return (await CallAsync(_etcd.RangeAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false))
-            .ToResult();
+        Wire.RangeRequest wire = request.ToWire();
+        if (request.Ahead is { } ahead)
+        {
+            wire.AheadKeys.Add(ahead.Keys.Select(key => ByteString.CopyFrom(key.Span)));
+            wire.AheadLimit = ahead.Limit;
+            wire.AheadBytes = Math.Min(ahead.MaxBytes, _etcd.Transport.MaxResponseBytes / 2);
+        }
+
+        return (await CallAsync(_etcd.RangeAsync(wire, cancellationToken)).ConfigureAwait(false)).ToResult();
     }
 
     /// <inheritdoc/>

@@ -45,6 +45,9 @@ internal static class PagedScan
             var limit = Math.Min(
                 2 * read.Limit, Math.Min(request.PageKeysMaximum, Math.Max(1, request.PageBytesMaximum / largest)));
 
+            // A server that can bound a page by its bytes may go further.
+            int aheadLimit = Math.Min(4 * result.KeyValues.Count, request.PageKeysMaximum);
+
             // Another node may respond, and may not have applied the revision yet, so the read cannot be serializable.
             read = read with
             {
@@ -52,6 +55,7 @@ internal static class PagedScan
                 Limit = limit,
                 Revision = revision,
                 Serializable = false,
+                Ahead = new ReadAhead([], aheadLimit, request.PageBytesMaximum),
             };
         }
     }

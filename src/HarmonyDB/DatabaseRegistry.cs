@@ -159,13 +159,16 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         string advice = setup.WithOwnPaths(MemberShortage.SingleNodeRemedy(system, setup));
         log.HoldsNoData(setup.WithOwnPaths(setup.WhyDataless!), advice);
         Cluster? cluster = settings.Discovery.IsOn ? Cluster.Get(system) : null;
-        var node = new DatalessNode(system, settings, advice, () => cluster is null
+        var paths = new ActorPaths(system, settings.DatabaseName);
+        var node = new DatalessNode(system, settings, new PeerTransport(Contacts, paths.RemoteServer, advice));
+        OnShutdown(_ => node.StopAsync());
+        return (new DatalessDatabase(node, settings.Limits.RequestTimeout), node.Header, () => node.KnownVersion);
+
+        IEnumerable<string> Contacts() => cluster is null
             ? setup.Contacts
             : cluster.State.Members
                 .Where(member => member.HasRole(settings.Discovery.Role) && member.Status != MemberStatus.Down)
-                .Select(member => PeerAddress.Normalize($"{member.Address.Host}:{member.Address.Port}")));
-        OnShutdown(_ => node.StopAsync());
-        return (new DatalessDatabase(node, settings.Limits.RequestTimeout), node.Header, () => node.KnownVersion);
+                .Select(member => PeerAddress.Normalize($"{member.Address.Host}:{member.Address.Port}"));
     }
 
     // In a late phase, so that shards, persistent actors and the application's own tasks can still read and write.

@@ -25,7 +25,7 @@ namespace HarmonyDB;
 /// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
 /// </remarks>
 public sealed class HarmonyDb
-    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IEmbeddedDatabase
+    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IEmbeddedDatabase, IReadsAhead
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 

@@ -23,6 +23,9 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
 
     private readonly ConcurrentDictionary<Uri, CallInvoker> _channels = new();
 
+    /// <summary>The size limit of a response message.</summary>
+    public int MaxResponseBytes => maxResponseBytes;
+
     /// <summary>Supplies the token of each call; null for none.</summary>
     public LoginSession? Login { get; init; }
 

@@ -163,7 +163,10 @@ internal static class RemoteConversions
         new(header, response.Deleted, [.. response.PrevKvs.Select(ToKeyValue)]);
 
     private static RangeResult ToResult(this Etcd.RangeResponse response, ResponseHeader header) =>
-        new(header, [.. response.Kvs.Select(ToKeyValue)], response.More, response.Count);
+        new(header, [.. response.Kvs.Select(ToKeyValue)], response.More, response.Count)
+        {
+            Ahead = [.. response.Ahead.Select(found => found.Key.IsEmpty ? null : found.ToKeyValue())],
+        };
 
     // The nested responses have only the revision in their headers, and nested transactions not even that.
     private static TxnResult ToResult(this Etcd.TxnResponse response, ResponseHeader header) => new(

@@ -96,13 +96,8 @@ public sealed class HarmonyQueue<T>
     }
 
     /// <summary>Counts the items, whether due, delayed or claimed. The time grows with the queue.</summary>
-    public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) => _scope.ReadAsync(
-        async tx =>
-        {
-            await _store.Stored.OpenAsync(tx, null, cancellationToken).ConfigureAwait(false);
-            return await tx.CountAsync(KeyRange.Of(_store.Keys.Entries), cancellationToken).ConfigureAwait(false);
-        },
-        cancellationToken);
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
+        _scope.ReadAsync(tx => _store.Stored.CountAsync(tx, cancellationToken), cancellationToken);
 
     /// <summary>Claims items as they become due, until it is cancelled. It waits through outages.</summary>
     /// <param name="claimFor">How long the consumer may take for an item before it is delivered again.</param>
@@ -223,8 +218,8 @@ public sealed class HarmonyQueue<T>
         _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item)>(
             async (tx, last, token) =>
             {
-                await _store.Stored.OpenAsync(tx, null, token).ConfigureAwait(false);
                 var cursor = new RangeCursor(tx, KeyRange.Of(_store.Keys.DeadLetters).After(last?.Key));
+                await _store.Stored.OpenWithAsync(tx, cursor, token).ConfigureAwait(false);
                 return async () => await cursor.NextAsync(token).ConfigureAwait(false) is { } next
                     ? (true, (next.Key, ItemOf(next.Key[_store.Keys.DeadLetters.Length..].ToArray(), next)))
                     : default;
@@ -257,9 +252,9 @@ public sealed class HarmonyQueue<T>
         _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item)>(
             async (tx, last, token) =>
             {
-                await _store.Stored.OpenAsync(tx, null, token).ConfigureAwait(false);
                 byte[] start = _store.Keys.Entry(KeyEncoding.Encode(prefix).AsSpan(..^KeyEncoding.TerminatorBytes));
                 var cursor = new RangeCursor(tx, KeyRange.Of(start).After(last?.Key));
+                await _store.Stored.OpenWithAsync(tx, cursor, token).ConfigureAwait(false);
                 return async () =>
                 {
                     while (await cursor.NextAsync(token).ConfigureAwait(false) is { } receipt)

@@ -17,7 +17,7 @@ internal sealed record OutboxConflict(int EmptiedKeys, IReadOnlyList<KeyRange> R
         foreach (CollectionKeys keys in batch.Queues.Select(used => new CollectionKeys(CollectionKeys.Root, used.Name)))
         {
             IEnumerable<byte[]> all = reads.Keys.Where(KeyRange.Of(keys.Tails).Contains);
-            foreach (byte[][] tails in all.Chunk(RangeCursor.MaxPageKeys))
+            foreach (byte[][] tails in all.Chunk(RangePages.MaxPageKeys))
             {
                 KeyValue?[] current = await now.GetAsync(tails, token).ConfigureAwait(false);
                 foreach ((byte[] key, KeyValue? tail) in tails.Zip(current))

@@ -63,7 +63,7 @@ internal sealed class StandaloneScope(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
         UserTransaction.ScopeOf(runner)?.RunAsync(operation, cancellationToken) ?? operation(BeginRead());
 
-    protected override Scope Snapshot() => UserTransaction.ScopeOf(runner) ?? new ScanScope(this);
+    protected override Scope Snapshot() => UserTransaction.ScopeOf(runner) ?? (Scope)new ScanScope(this);
 
     protected override Scope With(ReadConsistency wanted)
     {
@@ -80,8 +80,17 @@ internal sealed class StandaloneScope(
     private Transaction BeginRead() =>
         runner.BeginRead(UserTransaction.IsRunning ? ReadConsistency.Linearizable : consistency);
 
-    private sealed class ScanScope(StandaloneScope owner) : TransactionScope(owner.Catalog, owner.BeginRead())
+    // Only its scan uses it, so its operations need not take turns.
+    private sealed class ScanScope(StandaloneScope owner) : Scope(owner.Catalog)
     {
+        private readonly Transaction _transaction = owner.BeginRead();
+
+        public override ValueTask<T> RunAsync<T>(
+            Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
+            cancellationToken.IsCancellationRequested
+                ? ValueTask.FromCanceled<T>(cancellationToken)
+                : operation(_transaction);
+
         protected override Scope Renewed() => new ScanScope(owner);
     }
 }

@@ -19,6 +19,9 @@ internal sealed class StoredCollection(
 
     public Strictness Strictness => strictness;
 
+    /// <summary>A hint: whether the last entry that was looked up had a time to live.</summary>
+    public bool ExpectsDeadline { get; set; }
+
     /// <summary>The program's indexes, built or not.</summary>
     public IReadOnlyList<IndexDefinition> Indexes => indexes;
 
@@ -44,6 +47,23 @@ internal sealed class StoredCollection(
     public async ValueTask<Descriptor?> OpenAsync(
         Transaction transaction, byte[]? key, CancellationToken cancellationToken) =>
         UnlessDropping(await ReadAsync(transaction, key, cancellationToken).ConfigureAwait(false), key);
+
+    /// <summary>As <see cref="OpenAsync"/>, in one request with the first page of a cursor.</summary>
+    public async ValueTask<Descriptor?> OpenWithAsync(
+        Transaction transaction, RangeCursor cursor, CancellationToken cancellationToken)
+    {
+        await cursor.BeginWithAsync([keys.Definition], cancellationToken).ConfigureAwait(false);
+        return await OpenAsync(transaction, null, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Counts the keys under <see cref="CollectionKeys.Entries"/>, and checks the descriptor.</summary>
+    public async ValueTask<long> CountAsync(Transaction transaction, CancellationToken token)
+    {
+        long count =
+            await transaction.CountAsync(KeyRange.Of(keys.Entries), token, keys.Definition).ConfigureAwait(false);
+        await OpenAsync(transaction, null, token).ConfigureAwait(false);
+        return count;
+    }
 
     /// <summary>As <see cref="OpenAsync"/>, for a descriptor that was read in place.</summary>
     public Descriptor? Open(in KeyEntry source, byte[] key) => UnlessDropping(Parse(source, key), key);

@@ -5,19 +5,45 @@ namespace HarmonyDB.Collections;
 /// <summary>The stored state below a transaction. It must not appear to change while the transaction runs.</summary>
 internal interface ICollectionReader
 {
+    /// <summary>Whether <see cref="ReadAhead.Keys"/> is probably a better way to read many keys than a get.</summary>
+    bool ReadsAhead => false;
+
     /// <summary>Reads a key or a range. The reader chooses the revision and the consistency.</summary>
     ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken);
 
+    /// <summary>Starts a read that runs beside other calls; null if the reader cannot, or would gain nothing.</summary>
+    /// <returns>A task that never fails: its result is null instead.</returns>
+    Task<RangeResult?>? StartRange(RangeRequest request, CancellationToken cancellationToken) => null;
+
     /// <summary>Reads up to 128 keys; null for a missing one.</summary>
-    async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
+    ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken) =>
+        this.GetByRangesAsync(keys, cancellationToken);
+}
+
+/// <summary>Reads of keys for any <see cref="ICollectionReader"/>.</summary>
+internal static class CollectionReaders
+{
+    /// <summary>Reads a key, and the first of those that follow, in one request.</summary>
+    /// <returns>Their versions, in order; null for a missing one.</returns>
+    public static async ValueTask<KeyValue?[]> GetAheadAsync(
+        this ICollectionReader reader, byte[] key, ReadAhead following, CancellationToken token)
     {
-        var found = new KeyValue?[keys.Count];
-        for (int i = 0; i < found.Length; i++)
+        var request = new RangeRequest(key) { Ahead = following.Keys.Count > 0 ? following : null };
+        RangeResult result = await reader.RangeAsync(request, token).ConfigureAwait(false);
+        return [result.KeyValues is [var found] ? found : null, .. result.Ahead];
+    }
+
+    /// <summary>Reads all keys, in as many requests as that takes.</summary>
+    public static async ValueTask<KeyValue?[]> GetByRangesAsync(
+        this ICollectionReader reader, IReadOnlyList<byte[]> keys, CancellationToken token)
+    {
+        List<KeyValue?> found = [];
+        while (found.Count < keys.Count)
         {
-            RangeResult result = await RangeAsync(new RangeRequest(keys[i]), cancellationToken).ConfigureAwait(false);
-            found[i] = result.KeyValues is [var keyValue] ? keyValue : null;
+            var following = ReadAhead.Of(keys.Skip(found.Count + 1));
+            found.AddRange(await reader.GetAheadAsync(keys[found.Count], following, token).ConfigureAwait(false));
         }
 
-        return found;
+        return [.. found];
     }
 }

@@ -21,36 +21,31 @@ internal enum ScanGuards
 /// </summary>
 internal sealed class RangeCursor
 {
-    /// <summary>The keys of a page can be looked up in one request.</summary>
-    public const int MaxPageKeys = 128;
-
-    public const int FirstPageKeys = 16;
-    public const int MaxPageBytes = 1 << 20;
-
     private readonly Transaction _transaction;
     private readonly KeyRange _range;
     private readonly bool _descending;
     private readonly ScanGuards _guards;
-    private KeyRange _unconsumed;
-    private KeyRange _unread;
-    private int _pageKeys;
+    private readonly RangePages _pages;
+    private IReadOnlyList<KeyValue> _page = [];
     private int _next;
+
+    // The last key that the caller has passed; empty before the first.
+    private ReadOnlyMemory<byte> _last;
+    private bool _hasEnded;
 
     public RangeCursor(
         Transaction transaction,
         KeyRange range,
         bool descending = false,
         ScanGuards guards = ScanGuards.RangeAndKeys,
-        int? expectedKeys = null)
+        KeyDemand? demand = null)
     {
         _transaction = transaction;
         Writes = transaction.Writes.Freeze();
         _range = range;
-        _unconsumed = range;
-        _unread = range;
         _descending = descending;
         _guards = transaction.Mode == TransactionMode.Guarded ? guards : ScanGuards.None;
-        _pageKeys = Math.Clamp(expectedKeys ?? FirstPageKeys, 1, FirstPageKeys);
+        _pages = new RangePages(transaction, range, descending, demand ?? KeyDemand.UpTo(null));
         if (_guards != ScanGuards.None)
         {
             transaction.Reads.Add(Covered);
@@ -61,74 +56,79 @@ internal sealed class RangeCursor
     public WriteBuffer Writes { get; }
 
     /// <summary>The stored keys that were read, and not returned yet.</summary>
-    public IEnumerable<KeyValue> Following => Page.Skip(_next);
+    public IEnumerable<KeyValue> Following => _page.Skip(_next);
 
-    private IReadOnlyList<KeyValue> Page { get; set; } = [];
+    private bool NeedsPage => _next == _page.Count && _pages.HasMore;
+
+    private KeyRange Unconsumed => _last.IsEmpty ? _range : _range.Past(_last.Span, _descending);
+
+    /// <summary>Reads the first page in one request with other keys that the transaction is about to read.</summary>
+    public ValueTask BeginWithAsync(byte[][] others, CancellationToken cancellationToken) =>
+        NeedsPage ? ReadPageAsync(others, cancellationToken) : default;
 
     /// <summary>Returns the next key; null at the end.</summary>
-    public async ValueTask<KeyValue?> NextAsync(CancellationToken cancellationToken)
+    public ValueTask<KeyValue?> NextAsync(CancellationToken cancellationToken) =>
+        NeedsPage || Writes.Count > 0 ? MergeNextAsync(cancellationToken) : new(TakeStored());
+
+    private async ValueTask<KeyValue?> MergeNextAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            if (_next == Page.Count && !_unread.IsEmpty)
+            if (NeedsPage)
             {
-                await ReadPageAsync(cancellationToken).ConfigureAwait(false);
+                await ReadPageAsync([], cancellationToken).ConfigureAwait(false);
             }
 
-            KeyValue? stored = _next < Page.Count ? Page[_next] : null;
-            byte[]? written = Writes.FirstIn(_unconsumed, _descending);
-            if (written is not null && (stored is null || !Precedes(stored.Key.Span, written)))
+            KeyValue? stored = _next < _page.Count ? _page[_next] : null;
+            byte[]? written = Writes.FirstIn(Unconsumed, _descending);
+            if (written is null || (stored is not null && Precedes(stored.Key.Span, written)))
             {
-                _next += stored is not null && stored.Key.Span.SequenceEqual(written) ? 1 : 0;
-                _unconsumed = _unconsumed.Past(written, _descending);
-                if (Writes.Find(written)!.View(written) is { } own)
-                {
-                    return own;
-                }
-
-                continue;
+                return TakeStored();
             }
 
-            if (stored is null)
+            _next += stored is not null && stored.Key.Span.SequenceEqual(written) ? 1 : 0;
+            _last = written;
+            if (Writes.Find(written)!.View(written) is { } own)
             {
-                _unconsumed = Exhausted();
-                return null;
+                return own;
             }
-
-            _next++;
-            _unconsumed = _unconsumed.Past(stored.Key.Span, _descending);
-            if (_guards == ScanGuards.RangeAndKeys)
-            {
-                _transaction.Reads.Add(stored.Key.ToArray(), stored);
-            }
-
-            return stored;
         }
     }
 
-    private async ValueTask ReadPageAsync(CancellationToken cancellationToken)
+    private KeyValue? TakeStored()
     {
-        var request = new RangeRequest(_unread.Start, _unread.End)
+        if (_next == _page.Count)
         {
-            Limit = _pageKeys,
-            WithoutCount = true,
-            SortOrder = _descending ? RangeSortOrder.Descend : RangeSortOrder.None,
-        };
-        RangeResult result = await _transaction.Reader.RangeAsync(request, cancellationToken).ConfigureAwait(false);
-        Page = result.KeyValues;
-        _next = 0;
-        _unread = result.More ? _unread.Past(Page[^1].Key.Span, _descending) : Exhausted();
-        if (result.More)
-        {
-            int largest = Page.Max(keyValue => keyValue.Key.Length + keyValue.Value.Length);
-            _pageKeys = Math.Clamp(Math.Min(4 * _pageKeys, MaxPageBytes / largest), 1, MaxPageKeys);
+            _hasEnded = true;
+            return null;
         }
+
+        KeyValue stored = _page[_next++];
+        _last = stored.Key;
+        if (_guards == ScanGuards.RangeAndKeys)
+        {
+            _transaction.Reads.Add(stored.Key.ToArray(), stored);
+        }
+
+        return stored;
+    }
+
+    private async ValueTask ReadPageAsync(byte[][] others, CancellationToken cancellationToken)
+    {
+        _page = await _pages.ReadAsync(others, cancellationToken).ConfigureAwait(false);
+        _next = 0;
     }
 
     private bool Precedes(ReadOnlySpan<byte> key, ReadOnlySpan<byte> other) =>
         _descending ? key.SequenceCompareTo(other) > 0 : key.SequenceCompareTo(other) < 0;
 
-    private KeyRange Exhausted() => _descending ? new(_range.Start, _range.Start) : new(_range.End, _range.End);
+    private KeyRange Covered()
+    {
+        if (_hasEnded)
+        {
+            return _range;
+        }
 
-    private KeyRange Covered() => _descending ? new(_unconsumed.End, _range.End) : new(_range.Start, _unconsumed.Start);
+        return _descending ? new(Unconsumed.End, _range.End) : new(_range.Start, Unconsumed.Start);
+    }
 }

@@ -6,6 +6,9 @@ namespace HarmonyDB.Collections;
 internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consistency = ReadConsistency.Linearizable)
     : ICollectionReader
 {
+    // Whether the last read that named other keys got enough of them; null before the first.
+    private bool? _hasReadAhead;
+
     /// <summary>The revision; 0 before the first read.</summary>
     public long Revision { get; private set; }
 
@@ -15,9 +18,28 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     /// <summary>Makes the reads of a burst wait; null if they all start at once.</summary>
     public TransactionAdmission? Admission { get; init; }
 
-    public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
-        await ReadAsync(local => database.RangeAsync(Pinned(request, local), cancellationToken), cancellationToken)
+    /// <remarks>Only the first read is a trial, which costs a round trip with etcd and with older members.</remarks>
+    public bool ReadsAhead => database is IReadsAhead && (_hasReadAhead ?? Revision == 0);
+
+    public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
+    {
+        request = database is IReadsAhead ? request : request with { Ahead = null };
+        RangeResult result = await ReadAsync(
+            local => database.RangeAsync(Pinned(request, local), cancellationToken), cancellationToken)
             .ConfigureAwait(false);
+        if (request.Ahead is { Keys.Count: > 0 and var named })
+        {
+            _hasReadAhead = result.Ahead.Count >= Math.Min(named, RangePages.FirstPageKeys);
+        }
+
+        return result;
+    }
+
+    // A member's own store has no round trip to hide. An admission takes one call at a time.
+    public Task<RangeResult?>? StartRange(RangeRequest request, CancellationToken cancellationToken) =>
+        database is IReadsAhead and not IInPlaceDatabase && Revision != 0 && Admission is null
+            ? TryReadAsync(Pinned(request, local: true), cancellationToken)
+            : null;
 
     public async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
     {
@@ -37,9 +59,23 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     private static KeyValue? Found(TxnOperationResult result) =>
         ((RangeResult)result).KeyValues is [var keyValue] ? keyValue : null;
 
-    private static long SizeOf(TxnOperationResult result) => result is TxnResult several
-        ? several.Results.Sum(SizeOf)
-        : ((RangeResult)result).KeyValues.Sum(found => (long)found.Key.Length + found.Value.Length);
+    private static long SizeOf(TxnOperationResult result) => result is RangeResult range
+        ? range.KeyValues.Sum(SizeOf) + range.Ahead.Sum(SizeOf)
+        : ((TxnResult)result).Results.Sum(SizeOf);
+
+    private static long SizeOf(KeyValue? found) => found is null ? 0 : (long)found.Key.Length + found.Value.Length;
+
+    private async Task<RangeResult?> TryReadAsync(RangeRequest request, CancellationToken token)
+    {
+        try
+        {
+            return await database.RangeAsync(request, token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is HarmonyException or OperationCanceledException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
 
     private RangeRequest Pinned(RangeRequest request, bool local) => Revision == 0
         ? request with { Consistency = consistency }

@@ -116,9 +116,12 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         return _fetched[key];
     }
 
-    /// <summary>Reads two keys in one request if neither is known yet, for the calls that follow.</summary>
-    public ValueTask PrefetchAsync(byte[] first, byte[] second, CancellationToken cancellationToken) =>
-        AssumesMissing || Knows(first) || Knows(second) ? default : FetchAsync([first, second], cancellationToken);
+    /// <summary>Reads the keys that are not known yet in one request, for the calls that follow.</summary>
+    public ValueTask PrefetchAsync(ReadOnlySpan<byte[]> keys, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<byte[]> unknown = Unknown(keys);
+        return unknown.Count > 1 ? FetchAsync(unknown, cancellationToken) : default;
+    }
 
     /// <summary>Unless a key is known, reads it in one request with about 1 MiB of the keys that follow.</summary>
     public ValueTask ReadAheadAsync(byte[] key, IEnumerable<byte[]> following, CancellationToken cancellationToken)
@@ -128,9 +131,14 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
             return default;
         }
 
-        long count = _fetched.Count < RangeCursor.FirstPageKeys
-            ? RangeCursor.FirstPageKeys
-            : Math.Clamp((long)RangeCursor.MaxPageBytes * _fetched.Count / _fetchedBytes, 1, RangeCursor.MaxPageKeys);
+        if (reader.ReadsAhead)
+        {
+            return FetchAheadAsync(key, ReadAhead.Of(following), cancellationToken);
+        }
+
+        long count = _fetched.Count < RangePages.FirstPageKeys
+            ? RangePages.FirstPageKeys
+            : Math.Clamp((long)RangePages.MaxPageBytes * _fetched.Count / _fetchedBytes, 1, RangePages.MaxPageKeys);
         return FetchAsync([key, .. following.Take((int)count - 1)], cancellationToken);
     }
 
@@ -145,7 +153,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         }
 
         var all = KeyRange.Of(prefix);
-        int limit = RangeCursor.MaxPageBytes / (KeyOverheadBytes + key.Length);
+        int limit = RangePages.MaxPageBytes / (KeyOverheadBytes + key.Length);
         RangeResult page = await reader
             .RangeAsync(new(all.Start, all.End) { Limit = limit, WithoutCount = true }, cancellationToken)
             .ConfigureAwait(false);
@@ -153,8 +161,27 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         _fetchedRange = page.More ? all with { End = page.KeyValues[^1].Key.ToArray() } : all;
     }
 
-    /// <summary>Counts the keys of a range.</summary>
-    public async ValueTask<long> CountAsync(KeyRange range, CancellationToken cancellationToken)
+    /// <summary>Reads a range without a guard, and in the same request perhaps keys that are not known yet.</summary>
+    public async ValueTask<RangeResult> ReadRangeAsync(RangeRequest request, byte[][] others, CancellationToken token)
+    {
+        IReadOnlyList<byte[]> unknown = Unknown(others);
+        if (unknown.Count > 0)
+        {
+            var ahead = ReadAhead.Of(unknown);
+            request = request with { Ahead = request.Ahead is { } own ? own with { Keys = ahead.Keys } : ahead };
+        }
+
+        RangeResult result = await reader.RangeAsync(request, token).ConfigureAwait(false);
+        if (result.Ahead.Count > 0)
+        {
+            Remember(unknown, [.. result.Ahead]);
+        }
+
+        return result;
+    }
+
+    /// <summary>Counts the keys of a range. The same request may read others, for the calls that follow.</summary>
+    public async ValueTask<long> CountAsync(KeyRange range, CancellationToken cancellationToken, params byte[][] others)
     {
         if (range.IsEmpty)
         {
@@ -164,7 +191,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         if (Writes.FirstIn(range, descending: false) is null)
         {
             var request = new RangeRequest(range.Start, range.End) { CountOnly = true };
-            long stored = (await reader.RangeAsync(request, cancellationToken).ConfigureAwait(false)).Count;
+            long stored = (await ReadRangeAsync(request, others, cancellationToken).ConfigureAwait(false)).Count;
             if (mode != TransactionMode.Guarded || stored >= ReadSet.MaxGuards)
             {
                 Reads.IsOverLimit |= mode == TransactionMode.Guarded;
@@ -173,7 +200,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         }
 
         // Only a scan merges the transaction's writes, and guards each key.
-        var cursor = new RangeCursor(this, range);
+        var cursor = new RangeCursor(this, range, demand: KeyDemand.All);
         long count = 0;
         while (await cursor.NextAsync(cancellationToken).ConfigureAwait(false) is not null)
         {
@@ -236,8 +263,28 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether the stored version of a key is known without a read.</summary>
     public bool Knows(byte[] key) => _fetched.ContainsKey(key) || Reads.TryGet(key, out _);
 
+    private IReadOnlyList<byte[]> Unknown(ReadOnlySpan<byte[]> keys)
+    {
+        List<byte[]>? unknown = null;
+        foreach (byte[] key in AssumesMissing ? [] : keys)
+        {
+            if (!Knows(key))
+            {
+                (unknown ??= []).Add(key);
+            }
+        }
+
+        return (IReadOnlyList<byte[]>?)unknown ?? [];
+    }
+
     private async ValueTask FetchAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken) =>
         Remember(keys, await reader.GetAsync(keys, cancellationToken).ConfigureAwait(false));
+
+    private async ValueTask FetchAheadAsync(byte[] key, ReadAhead following, CancellationToken cancellationToken)
+    {
+        KeyValue?[] found = await reader.GetAheadAsync(key, following, cancellationToken).ConfigureAwait(false);
+        Remember([key, .. following.Keys.Take(found.Length - 1).Select(other => other.ToArray())], found);
+    }
 
     private void Remember(IReadOnlyList<byte[]> keys, KeyValue?[] found)
     {

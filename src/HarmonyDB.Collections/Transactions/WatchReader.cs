@@ -12,6 +12,8 @@ internal sealed class WatchReader(IHarmonyDb database) : ICollectionReader
     /// <inheritdoc cref="SnapshotReader.Revision"/>
     public long Revision => _snapshot.Revision;
 
+    public bool ReadsAhead => _snapshot.ReadsAhead;
+
     public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {
         RangeResult result = await RepeatAsync(

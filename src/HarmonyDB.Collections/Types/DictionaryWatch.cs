@@ -29,7 +29,8 @@ internal static class DictionaryWatch
     {
         var reader = new WatchReader(scope.Database);
         var tx = new Transaction(reader, TransactionMode.ReadOnly) { Time = scope.Time };
-        ScanStep<ScannedEntry> next = await stored.OpenScanAsync(tx, null, bounds, token).ConfigureAwait(false);
+        KeyDemand? demand = changesOnly ? KeyDemand.UpTo(0) : null;
+        ScanStep<ScannedEntry> next = await stored.OpenScanAsync(tx, null, bounds, token, demand).ConfigureAwait(false);
         while (!changesOnly && await next().ConfigureAwait(false) is (true, var entry))
         {
             yield return Put(entry, reader.Revision) with { IsInitial = true };

@@ -47,10 +47,12 @@ internal static class EntryExpiry
 
     /// <summary>Counts the entries that have not expired.</summary>
     public static async ValueTask<long> CountLiveAsync(
-        this CollectionKeys keys, Transaction tx, CancellationToken token)
+        this StoredCollection stored, Transaction tx, CancellationToken token)
     {
-        long count = await tx.CountAsync(KeyRange.Of(keys.Entries), token).ConfigureAwait(false);
-        var deadlines = new RangeCursor(tx, KeyRange.Of(keys.Deadlines), guards: ScanGuards.None);
+        CollectionKeys keys = stored.Keys;
+        long count = await stored.CountAsync(tx, token).ConfigureAwait(false);
+        var deadlines =
+            new RangeCursor(tx, KeyRange.Of(keys.Deadlines), guards: ScanGuards.None, demand: KeyDemand.All);
         while (await deadlines.NextAsync(token).ConfigureAwait(false) is { } deadline)
         {
             if (HasPassed(deadline.Value.Span, tx.Now))

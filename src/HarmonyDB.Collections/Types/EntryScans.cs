@@ -21,35 +21,30 @@ internal static class EntryScans
     /// transaction has since removed, or changed so that they match no more.
     /// </remarks>
     public static async ValueTask<ScanStep<ScannedEntry>> OpenScanAsync<T>(
-        this StoredCollection stored, Transaction tx, IndexDefinition? index, Bounds<T> bounds, CancellationToken token)
+        this StoredCollection stored,
+        Transaction tx,
+        IndexDefinition? index,
+        Bounds<T> bounds,
+        CancellationToken token,
+        KeyDemand? demand = null)
     {
         bounds.CheckFor(stored);
-        Descriptor? descriptor = await stored.OpenAsync(tx, null, token).ConfigureAwait(false);
-        if (index is not null && !bounds.IsNull)
-        {
-            return stored.ScanIndex(tx, index, stored.ReadyIndex(descriptor, index), bounds, token);
-        }
+        demand ??= KeyDemand.UpTo(bounds.Limit);
 
         // The entries without a value are not in the index.
-        byte[] prefix = stored.Keys.Entries;
-        KeyRange range = (index is null ? bounds : bounds.Unbounded()).Under(prefix);
-        var cursor = new RangeCursor(tx, range, bounds.Descending, ScanGuards.RangeAndKeys, bounds.Limit);
-        return async () =>
-        {
-            while (await cursor.NextAsync(token).ConfigureAwait(false) is { } next)
-            {
-                ReadOnlyMemory<byte> key = next.Key[prefix.Length..];
-                var following = next.Lease == 0 ? [] : cursor.Following.Select(other => other.Key[prefix.Length..]);
-                if (!await stored.Keys.HasExpiredAsync(tx, next, following, token).ConfigureAwait(false)
-                    && Current(tx, cursor, next) is { } entry
-                    && index?.ValuesOf(stored, key.Span, entry.Value.Span) is null or [])
-                {
-                    return (true, new ScannedEntry(key, key, entry.Value));
-                }
-            }
+        bool usesIndex = index is not null && !bounds.IsNull;
+        byte[] prefix = usesIndex ? stored.PrefixOf(index!) : stored.Keys.Entries;
+        KeyRange range = (index is null || usesIndex ? bounds : bounds.Unbounded()).Under(prefix);
 
-            return default;
-        };
+        // An index entry is deleted only together with a change of its entry, which is guarded.
+        ScanGuards guards = usesIndex ? ScanGuards.Range : ScanGuards.RangeAndKeys;
+        var cursor = new RangeCursor(tx, range, bounds.Descending, guards, demand);
+        Descriptor? descriptor = demand.Value.MaxKeys == 0
+            ? await stored.OpenAsync(tx, null, token).ConfigureAwait(false)
+            : await stored.OpenWithAsync(tx, cursor, token).ConfigureAwait(false);
+        return usesIndex
+            ? stored.ScanIndex(tx, cursor, index!, stored.ReadyIndex(descriptor, index!), bounds, token)
+            : stored.ScanEntries(tx, cursor, index, token);
     }
 
     /// <summary>Reads one page, and looks one entry further to know whether another follows.</summary>
@@ -63,7 +58,9 @@ internal static class EntryScans
     {
         int limit = bounds.Limit ?? DefaultPageItems;
         ArgumentOutOfRangeException.ThrowIfZero(limit, nameof(bounds.Limit));
-        ScanStep<ScannedEntry> next = await stored.OpenScanAsync(tx, index, bounds, token).ConfigureAwait(false);
+        var demand = new KeyDemand(Math.Min(limit, int.MaxValue - 1) + 1, TakesAll: true);
+        ScanStep<ScannedEntry> next =
+            await stored.OpenScanAsync(tx, index, bounds, token, demand).ConfigureAwait(false);
         List<TItem> items = [];
         ReadOnlyMemory<byte> last = default;
         while (await next().ConfigureAwait(false) is (true, var entry))
@@ -80,16 +77,47 @@ internal static class EntryScans
         return new Page<TItem>(items, null);
     }
 
+    // With an index, only the entries that have no value in it.
+    private static ScanStep<ScannedEntry> ScanEntries(
+        this StoredCollection stored,
+        Transaction tx,
+        RangeCursor cursor,
+        IndexDefinition? index,
+        CancellationToken token)
+    {
+        int prefixBytes = stored.Keys.Entries.Length;
+        return async () =>
+        {
+            while (await cursor.NextAsync(token).ConfigureAwait(false) is { } next)
+            {
+                ReadOnlyMemory<byte> key = next.Key[prefixBytes..];
+                if ((next.Lease == 0 || !await HasExpiredAsync(next).ConfigureAwait(false))
+                    && Current(tx, cursor, next) is { } entry
+                    && index?.ValuesOf(stored, key.Span, entry.Value.Span) is null or [])
+                {
+                    return (true, new ScannedEntry(key, key, entry.Value));
+                }
+            }
+
+            return default;
+        };
+
+        ValueTask<bool> HasExpiredAsync(KeyValue entry) => stored.Keys.HasExpiredAsync(
+            tx,
+            entry,
+            cursor.Following.Where(other => other.Lease != 0).Select(other => other.Key[prefixBytes..]),
+            token);
+    }
+
     private static ScanStep<ScannedEntry> ScanIndex<T>(
         this StoredCollection stored,
         Transaction tx,
+        RangeCursor cursor,
         IndexDefinition index,
         byte[] prefix,
         Bounds<T> bounds,
         CancellationToken token)
     {
-        // An index entry is deleted only together with a change of its entry, which is guarded.
-        var cursor = new RangeCursor(tx, bounds.Under(prefix), bounds.Descending, ScanGuards.Range, bounds.Limit);
         KeyRange allPages = (bounds with { Continuation = null }).Under(prefix);
         return async () =>
         {

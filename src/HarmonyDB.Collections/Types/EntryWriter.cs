@@ -55,16 +55,28 @@ internal static class EntryWriter
     }
 
     /// <summary>Reads an entry by its encoded key, after checking the definition; null if it has expired.</summary>
+    /// <remarks><paramref name="following"/> has the encoded keys that the caller will ask for next.</remarks>
     public static async ValueTask<KeyValue?> GetAsync(
-        this StoredCollection stored, Transaction tx, byte[] key, CancellationToken token)
+        this StoredCollection stored,
+        Transaction tx,
+        byte[] key,
+        CancellationToken token,
+        IEnumerable<ReadOnlyMemory<byte>>? following = null)
     {
         byte[] entryKey = stored.Keys.Entry(key);
-        await tx.PrefetchAsync(stored.Keys.Definition, entryKey, token).ConfigureAwait(false);
+        ValueTask prefetch = stored.ExpectsDeadline && !tx.Knows(entryKey)
+            ? tx.PrefetchAsync([stored.Keys.Definition, entryKey, stored.Keys.Deadline(key)], token)
+            : tx.PrefetchAsync([stored.Keys.Definition, entryKey], token);
+        await prefetch.ConfigureAwait(false);
         await stored.OpenAsync(tx, key, token).ConfigureAwait(false);
-        return await tx.GetAsync(entryKey, token).ConfigureAwait(false) is { } entry
-            && !await stored.Keys.HasExpiredAsync(tx, entry, [], token).ConfigureAwait(false)
-                ? entry
-                : null;
+        if (await tx.GetAsync(entryKey, token).ConfigureAwait(false) is not { } entry)
+        {
+            return null;
+        }
+
+        stored.ExpectsDeadline = entry.Lease != 0;
+        bool hasExpired = await stored.Keys.HasExpiredAsync(tx, entry, following ?? [], token).ConfigureAwait(false);
+        return hasExpired ? null : entry;
     }
 
     /// <summary>Puts an entry, and keeps the members of the stored value that this program's type lacks.</summary>
@@ -81,7 +93,7 @@ internal static class EntryWriter
             // Without unknown members there is no guard, so writers that do not read do not conflict.
             // A stale value needs one all the same, since a completed write may have added members.
             byte[] entryKey = stored.Keys.Entry(key);
-            await tx.PrefetchAsync(stored.Keys.Definition, entryKey, token).ConfigureAwait(false);
+            await tx.PrefetchAsync([stored.Keys.Definition, entryKey], token).ConfigureAwait(false);
             ValueTask<KeyValue?> read = tx.MayBeStale ? tx.GetAsync(entryKey, token) : tx.PeekAsync(entryKey, token);
             if (await read.ConfigureAwait(false) is { } old
                 && codec.KeepUnknownMembers(old.Value.Span, put.Value!) is var merged && merged != put.Value

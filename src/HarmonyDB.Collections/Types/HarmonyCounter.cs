@@ -40,10 +40,12 @@ public sealed class HarmonyCounter
     public ValueTask<long> GetAsync(CancellationToken cancellationToken = default) => _scope.ReadAsync(
         async tx =>
         {
-            long sum = _stored.NumberOf(await _stored.GetStateAsync(tx, cancellationToken).ConfigureAwait(false));
-
             // Only a fold deletes deltas, and it changes the state key.
-            var deltas = new RangeCursor(tx, KeyRange.Of(_stored.Keys.Entries), guards: ScanGuards.Range);
+            CollectionKeys keys = _stored.Keys;
+            var deltas =
+                new RangeCursor(tx, KeyRange.Of(keys.Entries), guards: ScanGuards.Range, demand: KeyDemand.All);
+            await deltas.BeginWithAsync([keys.Definition, keys.State], cancellationToken).ConfigureAwait(false);
+            long sum = _stored.NumberOf(await _stored.GetStateAsync(tx, cancellationToken).ConfigureAwait(false));
             while (await deltas.NextAsync(cancellationToken).ConfigureAwait(false) is { } delta)
             {
                 sum += _stored.DeltaOf(delta);

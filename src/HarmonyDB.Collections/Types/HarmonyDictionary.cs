@@ -69,11 +69,20 @@ public sealed class HarmonyDictionary<TKey, TValue>
             async tx =>
             {
                 Dictionary<TKey, TValue> found = [];
+                if (entryKeys.Length > 0)
+                {
+                    await tx.ReadAheadAsync(_stored.Keys.Definition, entryKeys, cancellationToken)
+                        .ConfigureAwait(false);
+                }
+
                 foreach ((int i, (TKey key, byte[] encoded)) in wanted.Index())
                 {
                     await tx.ReadAheadAsync(entryKeys[i], entryKeys.Skip(i + 1), cancellationToken)
                         .ConfigureAwait(false);
-                    if (await _stored.GetAsync(tx, encoded, cancellationToken).ConfigureAwait(false) is { } entry)
+                    IEnumerable<ReadOnlyMemory<byte>> following =
+                        wanted.Skip(i + 1).Select(next => (ReadOnlyMemory<byte>)next.Encoded);
+                    if (await _stored.GetAsync(tx, encoded, cancellationToken, following).ConfigureAwait(false)
+                        is { } entry)
                     {
                         found[key] = _stored.Decode(_codec, encoded, entry.Value.Span);
                     }
@@ -203,15 +212,10 @@ public sealed class HarmonyDictionary<TKey, TValue>
         WriteAsync(key, new BufferedWrite(null), mustExist: true, cancellationToken);
 
     /// <summary>Counts the entries. No count is stored, so the time grows with the dictionary.</summary>
-    public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) => _scope.ReadAsync(
-        async tx =>
-        {
-            await _stored.OpenAsync(tx, null, cancellationToken).ConfigureAwait(false);
-            return await _stored.Keys.CountLiveAsync(tx, cancellationToken).ConfigureAwait(false);
-        },
-        cancellationToken);
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
+        _scope.ReadAsync(tx => _stored.CountLiveAsync(tx, cancellationToken), cancellationToken);
 
-    /// <summary>Reads entries in key order, all at one revision, with one page in memory at a time.</summary>
+    /// <summary>Reads entries in key order, all at one revision, with about 1 MiB in memory at a time.</summary>
     /// <exception cref="CompactedRevisionException">
     /// It outlasted the retention of history, without <see cref="CollectionScanExtensions.ContinueAfterCompaction"/>.
     /// </exception>

@@ -28,7 +28,7 @@ internal static class StateCodec
     public static async ValueTask<KeyValue?> GetStateAsync(
         this StoredCollection stored, Transaction tx, CancellationToken token)
     {
-        await tx.PrefetchAsync(stored.Keys.Definition, stored.Keys.State, token).ConfigureAwait(false);
+        await tx.PrefetchAsync([stored.Keys.Definition, stored.Keys.State], token).ConfigureAwait(false);
         await stored.OpenAsync(tx, null, token).ConfigureAwait(false);
         return await tx.GetAsync(stored.Keys.State, token).ConfigureAwait(false);
     }

@@ -27,13 +27,23 @@ internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) :
     public async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
     {
         var found = new KeyValue?[keys.Count];
+        List<int>? misses = null;
         for (int i = 0; i < found.Length; i++)
         {
             if (!_cache.TryGetValue(keys[i], out found[i]))
             {
-                RangeResult read = await RangeAsync(new RangeRequest(keys[i]), cancellationToken).ConfigureAwait(false);
-                found[i] = read.KeyValues is [var stored] ? stored : null;
-                Remember(keys[i], found[i]);
+                (misses ??= []).Add(i);
+            }
+        }
+
+        if (misses is not null)
+        {
+            KeyValue?[] read =
+                await this.GetByRangesAsync(misses.ConvertAll(i => keys[i]), cancellationToken).ConfigureAwait(false);
+            foreach ((int i, KeyValue? stored) in misses.Zip(read))
+            {
+                found[i] = stored;
+                Remember(keys[i], stored);
             }
         }
 
@@ -69,6 +79,7 @@ internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) :
     // A follower can learn that a commit has succeeded before it has applied it.
     private async ValueTask<RangeResult> ReadAsync(RangeRequest request, CancellationToken cancellationToken)
     {
+        request = term.Database is IReadsAhead ? request : request with { Ahead = null };
         RangeResult local = await term.Database.RangeAsync(request with { Serializable = true }, cancellationToken)
             .ConfigureAwait(false);
         return local.Header.Revision >= term.Revision

@@ -28,6 +28,8 @@ internal static class KvConversions
                 SortOrder = (Db.RangeSortOrder)request.SortOrder,
                 SortTarget = (Db.RangeSortTarget)request.SortTarget,
                 WithoutCount = request.WithoutCount,
+                Ahead = Db.ReadAhead.FromWire(
+                    request.AheadKeys.Select(key => key.Memory), request.AheadLimit, request.AheadBytes),
                 Share = share,
             }
             : throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option");
@@ -67,6 +69,7 @@ internal static class KvConversions
     {
         var response = new RangeResponse { Header = result.Header.ToWire(), More = result.More, Count = result.Count };
         response.Kvs.AddRange(result.KeyValues.Select(EtcdConversions.ToWire));
+        response.Ahead.AddRange(result.Ahead.Select(found => found?.ToWire() ?? new()));
         return response;
     }
 

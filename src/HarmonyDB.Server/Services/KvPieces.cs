@@ -14,7 +14,13 @@ internal static class KvPieces
     {
         var keyValues = deferred.TryDequeue(out var lazy) ? lazy.Select(EtcdConversions.ToWire) : response.Kvs;
         return new PiecewiseMessage(
-            new RangeResponse { Header = response.Header, More = response.More, Count = response.Count },
+            new RangeResponse
+            {
+                Header = response.Header,
+                More = response.More,
+                Count = response.Count,
+                Ahead = { response.Ahead },
+            },
             RangeResponse.KvsFieldNumber,
             keyValues.Select(keyValue => new PiecewiseMessage(keyValue)));
     }

@@ -72,8 +72,9 @@ internal sealed class QuorumProbe(ExtendedActorSystem system, string database, T
         var stopped = new CancellationTokenSource();
         IActorRef client = system.SystemActorOf(
             RemoteClientActor.Props(new RemoteClientSettings(
-                () => DataNodes(cluster.State.Members, settings),
-                address => VoterSets.Spell(address) == self ? ActorRefs.Nobody : paths.RemoteServer(address),
+                new PeerTransport(
+                    () => DataNodes(cluster.State.Members, settings),
+                    address => VoterSets.Spell(address) == self ? ActorRefs.Nobody : paths.RemoteServer(address)),
                 settings.Raft.ElectionTimeoutMaximum / 2,
                 () => Stopwatch.GetElapsedTime(started),
                 Client: Props.Empty,

@@ -29,6 +29,40 @@ internal static class CommandConversions
         PreviousKeyValues = request.PreviousKeyValues,
     };
 
+    /// <summary>The command of a read.</summary>
+    public static RangeCommand ToCommand(this RangeRequest request) => new()
+    {
+        Key = Take(request.Key),
+        RangeEnd = Take(request.RangeEnd),
+        Limit = request.Limit,
+        Revision = request.Revision,
+        SortOrder = (int)request.SortOrder,
+        SortTarget = (int)request.SortTarget,
+        KeysOnly = request.KeysOnly,
+        CountOnly = request.CountOnly,
+        MinModRevision = request.MinModRevision,
+        MaxModRevision = request.MaxModRevision,
+        MinCreateRevision = request.MinCreateRevision,
+        MaxCreateRevision = request.MaxCreateRevision,
+    };
+
+    /// <summary>The read that a command stands for.</summary>
+    public static RangeRequest ToRequest(this RangeCommand range, AnswerShare? share) =>
+        new(range.Key.Memory, range.RangeEnd.Memory)
+        {
+            Limit = range.Limit,
+            Revision = range.Revision,
+            SortOrder = (RangeSortOrder)range.SortOrder,
+            SortTarget = (RangeSortTarget)range.SortTarget,
+            KeysOnly = range.KeysOnly,
+            CountOnly = range.CountOnly,
+            MinModRevision = range.MinModRevision,
+            MaxModRevision = range.MaxModRevision,
+            MinCreateRevision = range.MinCreateRevision,
+            MaxCreateRevision = range.MaxCreateRevision,
+            Share = share,
+        };
+
     /// <summary>The command of a transaction.</summary>
     /// <exception cref="ArgumentException">It has an operation that is null.</exception>
     public static TxnCommand ToCommand(this TxnRequest request)
@@ -55,6 +89,17 @@ internal static class CommandConversions
     public static KeyValue ToKeyValue(this StoredKeyValue stored) => new(
         stored.Key.Memory, stored.Value.Memory, stored.CreateRevision, stored.ModRevision, stored.Version,
         stored.Lease);
+
+    /// <summary>Converts one version of a key, whose memory is never modified.</summary>
+    public static StoredKeyValue ToStored(this KeyValue keyValue) => new()
+    {
+        Key = UnsafeByteOperations.UnsafeWrap(keyValue.Key),
+        Value = UnsafeByteOperations.UnsafeWrap(keyValue.Value),
+        CreateRevision = keyValue.CreateRevision,
+        ModRevision = keyValue.ModRevision,
+        Version = keyValue.Version,
+        Lease = keyValue.Lease,
+    };
 
     private static ByteString Take(ReadOnlyMemory<byte> bytes, bool isImmutable = false) =>
         bytes.IsEmpty ? ByteString.Empty
@@ -131,24 +176,8 @@ internal static class CommandConversions
     {
         PutRequest put => new OperationCommand { Put = put.ToCommand() },
         DeleteRangeRequest delete => new OperationCommand { DeleteRange = delete.ToCommand() },
-        RangeRequest range => new OperationCommand { Range = ToCommand(range) },
+        RangeRequest range => new OperationCommand { Range = range.ToCommand() },
         TxnRequest txn => new OperationCommand { Txn = txn.ToCommand() },
         _ => throw new ArgumentException("A transaction has an operation that is null.", nameof(operation)),
-    };
-
-    private static RangeCommand ToCommand(RangeRequest request) => new()
-    {
-        Key = Take(request.Key),
-        RangeEnd = Take(request.RangeEnd),
-        Limit = request.Limit,
-        Revision = request.Revision,
-        SortOrder = (int)request.SortOrder,
-        SortTarget = (int)request.SortTarget,
-        KeysOnly = request.KeysOnly,
-        CountOnly = request.CountOnly,
-        MinModRevision = request.MinModRevision,
-        MaxModRevision = request.MaxModRevision,
-        MinCreateRevision = request.MinCreateRevision,
-        MaxCreateRevision = request.MaxCreateRevision,
     };
 }

@@ -306,6 +306,7 @@ internal sealed class LocalNode
             LeaderAddress = view.LeaderAddress ?? "",
             IsServing = takesCalls && !view.Identity.IsBlank && !incarnation.Stopping.IsCancellationRequested,
             AwaitsRestore = serving.Restore != RestoreWait.None,
+            HasBinaryReads = true,
             MemberAddresses = { view.Configuration?.Members.Select(m => view.AddressOf(m.Id)).OfType<string>() ?? [] },
         };
     }

@@ -12,7 +12,7 @@ namespace HarmonyDB.RemoteAccess;
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeout, bool isAnonymous = false)
-    : IHarmonyDb, IMarkWriter, IEmbeddedDatabase
+    : IHarmonyDb, IMarkWriter, IEmbeddedDatabase, IReadsAhead
 {
     private readonly RemoteCaller _caller = node.Caller(requestTimeout, isAnonymous);
     private readonly RemoteReader _reader = new(node.Caller(requestTimeout, isAnonymous));

@@ -1,8 +1,10 @@
+using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Google.Protobuf;
 using HarmonyDB.Client;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.RemoteAccess;
 
@@ -15,6 +17,9 @@ internal sealed record RemoteCallContext(
 {
     /// <summary>Where the keys of the response count; null for nowhere.</summary>
     public AnswerShare? Share { get; init; }
+
+    /// <summary>Whether the call uses <see cref="BinaryReads"/>.</summary>
+    public bool IsBinary { get; init; }
 }
 
 /// <summary>What a remote call changes.</summary>
@@ -33,7 +38,7 @@ internal enum RemoteEffect
 /// <summary>An operation that a node without data calls on a member.</summary>
 internal abstract class RemoteMethod(string name, RemoteEffect effect)
 {
-    // The API's records travel as JSON: their member names are stable, and unknown members are ignored.
+    // Records without a binary form travel as JSON: their member names are stable, and unknown members are ignored.
     private static readonly JsonSerializerOptions Json = new()
     {
         IgnoreReadOnlyProperties = true,
@@ -53,21 +58,33 @@ internal abstract class RemoteMethod(string name, RemoteEffect effect)
     /// <summary>Decodes a request, runs it, and encodes the responses.</summary>
     public abstract IAsyncEnumerable<byte[]> ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context);
 
-    /// <summary>Encodes a request or a response.</summary>
-    public static byte[] Encode<T>(T value) =>
-        value is IMessage message ? message.ToByteArray() : JsonSerializer.SerializeToUtf8Bytes(value, Json);
+    /// <summary>Encodes a request again, without <see cref="BinaryReads"/>.</summary>
+    public abstract byte[] ToJson(ReadOnlyMemory<byte> request);
+
+    /// <summary>Encodes a request or a response, with <see cref="BinaryReads"/> or without.</summary>
+    public static byte[] Encode<T>(T value, bool isBinary = true)
+    {
+        IMessage? message = value as IMessage ?? (isBinary ? BinaryReads.ToMessage(value) : null);
+        return message is null ? JsonSerializer.SerializeToUtf8Bytes(value, Json) : WireWriter.ToBytes(message);
+    }
 
     /// <summary>Decodes a request or a response.</summary>
-    public static T Decode<T>(ReadOnlySpan<byte> bytes)
+    public static T Decode<T>(ReadOnlySequence<byte> bytes, bool isBinary)
     {
-        if (!typeof(IMessage).IsAssignableFrom(typeof(T)))
+        if (typeof(IMessage).IsAssignableFrom(typeof(T)))
         {
-            return JsonSerializer.Deserialize<T>(bytes, Json) ?? throw new JsonException("The value is null.");
+            T message = Activator.CreateInstance<T>();
+            ((IMessage)message!).MergeFrom(bytes);
+            return message;
         }
 
-        T message = Activator.CreateInstance<T>();
-        ((IMessage)message!).MergeFrom(bytes);
-        return message;
+        if (isBinary && BinaryReads.Parse<T>(bytes) is T parsed)
+        {
+            return parsed;
+        }
+
+        var json = new Utf8JsonReader(bytes);
+        return JsonSerializer.Deserialize<T>(ref json, Json) ?? throw new JsonException("The value is null.");
     }
 }
 
@@ -79,9 +96,14 @@ internal sealed class RemoteMethod<TRequest, TResponse>(
     /// <inheritdoc/>
     public override async IAsyncEnumerable<byte[]> ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context)
     {
-        await foreach (TResponse response in serve(Decode<TRequest>(request.Span), context).ConfigureAwait(false))
+        TRequest decoded = Decode<TRequest>(new(request), context.IsBinary);
+        await foreach (TResponse response in serve(decoded, context).ConfigureAwait(false))
         {
-            yield return Encode(response);
+            yield return Encode(response, context.IsBinary);
         }
     }
+
+    /// <inheritdoc/>
+    public override byte[] ToJson(ReadOnlyMemory<byte> request) =>
+        Encode(Decode<TRequest>(new(request), isBinary: true), isBinary: false);
 }

@@ -7,7 +7,8 @@ namespace HarmonyDB.RemoteAccess;
 /// <summary>The operations that a member serves to nodes without data. Their names never change.</summary>
 internal static class RemoteMethods
 {
-    private const int MaxChunkBytes = 256 << 10;
+    // A chunk of small values fits one piece, and stays off the large object heap.
+    private const int MaxChunkBytes = 56 << 10;
 
     // An idle watch gets progress notices, so that it does not resume from a revision that is compacted by then.
     private static readonly TimeSpan WatchProgressInterval = TimeSpan.FromSeconds(15);
@@ -145,14 +146,16 @@ internal static class RemoteMethods
         int bytes = 0;
         foreach (KeyValue keyValue in result.KeyValues)
         {
-            if (bytes >= MaxChunkBytes)
+            int size = keyValue.Key.Length + keyValue.Value.Length + (4 * sizeof(long));
+            if (chunk.Count > 0 && bytes + size > MaxChunkBytes)
             {
-                yield return result with { KeyValues = chunk };
-                (chunk, bytes) = ([], 0);
+                yield return result with { KeyValues = chunk, Ahead = [] };
+                chunk = [];
+                bytes = 0;
             }
 
             chunk.Add(keyValue);
-            bytes += keyValue.Key.Length + keyValue.Value.Length + (4 * sizeof(long));
+            bytes += size;
         }
 
         yield return result with { KeyValues = chunk };

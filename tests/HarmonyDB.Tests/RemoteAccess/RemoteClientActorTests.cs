@@ -1,6 +1,8 @@
 using System.Threading.Channels;
 using Akka.Actor;
+using Google.Protobuf;
 using HarmonyDB.Actors;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.RemoteAccess;
 using Xunit;
@@ -17,7 +19,7 @@ public sealed class RemoteClientActorTests
         var a = new Member();
         var b = new Member();
         var settings = new RemoteClientSettings(
-            () => ["a", "b"], name => name == "a" ? a : b, TimeSpan.FromHours(1), () => default,
+            new PeerTransport(() => ["a", "b"], name => name == "a" ? a : b), TimeSpan.FromHours(1), () => default,
             Client: null, Started: _ => { }, Publish: _ => { }, Stopped: _ => { })
         {
             PrefersLeader = true,
@@ -49,6 +51,23 @@ public sealed class RemoteClientActorTests
         Assert.Equal(("cancel 1", "open 4"), (await a.NextAsync(), await b.NextAsync()));
 
         void Watch(ulong id) => client.Tell(new RemoteCall(RemoteMethods.Watch, new ClientFrame { Call = id }));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Range_IsBinary_OnlyForAMemberThatHasSaidSo(bool hasBinaryReads)
+    {
+        var channel = new MemberChannel("a", ActorRefs.Nobody, ActorRefs.Nobody);
+        channel.Receive(new MemberFrames { Sequence = 1, State = new() { HasBinaryReads = hasBinaryReads } });
+        byte[] request = RemoteMethod.Encode(new RangeRequest("key"u8.ToArray()) { Limit = 7 });
+        var opening = new ClientFrame { IsBinary = true, Request = ByteString.CopyFrom(request) };
+
+        channel.Open(new RemoteCall(RemoteMethods.Range, opening));
+
+        Assert.Equal(hasBinaryReads, opening.IsBinary);
+        Assert.Equal(hasBinaryReads, opening.Request[0] != '{');
+        Assert.Equal(7, RemoteMethod.Decode<RangeRequest>(new(opening.Request.Memory), hasBinaryReads).Limit);
     }
 
     private sealed class Member : ICanTell

@@ -19,12 +19,17 @@ internal static class RemoteContract
         .. typeof(RemoteMethods).GetProperties().Select(property => property.GetValue(null)).OfType<RemoteMethod>(),
     ];
 
+    private static readonly Type[] WireTypes =
+    [
+        typeof(ClientFrames), typeof(MemberFrames), typeof(RangeRead), typeof(ScanRead), typeof(WatchRead),
+        typeof(KeyPage), typeof(WatchPage),
+    ];
+
     /// <summary>The calls, the numbers of enum values and protobuf fields, and the exceptions.</summary>
     public static IEnumerable<string> Facts() => Methods
         .SelectMany(method => method.GetType().GenericTypeArguments.SelectMany(type => Facts(type, []))
             .Prepend($"call {method.Name} idempotent={method.IsIdempotent} leader={method.NeedsLeader}"))
-        .Concat(Facts(typeof(ClientFrames), []))
-        .Concat(Facts(typeof(MemberFrames), []))
+        .Concat(WireTypes.SelectMany(type => Facts(type, [])))
         .Concat(Failures())
         .Distinct()
         .Order(StringComparer.Ordinal);
@@ -41,14 +46,18 @@ internal static class RemoteContract
     public static Type TypeOf(RemoteMethod method, string part) =>
         method.GetType().GenericTypeArguments[part == "request" ? 0 : 1];
 
-    /// <summary>Decodes JSON as a node does, and encodes the result again.</summary>
+    /// <summary>Decodes JSON as a node does, sends the result as a new node does, and encodes that as JSON.</summary>
     public static string Resend(Type type, string json) => (string)typeof(RemoteContract)
         .GetMethod(nameof(ResendAs), BindingFlags.NonPublic | BindingFlags.Static)!
         .MakeGenericMethod(type)
         .Invoke(null, [json])!;
 
-    private static string ResendAs<T>(string json) =>
-        Encoding.UTF8.GetString(RemoteMethod.Encode(RemoteMethod.Decode<T>(Encoding.UTF8.GetBytes(json))));
+    private static string ResendAs<T>(string json)
+    {
+        T decoded = RemoteMethod.Decode<T>(new(Encoding.UTF8.GetBytes(json)), isBinary: false);
+        T received = RemoteMethod.Decode<T>(new(RemoteMethod.Encode(decoded)), isBinary: true);
+        return Encoding.UTF8.GetString(RemoteMethod.Encode(received, isBinary: false));
+    }
 
     private static IEnumerable<string> Failures()
     {

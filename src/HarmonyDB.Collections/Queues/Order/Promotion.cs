@@ -33,7 +33,7 @@ internal sealed record Promotion(byte[] Removed, QueueRecord? Next)
             return null;
         }
 
-        var cursor = new RangeCursor(tx, place.Behind(store.Keys), guards: ScanGuards.None, expectedKeys: 1);
+        var cursor = new RangeCursor(tx, place.Behind(store.Keys), guards: ScanGuards.None, demand: KeyDemand.UpTo(1));
         KeyValue? waiting = await cursor.NextAsync(token).ConfigureAwait(false);
         Promotion promotion = Of(store, place, waiting);
         if (waiting is null)

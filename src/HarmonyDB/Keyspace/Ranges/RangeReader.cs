@@ -13,6 +13,8 @@ internal static class RangeReader
     private const int MaxPageKeys = 1000;
     private const int MaxPageBytes = 256 * 1024;
 
+    private const int SharesPerReadAhead = 32;
+
     /// <summary>Serves a read.</summary>
     /// <param name="view">What is read.</param>
     /// <param name="request">What to read; with an empty key only a range has keys.</param>
@@ -25,6 +27,58 @@ internal static class RangeReader
     /// </exception>
     public static RangeResult Range(
         KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter = null)
+    {
+        if (request.Ahead is not { } ahead || request.Share?.DeferredRanges is not null)
+        {
+            return Read(view, request, origin, counter);
+        }
+
+        // A share counts a small key several times as high. It must not fail for what is only a hint.
+        long room = Math.Min(ahead.MaxBytes, ReadAhead.MaxAllowedBytes);
+        room = Math.Min(room, (request.Share?.MaxBytes ?? long.MaxValue) / SharesPerReadAhead);
+        List<KeyValue?> others = ReadOthers(view, request, ahead.Keys, ref room);
+        request = request with { Ahead = ahead with { MaxBytes = (int)room } };
+        return Read(view, request, origin, counter) with { Ahead = others };
+    }
+
+    /// <summary>Reads the first keys of a range at a revision, without counting the rest.</summary>
+    /// <param name="view">What is read.</param>
+    /// <param name="request">Which revision, how many keys and bytes at most, and whether values are wanted.</param>
+    /// <param name="start">The first key.</param>
+    /// <param name="origin">The header of the response; its revision is replaced by that which was read.</param>
+    /// <inheritdoc cref="Range" path="/exception"/>
+    public static ScanPage Page(KeyspaceView view, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin)
+    {
+        var revision = RevisionOf(view.State, request.Revision);
+        view = view with { OmitsValues = request.KeysOnly };
+        var range = new RangeRequest(start.ToArray(), request.RangeEnd) { KeysOnly = request.KeysOnly };
+        var limit = new PageLimit(1, request.PageKeysMaximum, request.PageBytesMaximum);
+        var found = Collect(view, range, revision, limit, out var more);
+        return new ScanPage(origin with { Revision = revision }, found, more);
+    }
+
+    /// <summary>The revision that a request is to be served at.</summary>
+    /// <param name="state">What can be read.</param>
+    /// <param name="asked">The requested revision; 0 for the newest.</param>
+    /// <exception cref="CompactedRevisionException">It is compacted.</exception>
+    /// <exception cref="FutureRevisionException">It is in the future.</exception>
+    public static long RevisionOf(KeyspaceState state, long asked)
+    {
+        if (asked > state.Revision)
+        {
+            throw new FutureRevisionException(asked, state.Revision);
+        }
+
+        if (asked > 0 && asked < state.OldestRevision)
+        {
+            throw new CompactedRevisionException(asked, state.OldestRevision);
+        }
+
+        return asked > 0 ? asked : state.Revision;
+    }
+
+    private static RangeResult Read(
+        KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter)
     {
         view = view with { OmitsValues = request.KeysOnly };
         var header = origin with { Revision = view.State.Revision };
@@ -58,61 +112,29 @@ internal static class RangeReader
             header, deferred is null ? keyValues as List<KeyValue> ?? [.. keyValues] : [], more, count);
     }
 
-    /// <summary>Reads the first keys of a range at a revision, without counting the rest.</summary>
-    /// <param name="view">What is read.</param>
-    /// <param name="request">Which revision, how many keys and bytes at most, and whether values are wanted.</param>
-    /// <param name="start">The first key.</param>
-    /// <param name="origin">The header of the response; its revision is replaced by that which was read.</param>
-    /// <inheritdoc cref="Range" path="/exception"/>
-    public static ScanPage Page(KeyspaceView view, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin)
-    {
-        var revision = RevisionOf(view.State, request.Revision);
-        view = view with { OmitsValues = request.KeysOnly };
-        var range = new RangeRequest(start.ToArray(), request.RangeEnd) { KeysOnly = request.KeysOnly };
-        var found = Collect(view, range, revision, request.PageKeysMaximum, request.PageBytesMaximum, out var more);
-        return new ScanPage(origin with { Revision = revision }, found, more);
-    }
-
-    /// <summary>The revision that a request is to be served at.</summary>
-    /// <param name="state">What can be read.</param>
-    /// <param name="asked">The requested revision; 0 for the newest.</param>
-    /// <exception cref="CompactedRevisionException">It is compacted.</exception>
-    /// <exception cref="FutureRevisionException">It is in the future.</exception>
-    public static long RevisionOf(KeyspaceState state, long asked)
-    {
-        if (asked > state.Revision)
-        {
-            throw new FutureRevisionException(asked, state.Revision);
-        }
-
-        if (asked > 0 && asked < state.OldestRevision)
-        {
-            throw new CompactedRevisionException(asked, state.OldestRevision);
-        }
-
-        return asked > 0 ? asked : state.Revision;
-    }
-
     private static (IEnumerable<KeyValue> KeyValues, long Found, bool More) InKeyOrder(
         KeyspaceView view, RangeRequest request, long revision)
     {
         var limit = request.MaxKeys();
         if (request.Share is { DeferredRanges: not null })
         {
-            var keys = Measure(view, request, revision, limit == long.MaxValue ? limit : limit + 1, withValues: false)
-                .Keys;
+            var keys = Measure(
+                view, request, revision, new(limit == long.MaxValue ? limit : limit + 1), withValues: false).Keys;
             return (Pages(view, request, revision, Math.Min(keys, limit)), Math.Min(keys, limit), keys > limit);
         }
 
+        PageLimit page = request.Ahead is { } ahead && ahead.Limit > limit
+            ? new(limit, ahead.Limit, ahead.MaxBytes, ReadAhead.KeyOverheadBytes)
+            : new(limit);
         if (request.Share is { } share)
         {
             // Reserve the whole size before the first copy. A read that fails halfway would hold back others, and leave
             // garbage.
-            var (keys, bytes, _) = Measure(view, request, revision, limit, withValues: !request.KeysOnly);
+            var (keys, bytes, _) = Measure(view, request, revision, page, withValues: !request.KeysOnly);
             share.Take(keys, bytes);
         }
 
-        var found = Collect(view, request, revision, limit, long.MaxValue, out var more);
+        var found = Collect(view, request, revision, page, out var more);
         return (found, found.Count, more);
     }
 
@@ -121,7 +143,7 @@ internal static class RangeReader
         var (rest, left) = (request, keys);
         while (left > 0)
         {
-            var page = Collect(view, rest, revision, Math.Min(left, MaxPageKeys), MaxPageBytes, out _);
+            var page = Collect(view, rest, revision, new(1, Math.Min(left, MaxPageKeys), MaxPageBytes), out _);
             foreach (var keyValue in page)
             {
                 yield return keyValue;
@@ -134,9 +156,36 @@ internal static class RangeReader
         }
     }
 
-    /// <summary>Copies the first keys that pass the filters; at least one, whatever its size.</summary>
+    // Stops before the first key that does not fit.
+    private static List<KeyValue?> ReadOthers(
+        KeyspaceView view, RangeRequest request, IReadOnlyList<ReadOnlyMemory<byte>> keys, ref long room)
+    {
+        long revision = RevisionOf(view.State, request.Revision);
+        List<KeyValue?> found = [];
+        long left = room;
+        using var scope = new JoinScope();
+        for (; found.Count < keys.Count && !keys[found.Count].IsEmpty; scope.Clear())
+        {
+            ReadOnlySpan<byte> key = keys[found.Count].Span;
+            bool exists = view.TryGet(key, revision, out KeyRecord record);
+            int bytes = ReadAhead.KeyOverheadBytes + (exists ? key.Length + record.Value.Length : 0);
+            if (bytes > left)
+            {
+                break;
+            }
+
+            left -= bytes;
+            found.Add(exists ? Copy(key, record, keyOnly: false) : null);
+        }
+
+        request.Share?.Take(found.Count, room - left);
+        room = left;
+        return found;
+    }
+
+    /// <summary>Copies the first keys that pass the filters.</summary>
     private static List<KeyValue> Collect(
-        KeyspaceView view, RangeRequest request, long revision, long maxKeys, long maxBytes, out bool more)
+        KeyspaceView view, RangeRequest request, long revision, PageLimit limit, out bool more)
     {
         var found = new List<KeyValue>();
         var bytes = 0L;
@@ -148,7 +197,7 @@ internal static class RangeReader
             if (request.Matches(scan.Record))
             {
                 bytes += scan.Key.Length + (request.KeysOnly ? 0 : scan.Record.Value.Length);
-                more = found.Count > 0 && (bytes > maxBytes || found.Count == maxKeys);
+                more = !limit.Allows(found.Count + 1, bytes);
                 if (!more)
                 {
                     found.Add(Copy(scan.Key, scan.Record, request.KeysOnly));
@@ -168,15 +217,15 @@ internal static class RangeReader
         {
             // Which keys will be kept is not known yet, only that none is larger than the largest.
             var (all, bytes, largest) =
-                Measure(view, request, revision, RangeSorter.MaxCandidates(request), copiesValues);
+                Measure(view, request, revision, new(RangeSorter.MaxCandidates(request)), copiesValues);
             var kept = Math.Min(all, request.MaxKeys());
             share.Take(kept, kept < all ? Math.Min(bytes, kept * largest) : bytes);
         }
 
         var keys = RangeSorter.Sort(view, request, revision, copiesValues, out var more);
-        return (keys.Select(Read), keys.Count, more);
+        return (keys.Select(Find), keys.Count, more);
 
-        KeyValue Read(byte[] key)
+        KeyValue Find(byte[] key)
         {
             using var scope = new JoinScope();
             var record = RangeSorter.Find(view, key, revision);
@@ -185,17 +234,22 @@ internal static class RangeReader
     }
 
     private static (long Keys, long Bytes, long Largest) Measure(
-        KeyspaceView view, RangeRequest request, long revision, long maxKeys, bool withValues)
+        KeyspaceView view, RangeRequest request, long revision, PageLimit limit, bool withValues)
     {
         var (keys, bytes, largest) = (0L, 0L, 0L);
         view = view with { OmitsValues = true };
         using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
         using var scope = new JoinScope();
-        for (; keys < maxKeys && scan.Next(); scope.Clear())
+        for (; keys < limit.MaxKeys && scan.Next(); scope.Clear())
         {
             if (request.Matches(scan.Record))
             {
                 var size = scan.Key.Length + (withValues ? scan.Record.ValueLength : 0);
+                if (!limit.Allows(keys + 1, bytes + size))
+                {
+                    break;
+                }
+
                 (keys, bytes, largest) = (keys + 1, bytes + size, Math.Max(largest, size));
             }
         }
@@ -212,4 +266,16 @@ internal static class RangeReader
     private static KeyValue Copy(ReadOnlySpan<byte> key, KeyRecord record, bool keyOnly) => new(
         key.ToArray(), keyOnly ? default : record.Value.ToArray(), record.CreateRevision, record.ModRevision,
         record.Version, record.Lease);
+
+    // The first MinKeys are read whatever their size.
+    private readonly record struct PageLimit(long MinKeys, long MaxKeys, long MaxBytes, int KeyOverheadBytes = 0)
+    {
+        public PageLimit(long keys)
+            : this(keys, keys, long.MaxValue)
+        {
+        }
+
+        public bool Allows(long keys, long bytes) =>
+            keys <= MinKeys || (keys <= MaxKeys && bytes + (keys * KeyOverheadBytes) <= MaxBytes);
+    }
 }

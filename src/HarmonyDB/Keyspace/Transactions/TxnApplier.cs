@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Google.Protobuf.Collections;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
@@ -151,8 +150,8 @@ internal sealed class TxnApplier
     {
         var result = new RangeOperationResult();
         var found = _writer is null
-            ? RangeReader.Range(View, ToRequest(range, _share), default)
-            : _writer.Answer.Read(share => RangeReader.Range(View, ToRequest(range, share), default));
+            ? RangeReader.Range(View, range.ToRequest(_share), default)
+            : _writer.Answer.Read(share => RangeReader.Range(View, range.ToRequest(share), default));
         if (found is null)
         {
             return result;
@@ -160,31 +159,7 @@ internal sealed class TxnApplier
 
         result.More = found.More;
         result.Count = found.Count;
-        result.KeyValues.AddRange(found.KeyValues.Select(k => new StoredKeyValue
-        {
-            Key = UnsafeByteOperations.UnsafeWrap(k.Key),
-            Value = UnsafeByteOperations.UnsafeWrap(k.Value),
-            CreateRevision = k.CreateRevision,
-            ModRevision = k.ModRevision,
-            Version = k.Version,
-            Lease = k.Lease,
-        }));
+        result.KeyValues.AddRange(found.KeyValues.Select(CommandConversions.ToStored));
         return result;
     }
-
-    private static RangeRequest ToRequest(RangeCommand range, AnswerShare? share) =>
-        new(range.Key.Memory, range.RangeEnd.Memory)
-        {
-            Limit = range.Limit,
-            Revision = range.Revision,
-            SortOrder = (RangeSortOrder)range.SortOrder,
-            SortTarget = (RangeSortTarget)range.SortTarget,
-            KeysOnly = range.KeysOnly,
-            CountOnly = range.CountOnly,
-            MinModRevision = range.MinModRevision,
-            MaxModRevision = range.MaxModRevision,
-            MinCreateRevision = range.MinCreateRevision,
-            MaxCreateRevision = range.MaxCreateRevision,
-            Share = share,
-        };
 }

@@ -17,14 +17,14 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
     /// <summary>Reads a range.</summary>
     public RangeResult Range(RangeRequest request)
     {
-        guard?.CheckRead(request.Key, request.RangeEnd);
+        request = guard?.CheckRead(request) ?? request;
         NodeIncarnation incarnation = node.Incarnation;
         RangeResult result = Read(
             incarnation,
             request.Share,
             snapshot => KeyspaceReader.Range(snapshot, request, node.Header(0), incarnation.RangeCounter));
-        guard?.CheckRead(request.Key, request.RangeEnd);
-        return result;
+        bool hasLostPermission = guard is not null && !ReferenceEquals(guard.CheckRead(request), request);
+        return hasLostPermission ? result with { Ahead = [] } : result;
     }
 
     /// <summary>Runs a transaction that only reads.</summary>

@@ -19,6 +19,23 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
     public void CheckRead(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd) =>
         ThrowIf(DenialOf(Rights, key.Span, rangeEnd.Span));
 
+    /// <summary>The same for a request.</summary>
+    /// <returns>The request itself, or one that reads no other keys if any of those is denied.</returns>
+    public RangeRequest CheckRead(RangeRequest request)
+    {
+        CallerRights rights = Rights;
+        ThrowIf(DenialOf(rights, request.Key.Span, request.RangeEnd.Span));
+        foreach (ReadOnlyMemory<byte> key in request.Ahead?.Keys ?? [])
+        {
+            if (rights.CheckRead(key.Span, default) is not null)
+            {
+                return request with { Ahead = request.Ahead! with { Keys = [] } };
+            }
+        }
+
+        return request;
+    }
+
     /// <summary>The same for a transaction that only reads.</summary>
     public void CheckRead(TxnCommand txn) =>
         ThrowIf(Rights.CheckTxn(txn, default) is { } reason ? Denials.Of(reason, txn) : null);

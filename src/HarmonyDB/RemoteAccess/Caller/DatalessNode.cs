@@ -28,24 +28,18 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     /// <summary>Starts the node.</summary>
     /// <param name="system">Where its actors run.</param>
     /// <param name="settings">Its limits and timeouts.</param>
-    /// <param name="advice">Sentences to add to the error of a call that finds no member.</param>
-    /// <param name="contacts">The addresses at which members may be found now.</param>
-    /// <param name="servers">The links of a connection string; null for Akka.Remote.</param>
-    public DatalessNode(
-        ExtendedActorSystem system,
-        HarmonySettings settings,
-        string advice,
-        Func<IEnumerable<string>> contacts,
-        ServerLinks? servers = null)
+    /// <param name="transport">How it reaches the members.</param>
+    public DatalessNode(ExtendedActorSystem system, HarmonySettings settings, IMemberTransport transport)
     {
-        (Settings, Servers) = (settings, servers);
+        var servers = transport as ServerLinks;
+        Settings = settings;
+        Servers = servers;
         _awaitsRestore = settings.Archive is { RestoreIfEmpty: true };
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, this);
         var paths = new ActorPaths(system, settings.DatabaseName);
         _clients = servers is null ? paths.Part("client") : route => servers[ServerLink.NameIn(route)];
         var client = new RemoteClientSettings(
-            contacts,
-            servers is null ? paths.RemoteServer : name => servers[name],
+            transport,
             settings.Raft.ElectionTimeoutMaximum / 2,
             Clock,
             ClientActor.Props(settings, this),
@@ -59,8 +53,6 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
             })
         {
             PinnedClusterId = settings.ClusterId,
-            Advice = advice,
-            Servers = servers,
             Pool = _pool,
             PrefersLeader = true,
             PublishRestore = isAwaited => _awaitsRestore = isAwaited,
@@ -94,11 +86,8 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
 
     /// <summary>Starts a node that reaches the members through their servers. It does not wait for them.</summary>
     public static DatalessNode Connect(
-        ExtendedActorSystem system, HarmonySettings settings, EtcdClientOptions options, ILogger logger)
-    {
-        var servers = new ServerLinks(options, new NodeLog(logger, settings.DatabaseName));
-        return new DatalessNode(system, settings, "", () => servers.Names, servers);
-    }
+        ExtendedActorSystem system, HarmonySettings settings, EtcdClientOptions options, ILogger logger) =>
+        new(system, settings, new ServerLinks(options, new NodeLog(new DeferredLogger(logger), settings.DatabaseName)));
 
     /// <inheritdoc/>
     public TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);

@@ -35,9 +35,20 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
     // For messages: the address of a link is only its number.
     private string Name => (member as ServerLink)?.Endpoint ?? address;
 
+    /// <summary>Whether the member belongs to a cluster, and knows a leader.</summary>
+    public bool KnowsLeader(MemberState cluster) => State is { Leader: not 0 } && State.ClusterId == cluster.ClusterId;
+
+    /// <summary>The same, and that leader is not of an earlier term.</summary>
+    public bool KnowsLatestLeader(MemberState cluster) => KnowsLeader(cluster) && State!.Term >= cluster.Term;
+
     /// <summary>Opens a call with the next <see cref="Flush"/>.</summary>
     public void Open(RemoteCall call)
     {
+        if (State is not { HasBinaryReads: true })
+        {
+            call.SwitchToJson();
+        }
+
         _calls.Add(call.Opening.Call, call);
         _unsent.Enqueue(call.Opening);
     }

@@ -54,8 +54,7 @@ internal sealed class OtherMembers(
         long started = TimeProvider.System.GetTimestamp();
         var paths = new ActorPaths(system, settings.DatabaseName);
         var client = new RemoteClientSettings(
-            contacts,
-            paths.RemoteServer,
+            new PeerTransport(contacts, paths.RemoteServer),
             settings.Raft.ElectionTimeoutMaximum / 2,
             () => TimeProvider.System.GetElapsedTime(started),
             Client: null,

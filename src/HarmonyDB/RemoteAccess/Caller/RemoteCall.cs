@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
@@ -24,6 +25,16 @@ internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILo
 
     /// <summary>When the call stops waiting for a member, on the actor's clock.</summary>
     public TimeSpan Deadline { get; set; }
+
+    /// <summary>Prepares the call for a member before 0.9.0. The opening frame must not have been sent.</summary>
+    public void SwitchToJson()
+    {
+        if (opening.IsBinary)
+        {
+            opening.Request = UnsafeByteOperations.UnsafeWrap(method.ToJson(opening.Request.Memory));
+            opening.IsBinary = false;
+        }
+    }
 
     /// <summary>Waits for the member's next frame.</summary>
     /// <exception cref="HarmonyException">The call was lost.</exception>

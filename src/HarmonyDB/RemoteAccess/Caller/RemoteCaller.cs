@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
@@ -103,6 +102,7 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
             Call = id,
             Method = method.Name,
             IsAnonymous = IsAnonymous,
+            IsBinary = true,
             Request = UnsafeByteOperations.UnsafeWrap(request),
             TimeoutMilliseconds = (uint)Math.Max(1, left.TotalMilliseconds),
         });
@@ -111,7 +111,7 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
         var frame = new MemberFrame();
         try
         {
-            ArrayBufferWriter<byte>? partial = null;
+            ResponsePieces response = default;
             for (int pieces = 1; ; pieces++)
             {
                 frame = await call.ReadAsync(cancellationToken).ConfigureAwait(false);
@@ -125,12 +125,14 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
                     actor.Tell(new ContinueCall(new ClientFrame { Call = id, Credit = FrameBatch.Window / 2 }));
                 }
 
-                (partial ??= frame.EndsResponse ? null : new())?.Write(frame.Piece.Span);
                 if (frame.EndsResponse)
                 {
-                    yield return RemoteMethod.Decode<TResponse>(
-                        partial is null ? frame.Piece.Span : partial.WrittenSpan);
-                    partial = null;
+                    yield return
+                        RemoteMethod.Decode<TResponse>(response.End(frame.Piece.Memory), call.Opening.IsBinary);
+                }
+                else
+                {
+                    response.Add(frame.Piece.Memory);
                 }
             }
         }

@@ -70,10 +70,9 @@ internal sealed class RemoteClientActor : ReceiveActor
         Receive<Terminated>(_ => Context.Stop(Self));
     }
 
-    // A server's endpoint says nothing of the member behind it.
-    private MemberChannel? LeaderChannel => _settings.Servers is null
-        ? _channels.GetValueOrDefault(_cluster.LeaderAddress)
-        : _channels.Values.FirstOrDefault(c => KnowsLatestLeader(c) && c.State!.Member == _cluster.Leader);
+    private IMemberTransport Transport => _settings.Transport;
+
+    private MemberChannel? LeaderChannel => Transport.FindLeader(_channels, _cluster);
 
     /// <summary>Props of the actor.</summary>
     public static Props Props(RemoteClientSettings settings) =>
@@ -119,7 +118,7 @@ internal sealed class RemoteClientActor : ReceiveActor
 
         channel.Receive(message);
         if (channel.State is { Leader: not 0 } state && message.State is not null
-            && _settings.Servers?.Admits(state.ClusterId, _channels.Values) != false)
+            && Transport.Admits(state.ClusterId, _channels.Values))
         {
             Follow(state);
         }
@@ -148,11 +147,9 @@ internal sealed class RemoteClientActor : ReceiveActor
         }
     }
 
-    private bool KnowsLeader(MemberChannel channel) =>
-        channel.State is { Leader: not 0 } state && state.ClusterId == _cluster.ClusterId;
+    private bool KnowsLeader(MemberChannel channel) => channel.KnowsLeader(_cluster);
 
-    private bool KnowsLatestLeader(MemberChannel channel) =>
-        KnowsLeader(channel) && channel.State!.Term >= _cluster.Term;
+    private bool KnowsLatestLeader(MemberChannel channel) => channel.KnowsLatestLeader(_cluster);
 
     private bool IsCurrent(MemberChannel? channel) => channel is { IsHealthy: true } && KnowsLatestLeader(channel);
 
@@ -179,13 +176,13 @@ internal sealed class RemoteClientActor : ReceiveActor
         foreach (RemoteCall late in _unassigned.Values.Where(call => call.Deadline <= now).ToArray())
         {
             _unassigned.Remove(late.Opening.Call);
-            late.Fail(new RequestTimeoutException(WhyUnserved()));
+            late.Fail(new RequestTimeoutException(Transport.WhyUnserved(_channels.Values, _settings)));
         }
     }
 
     private void SendKeepAlives()
     {
-        HashSet<string> addresses = new(_settings.Contacts().Concat(_cluster.MemberAddresses), _channels.Comparer);
+        HashSet<string> addresses = new(Transport.Addresses.Concat(_cluster.MemberAddresses), _channels.Comparer);
         foreach (MemberChannel gone in _channels.Values.Where(c => !addresses.Contains(c.Address)).ToArray())
         {
             gone.Reset();
@@ -196,14 +193,14 @@ internal sealed class RemoteClientActor : ReceiveActor
         {
             if (!_channels.TryGetValue(address, out MemberChannel? channel))
             {
-                _channels.Add(address, channel = new MemberChannel(address, _settings.Locate(address), Self));
+                _channels.Add(address, channel = new MemberChannel(address, Transport.Locate(address), Self));
             }
 
             channel.Tick(RemoteClientSettings.MaxMissedKeepAlives);
         }
 
         Rebalance();
-        _settings.Servers?.Tick(_channels.Values, _preferred, reachesLeader: LeaderChannel is not null);
+        Transport.Tick(_channels.Values, _preferred, reachesLeader: LeaderChannel is not null);
 
         // Not at each report: in a change of leader all members lack the new one for a moment.
         MoveCallsFrom(channel => !IsCurrent(channel));
@@ -219,26 +216,6 @@ internal sealed class RemoteClientActor : ReceiveActor
         }
     }
 
-    private string WhyUnserved()
-    {
-        if (_settings.Servers is { } servers)
-        {
-            return servers.WhyUnserved(_settings.Pool)
-                ?? "No server of the connection string could serve the request in time.";
-        }
-
-        MemberChannel? foreign = _channels.Values.FirstOrDefault(
-            channel => channel.State is { ClusterId: not 0 and var id } && !_settings.Accepts(id));
-        string mismatch = foreign is null
-            ? ""
-            : $" {foreign.Address} has cluster {foreign.State!.ClusterId:x16}, but this node's cluster.id is "
-                + $"{_settings.PinnedClusterId:x16}. Correct that setting, or the seed nodes or members.";
-        return _channels.Count == 0
-            ? $"No member of the database was found. Is a node that holds data up?{_settings.Advice}"
-            : $"No member of the database could serve the request. Tried: {string.Join(", ", _channels.Keys)}."
-                + mismatch;
-    }
-
     private void Rebalance()
     {
         ReportRestore();
@@ -250,11 +227,7 @@ internal sealed class RemoteClientActor : ReceiveActor
         }
 
         _preferred = Choose();
-        if (_settings.Servers is { } servers)
-        {
-            RouteWrites(servers);
-        }
-
+        RouteWrites();
         MoveCallsFrom(channel => channel.State is not { IsServing: true });
         foreach (RemoteCall call in _unassigned.Values.ToArray().Where(TryAssign))
         {
@@ -262,13 +235,15 @@ internal sealed class RemoteClientActor : ReceiveActor
         }
     }
 
-    // Any server gives a batch to its leader. A new route counts as a new leader, so the batches in flight are resent.
-    private void RouteWrites(ServerLinks servers)
+    // A new route counts as a new leader, so the batches in flight are resent.
+    private void RouteWrites()
     {
-        MemberChannel? route =
+        MemberChannel? best =
             LeaderChannel ?? (IsCurrent(_preferred) ? _preferred : _channels.Values.FirstOrDefault(KnowsLatestLeader));
-        servers.Report(_channels.Values, route, _settings.PinnedClusterId);
-        ReportLeader(route is null ? null : servers[route.Address].Route);
+        if (Transport.TryRouteWrites(_channels.Values, best, _settings.PinnedClusterId, out string? route))
+        {
+            ReportLeader(route);
+        }
     }
 
     // The member for new calls.
@@ -285,9 +260,8 @@ internal sealed class RemoteClientActor : ReceiveActor
             return _preferred;
         }
 
-        // An endpoint may lead to another database, which must serve no read either.
         MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true } state
-            && (_settings.Servers is null || _cluster.ClusterId == 0 || state.ClusterId == _cluster.ClusterId))];
+            && Transport.MayServe(state, _cluster.ClusterId))];
         Random.Shared.Shuffle(serving);
         return serving.FirstOrDefault(IsCurrent)
             ?? (serving.Contains(_preferred) ? _preferred : serving.FirstOrDefault());
@@ -332,47 +306,3 @@ internal sealed class RemoteClientActor : ReceiveActor
 
 /// <summary>From a caller to <see cref="RemoteClientActor"/>: a later frame of its call.</summary>
 internal sealed record ContinueCall(ClientFrame Frame) : ILocalMessage;
-
-/// <summary>What a <see cref="RemoteClientActor"/> needs.</summary>
-/// <param name="Contacts">The addresses at which members may be found now.</param>
-/// <param name="Locate">Finds the <see cref="RemoteServerActor"/> at an address.</param>
-/// <param name="KeepAliveInterval">The time between two keep-alives to a member.</param>
-/// <param name="Clock">The monotonic clock.</param>
-/// <param name="Client">Props of the child that forwards writes; null on a member, which has its own.</param>
-/// <param name="Started">Receives that child.</param>
-/// <param name="Publish">Receives the newest state of the cluster.</param>
-/// <param name="Stopped">Called once both actors have stopped, with the child's failure if it had one.</param>
-internal sealed record RemoteClientSettings(
-    Func<IEnumerable<string>> Contacts,
-    Func<string, ICanTell> Locate,
-    TimeSpan KeepAliveInterval,
-    Func<TimeSpan> Clock,
-    Props? Client,
-    Action<IActorRef> Started,
-    Action<MemberState> Publish,
-    Action<Exception?> Stopped)
-{
-    /// <summary>After this many keep-alives without a response a member is taken to be unavailable.</summary>
-    public const int MaxMissedKeepAlives = 4;
-
-    /// <summary>The only cluster that the node may use; 0 for any.</summary>
-    public ulong PinnedClusterId { get; init; }
-
-    /// <summary>Sentences to add to the error of a call that finds no member.</summary>
-    public string Advice { get; init; } = "";
-
-    /// <summary>Whether new calls go to the leader. A member that is behind needs that link to catch up.</summary>
-    public bool PrefersLeader { get; init; }
-
-    /// <summary>The links of a connection string; null over Akka.Remote.</summary>
-    public ServerLinks? Servers { get; init; }
-
-    /// <summary>Watches the thread pool.</summary>
-    public ThreadPoolProbe Pool { get; init; } = new();
-
-    /// <summary>Receives whether the members wait for an automatic restore.</summary>
-    public Action<bool>? PublishRestore { get; init; }
-
-    /// <summary>Whether the node may use the members of this cluster.</summary>
-    public bool Accepts(ulong clusterId) => PinnedClusterId == 0 || clusterId == PinnedClusterId;
-}

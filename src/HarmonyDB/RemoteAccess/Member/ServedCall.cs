@@ -60,7 +60,10 @@ internal sealed class ServedCall(ICallPolicy? policy = null)
             ?? throw new ClusterVersionException($"This member does not know {opening.Method}. Upgrade it.");
         var timeout = TimeSpan.FromMilliseconds(Math.Max(1, opening.TimeoutMilliseconds));
         var context = new RemoteCallContext(
-            (IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token);
+            (IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token)
+        {
+            IsBinary = opening.IsBinary,
+        };
         if (opening.IsAnonymous && !method.IsIdempotent)
         {
             // The change is not checked again when it is applied, so this member must be up to date.

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Akka.Actor;
 using HarmonyDB.Messages;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Telemetry;
@@ -9,7 +10,7 @@ namespace HarmonyDB.RemoteAccess;
 /// <remarks>
 /// Only <see cref="RemoteClientActor"/> may call the methods that take channels. The rest is thread-safe.
 /// </remarks>
-internal sealed class ServerLinks
+internal sealed class ServerLinks : IMemberTransport
 {
     // In keep-alives. The least is longer than an election.
     private const int MinSearchPause = 6;
@@ -53,7 +54,7 @@ internal sealed class ServerLinks
     }
 
     /// <summary>The links' names, which serve as the addresses of their channels.</summary>
-    public IEnumerable<string> Names => _names;
+    public IEnumerable<string> Addresses => _names;
 
     /// <summary>Why no server leads to a leader, with the remedy; null if one does.</summary>
     public string? Problem => _problem;
@@ -64,6 +65,32 @@ internal sealed class ServerLinks
 
     /// <summary>The link of a name.</summary>
     public ServerLink this[string name] => _links[name];
+
+    /// <inheritdoc/>
+    public ICanTell Locate(string address) => _links[address];
+
+    /// <inheritdoc/>
+    /// <remarks>An endpoint says nothing of the member behind it.</remarks>
+    public MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster) =>
+        channels.Values.FirstOrDefault(c => c.KnowsLatestLeader(cluster) && c.State!.Member == cluster.Leader);
+
+    /// <inheritdoc/>
+    /// <remarks>An endpoint may lead to another database.</remarks>
+    public bool MayServe(MemberState member, ulong cluster) => cluster == 0 || member.ClusterId == cluster;
+
+    /// <inheritdoc/>
+    /// <remarks>Any server gives a batch to its leader.</remarks>
+    public bool TryRouteWrites(
+        IEnumerable<MemberChannel> channels, MemberChannel? best, ulong pinnedClusterId, out string? route)
+    {
+        Report(channels, best, pinnedClusterId);
+        route = best is null ? null : _links[best.Address].Route;
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public string WhyUnserved(IReadOnlyCollection<MemberChannel> channels, RemoteClientSettings settings) =>
+        WhyUnserved(settings.Pool) ?? "No server of the connection string could serve the request in time.";
 
     /// <summary>The cause of a timeout, with its remedy; null if none is known.</summary>
     public string? WhyUnserved(ThreadPoolProbe pool)
@@ -81,7 +108,7 @@ internal sealed class ServerLinks
     /// <param name="cause">The call of the application that rewrites keys all the time.</param>
     public void NeedCompaction(string cause) => _compactionCause ??= cause;
 
-    /// <summary>Whether the node may follow a cluster that has just reported a leader.</summary>
+    /// <inheritdoc/>
     /// <remarks>One that has served beside the current one is another database, and not its restore.</remarks>
     public bool Admits(ulong cluster, IEnumerable<MemberChannel> channels)
     {
@@ -103,50 +130,8 @@ internal sealed class ServerLinks
         return !_rivals.Contains(cluster);
     }
 
-    /// <summary>Takes the state of the channels.</summary>
-    /// <param name="channels">All channels.</param>
-    /// <param name="route">The one that carries the writes; null if none can.</param>
-    /// <param name="pinnedClusterId">The only cluster that the node may use; 0 for any.</param>
-    public void Report(IEnumerable<MemberChannel> channels, MemberChannel? route, ulong pinnedClusterId)
-    {
-        if (route?.State is not { } state)
-        {
-            IEnumerable<string> causes =
-                from channel in channels
-                group _links[channel.Address].Endpoint by Describe(channel, pinnedClusterId) into cause
-                select $"{string.Join(", ", cause.Distinct())}: {cause.Key}";
-            _problem = $"No server of the connection string can be used. {string.Join(' ', causes)}";
-            return;
-        }
-
-        if (_cluster != 0 && _cluster != state.ClusterId)
-        {
-            _log.DoubtfulSetting(
-                $"The servers now have cluster {state.ClusterId:x16} instead of {_cluster:x16}. That is expected after "
-                + "a restore. Otherwise correct Endpoints; ClusterId keeps an application with one database.");
-        }
-
-        (_problem, _ticksWithoutRoute, _cluster) = (null, 0, state.ClusterId);
-        if (!_hasLoggedConnection)
-        {
-            _hasLoggedConnection = true;
-            _log.ServersReached($"{state.ClusterId:x16}", _links[route.Address].Endpoint);
-        }
-
-        if (!state.Compacts && !_hasWarnedOfCompaction && _compactionCause is { } user)
-        {
-            _hasWarnedOfCompaction = true;
-            _log.DoubtfulSetting(
-                $"{user} rewrites keys all the time, but the server {_links[route.Address].Endpoint} is not set to "
-                + "compact its history, so its store keeps growing. Set harmony.compaction.mode = periodic on every "
-                + "member.");
-        }
-    }
-
-    /// <summary>Counts a keep-alive. While no link ends at the leader, the spare ones reconnect with backoff.</summary>
-    /// <param name="channels">All channels.</param>
-    /// <param name="preferred">The one that gets new calls; null for none.</param>
-    /// <param name="reachesLeader">Whether one of them ends at the leader.</param>
+    /// <inheritdoc/>
+    /// <remarks>While no link ends at the leader, the spare ones reconnect with backoff.</remarks>
     public void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader)
     {
         foreach (MemberChannel channel in channels.Where(channel => _links[channel.Address].Tick()))
@@ -184,6 +169,42 @@ internal sealed class ServerLinks
         foreach (ServerLink link in _links.Values)
         {
             link.Stop();
+        }
+    }
+
+    private void Report(IEnumerable<MemberChannel> channels, MemberChannel? route, ulong pinnedClusterId)
+    {
+        if (route?.State is not { } state)
+        {
+            IEnumerable<string> causes =
+                from channel in channels
+                group _links[channel.Address].Endpoint by Describe(channel, pinnedClusterId) into cause
+                select $"{string.Join(", ", cause.Distinct())}: {cause.Key}";
+            _problem = $"No server of the connection string can be used. {string.Join(' ', causes)}";
+            return;
+        }
+
+        if (_cluster != 0 && _cluster != state.ClusterId)
+        {
+            _log.DoubtfulSetting(
+                $"The servers now have cluster {state.ClusterId:x16} instead of {_cluster:x16}. That is expected after "
+                + "a restore. Otherwise correct Endpoints; ClusterId keeps an application with one database.");
+        }
+
+        (_problem, _ticksWithoutRoute, _cluster) = (null, 0, state.ClusterId);
+        if (!_hasLoggedConnection)
+        {
+            _hasLoggedConnection = true;
+            _log.ServersReached($"{state.ClusterId:x16}", _links[route.Address].Endpoint);
+        }
+
+        if (!state.Compacts && !_hasWarnedOfCompaction && _compactionCause is { } user)
+        {
+            _hasWarnedOfCompaction = true;
+            _log.DoubtfulSetting(
+                $"{user} rewrites keys all the time, but the server {_links[route.Address].Endpoint} is not set to "
+                + "compact its history, so its store keeps growing. Set harmony.compaction.mode = periodic on every "
+                + "member.");
         }
     }
 

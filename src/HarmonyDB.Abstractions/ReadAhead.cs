@@ -1,0 +1,47 @@
+namespace HarmonyDB.Client;
+
+/// <summary>What a read may return beyond its request, at the same revision, to save its caller round trips.</summary>
+/// <remarks>
+/// It is only a hint: etcd and members before 0.9.0 ignore it, and others may return any part. It causes no failure.
+/// </remarks>
+/// <param name="Keys">Other keys to read, from the first on. See <see cref="RangeResult.Ahead"/>.</param>
+/// <param name="Limit">A higher limit for a range in key order; 0 for none.</param>
+/// <param name="MaxBytes">Nothing is read ahead that would make the result larger than this.</param>
+internal sealed record ReadAhead(IReadOnlyList<ReadOnlyMemory<byte>> Keys, int Limit, int MaxBytes)
+{
+    /// <summary>What each key counts as, beside its bytes and those of its value.</summary>
+    public const int KeyOverheadBytes = 48;
+
+    /// <summary>The most that a member reads ahead, whatever is asked.</summary>
+    public const int MaxAllowedBytes = 1 << 20;
+
+    private const int MaxRequestKeys = 1024;
+    private const int MaxRequestBytes = 64 << 10;
+
+    /// <summary>Asks for as many of these keys as a small request can name.</summary>
+    public static ReadAhead Of(IEnumerable<byte[]> keys)
+    {
+        List<ReadOnlyMemory<byte>> named = [];
+        int bytes = 0;
+        foreach (byte[] key in keys.Take(MaxRequestKeys))
+        {
+            bytes += key.Length;
+            if (bytes > MaxRequestBytes)
+            {
+                break;
+            }
+
+            named.Add(key);
+        }
+
+        return new ReadAhead(named, 0, MaxAllowedBytes);
+    }
+
+    /// <summary>Converts the fields of a request on the wire; null if they ask for nothing.</summary>
+    public static ReadAhead? FromWire(IEnumerable<ReadOnlyMemory<byte>> keys, int limit, int maxBytes) =>
+        maxBytes > 0 ? new ReadAhead([.. keys.Take(MaxRequestKeys)], limit, maxBytes) : null;
+}
+
+/// <summary>A database that may be given a <see cref="ReadAhead"/>.</summary>
+/// <remarks>An application's wrapper is none: it may change keys or values, and could not change these.</remarks>
+internal interface IReadsAhead;

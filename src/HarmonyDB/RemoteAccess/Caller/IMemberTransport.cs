@@ -1,0 +1,40 @@
+using Akka.Actor;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.RemoteAccess;
+
+/// <summary>How a <see cref="RemoteClientActor"/> reaches the members. Only that actor calls it.</summary>
+internal interface IMemberTransport
+{
+    /// <summary>The addresses at which members may be found now.</summary>
+    IEnumerable<string> Addresses { get; }
+
+    /// <summary>What takes the frames for an address.</summary>
+    ICanTell Locate(string address);
+
+    /// <summary>The channel that ends at the leader which <paramref name="cluster"/> names; null for none.</summary>
+    MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster);
+
+    /// <summary>Whether the node may follow a cluster that has just reported a leader.</summary>
+    bool Admits(ulong cluster, IEnumerable<MemberChannel> channels);
+
+    /// <summary>Whether a member may serve the reads of a node that follows a cluster, which is 0 at first.</summary>
+    bool MayServe(MemberState member, ulong cluster);
+
+    /// <summary>Chooses the way of the writes, unless they go to the leader's own address.</summary>
+    /// <param name="channels">All channels.</param>
+    /// <param name="best">The one that is nearest to the leader; null if none knows it.</param>
+    /// <param name="pinnedClusterId">The only cluster that the node may use; 0 for any.</param>
+    /// <param name="route">What counts as the leader's address; null if writes must wait.</param>
+    bool TryRouteWrites(
+        IEnumerable<MemberChannel> channels, MemberChannel? best, ulong pinnedClusterId, out string? route);
+
+    /// <summary>Counts a keep-alive.</summary>
+    /// <param name="channels">All channels.</param>
+    /// <param name="preferred">The one that gets new calls; null for none.</param>
+    /// <param name="reachesLeader">Whether one of them ends at the leader.</param>
+    void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader);
+
+    /// <summary>Why a call has found no member, with the remedy.</summary>
+    string WhyUnserved(IReadOnlyCollection<MemberChannel> channels, RemoteClientSettings settings);
+}

@@ -1,0 +1,59 @@
+using Akka.Actor;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.RemoteAccess;
+
+/// <summary>Reaches the members over Akka.Remote, at their peer addresses.</summary>
+/// <param name="contacts">The addresses at which members may be found now.</param>
+/// <param name="locate">Finds the <see cref="RemoteServerActor"/> at an address.</param>
+/// <param name="advice">Sentences to add to the error of a call that finds no member.</param>
+internal sealed class PeerTransport(
+    Func<IEnumerable<string>> contacts, Func<string, ICanTell> locate, string advice = "") : IMemberTransport
+{
+    /// <inheritdoc/>
+    public IEnumerable<string> Addresses => contacts();
+
+    /// <inheritdoc/>
+    public ICanTell Locate(string address) => locate(address);
+
+    /// <inheritdoc/>
+    public MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster) =>
+        channels.GetValueOrDefault(cluster.LeaderAddress);
+
+    /// <inheritdoc/>
+    public bool Admits(ulong cluster, IEnumerable<MemberChannel> channels) => true;
+
+    /// <inheritdoc/>
+    public bool MayServe(MemberState member, ulong cluster) => true;
+
+    /// <inheritdoc/>
+    public bool TryRouteWrites(
+        IEnumerable<MemberChannel> channels, MemberChannel? best, ulong pinnedClusterId, out string? route)
+    {
+        route = null;
+        return false;
+    }
+
+    /// <summary>Does nothing: Akka.Remote reconnects by itself.</summary>
+    public void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader)
+    {
+    }
+
+    /// <inheritdoc/>
+    public string WhyUnserved(IReadOnlyCollection<MemberChannel> channels, RemoteClientSettings settings)
+    {
+        if (channels.Count == 0)
+        {
+            return $"No member of the database was found. Is a node that holds data up?{advice}";
+        }
+
+        MemberChannel? foreign = channels.FirstOrDefault(
+            channel => channel.State is { ClusterId: not 0 and var id } && !settings.Accepts(id));
+        string mismatch = foreign is null
+            ? ""
+            : $" {foreign.Address} has cluster {foreign.State!.ClusterId:x16}, but this node's cluster.id is "
+                + $"{settings.PinnedClusterId:x16}. Correct that setting, or the seed nodes or members.";
+        string tried = string.Join(", ", channels.Select(channel => channel.Address));
+        return $"No member of the database could serve the request. Tried: {tried}.{mismatch}";
+    }
+}
