@@ -44,11 +44,12 @@ const string Usage = """
                 --of BUILD,BUILD,...  --seconds N (2)  --rounds N (15)  --value-bytes N (256)  --only LOAD,...
       cost      bytes allocated, pages copied, Raft entries, messages, flushes and CPU time of each kind of write
                 --only KIND,... such as put,put-follower-4,txn,bulk-1n,event-1000,event-100k,projected,links (root)
+                --only reads, alone: requests, bytes on the wire and allocations of each read over a connection string
                 --of BUILD,... (this), each this or a directory with HarmonyDB*.dll; ratios are over the first
                 --seconds N (2)  --rounds N (5)  --warm-up N (180) seconds at most  --keys N (200000) of a bulk load
                 --round-trip-ms N (2)  --flush-ms N (2)  --hocon SETTINGS within harmony  --dir DIR (temporary)
       cost-limits
-                checks those counts of a write that do not depend on the machine
+                checks those counts of writes and reads that do not depend on the machine
       watch-fanout
                 puts at the leader, with watchers of every key on all three nodes
                 --seconds N (5)  --rounds N (3)  --watchers N (100)  --in-flight N (256)
@@ -95,6 +96,8 @@ const string Usage = """
       connected an application with a connection string and three servers, against the same peer with two standbys
                 --seconds N (3)  --rounds N (9), and as many kills  --events N (100000) for recovery
                 --only idle,persist,recovery,failover  --peer postgres|none (postgres)  --warm-up N (180) at most
+                --only read,read-get-1,read-get-100,read-page,read-scan: a dictionary against a lone PostgreSQL, with
+                --of string,leases,client,dataless,embedded (all)  --round-trip-ms N (0; needs root, iproute2 and gcc)
                 --dir DIR (temporary)  --check
       sizes     space and speed for values from 100 bytes to 100 KB, against the same peer (30 GiB of disk)
                 --only event-space,key-space,reads,persist,recover,compression  --of SHAPE,... such as 2000,mix,json
@@ -186,6 +189,10 @@ try
         case CostLimits.Verb:
             StopGracefully();
             return await CostLimits.RunAsync(network, stopping.Token);
+        case CountedReads.Verb:
+            return await CountedReads.RunAsync(arguments.Text("--of", ""));
+        case ReaderNode.Verb:
+            return await ReaderNode.RunAsync(arguments);
         case CostNode.Verb:
             return await CostNode.RunAsync(arguments);
         case "watch-fanout":

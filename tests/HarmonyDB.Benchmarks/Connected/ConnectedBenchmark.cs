@@ -5,7 +5,7 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Connected;
 
-/// <summary>Persistent actors over a connection string, against Akka.Persistence.Sql on PostgreSQL.</summary>
+/// <summary>Persistent actors over a connection string against Akka.Persistence.Sql, and reads.</summary>
 internal sealed class ConnectedBenchmark(
     Arguments arguments, string[] only, Network network, CancellationToken cancellationToken)
 {
@@ -37,7 +37,22 @@ internal sealed class ConnectedBenchmark(
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(bool check)
     {
-        ClusterFigure.CheckSelection(only, All);
+        var reads = new ConnectedReads(arguments, Wants, network, cancellationToken);
+        ClusterFigure.CheckSelection(only, [.. All, .. reads.All]);
+        await reads.RunAsync(_figures);
+        if (All.Any(figure => Wants(figure.Name)))
+        {
+            await MeasureActorsAsync();
+        }
+
+        return ClusterFigure.Report(_figures, check, [.. All, .. reads.All]);
+    }
+
+    /// <summary>A server runs no load. It only names its process, so that the warm-up waits for its compiler.</summary>
+    public static LoadHost HostOf(NodeProcess server) => _ => Task.FromResult<double[]>([server.ProcessId]);
+
+    private async Task MeasureActorsAsync()
+    {
         await using var servers = new ClusterProcesses(new()
         {
             ParentFolder = _directory,
@@ -58,8 +73,6 @@ internal sealed class ConnectedBenchmark(
         {
             await MeasureFailoverAsync(servers, application);
         }
-
-        return ClusterFigure.Report(_figures, check, All);
     }
 
     private static long[] PrivateBytes(ClusterProcesses servers) =>
@@ -69,9 +82,6 @@ internal sealed class ConnectedBenchmark(
         .GetActiveTcpConnections()
         .Count(connection => connection.State == TcpState.Established
             && servers.Nodes.Any(server => server.ClientPort == connection.LocalEndPoint.Port));
-
-    // A server runs no load. It only names its process, so that the warm-up waits for its compiler.
-    private static LoadHost HostOf(NodeProcess server) => _ => Task.FromResult<double[]>([server.ProcessId]);
 
     private bool Wants(string figure) => only is [] || only.Any(part => ClusterFigure.Selects(part, figure));
 

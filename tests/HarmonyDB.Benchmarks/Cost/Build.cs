@@ -15,7 +15,7 @@ internal sealed record Build(string Name, string Program, string[] Wrapper)
     private static readonly string[] Libraries =
     [
         Product, $"{Product}.Abstractions", $"{Product}.Collections", $"{Product}.Hosting", $"{Product}.Persistence",
-        $"{Product}.Raft", $"{Product}.Storage",
+        $"{Product}.Raft", $"{Product}.Storage", $"{Product}.Client",
     ];
 
     public static Build This => new("this", typeof(Build).Assembly.Location, []);

@@ -22,6 +22,12 @@ internal sealed class CostBenchmark(
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync()
     {
+        if (only is [ReadCosts.Kind])
+        {
+            await ReadCosts.RunAsync(cancellationToken);
+            return 0;
+        }
+
         WriteKind[] kinds = SelectKinds();
         using var programs = new TemporaryFolder();
         Build[] builds = Build.Stage(_builds, programs.FullPath);

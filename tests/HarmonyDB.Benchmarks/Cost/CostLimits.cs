@@ -2,7 +2,7 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cost;
 
-/// <summary>Checks the counts that timing does not change: those of one caller's seeded writes to one member.</summary>
+/// <summary>Checks the counts that timing does not change: those of one caller's seeded writes, and of reads.</summary>
 internal static class CostLimits
 {
     public const string Verb = "cost-limits";
@@ -18,11 +18,13 @@ internal static class CostLimits
         new("bulk", Writes: 20_000, Bytes: 2_650, Pages: 0.145, Entries: 0.0012, Flushes: 0.0012),
     ];
 
+    /// <summary>A prefix that delays optimized code, which allocates less but arrives at no fixed time.</summary>
+    public static string[] Unoptimized => ["env", "DOTNET_TC_CallCountingDelayMs=FFFFFF"];
+
     /// <returns>The exit code: 1 if a count exceeds its limit, or was not counted.</returns>
     public static async Task<int> RunAsync(Network network, CancellationToken cancellationToken)
     {
-        // Optimized code allocates less, but arrives at no fixed time. So this delays it by hours.
-        Build build = Build.This with { Wrapper = ["env", "DOTNET_TC_CallCountingDelayMs=FFFFFF"] };
+        Build build = Build.This with { Wrapper = Unoptimized };
         using var folder = new TemporaryFolder();
         using var cluster = new CostCluster(build, 1, null, folder.FullPath, network.Section, cancellationToken);
         bool passed = true;
@@ -41,6 +43,7 @@ internal static class CostLimits
             passed &= Check(kind, rounds, Counter.LogFlushes, limit.Flushes);
         }
 
+        passed &= await ReadCosts.RunAsync(cancellationToken);
         return passed ? 0 : 1;
     }
 

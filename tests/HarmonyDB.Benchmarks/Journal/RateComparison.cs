@@ -34,7 +34,30 @@ internal sealed class RateComparison(Arguments arguments, string unit, int defau
         await CompareAsync(figures, load, sides, Rounds);
     }
 
-    /// <summary>The same in one round, without a warm-up.</summary>
+    /// <summary>Adds a ratio for each of several ways to use HarmonyDB, over one peer if that has hosts.</summary>
+    public async Task RunEachAsync(
+        Figures figures, RateLoad load, (string Figure, LoadHost[] Hosts)[] ours, (string Name, LoadHost[]? Hosts) peer)
+    {
+        Side[] own = [.. ours.Select(way => new Side(way.Figure, way.Figure, way.Hosts))];
+        if (own is [])
+        {
+            return;
+        }
+
+        Side[] sides = peer.Hosts is null ? own : [.. own, new("", peer.Name, peer.Hosts)];
+        foreach (Side side in sides)
+        {
+            await WarmUpAsync(side.Name, load, side.Hosts);
+        }
+
+        await MeasureAsync(figures, load, sides, Rounds);
+        foreach (Side side in peer.Hosts is null ? [] : own)
+        {
+            figures.Add(side.Figure, side.Over(sides[^1]), "x");
+        }
+    }
+
+    /// <summary>The same as <see cref="RunAsync"/> in one round, without a warm-up.</summary>
     public Task RunColdAsync(Figures figures, string figure, RateLoad load, LoadHost[] ours, LoadHost[]? peer) =>
         CompareAsync(figures, load, SidesOf(figure, ours, [("", peer)]), rounds: 1);
 
@@ -50,6 +73,15 @@ internal sealed class RateComparison(Arguments arguments, string unit, int defau
     ];
 
     private async Task CompareAsync(Figures figures, RateLoad load, Side[] sides, int rounds)
+    {
+        await MeasureAsync(figures, load, sides, rounds);
+        foreach (Side peer in sides[1..])
+        {
+            figures.Add(peer.Figure, sides[0].Over(peer), "x");
+        }
+    }
+
+    private async Task MeasureAsync(Figures figures, RateLoad load, Side[] sides, int rounds)
     {
         for (int round = 0; round < rounds; round++)
         {
@@ -68,11 +100,6 @@ internal sealed class RateComparison(Arguments arguments, string unit, int defau
             figures.Add($"{side.Name}-rate", Quantile.Median(side.Rates), unit);
             figures.Add($"{side.Name}-jit", side.Jit.Percent, "%");
         }
-
-        foreach (Side peer in sides[1..])
-        {
-            figures.Add(peer.Figure, Quantile.Median(sides[0].Rates.Zip(peer.Rates, (own, other) => own / other)), "x");
-        }
     }
 
     private sealed record Side(string Figure, string Name, LoadHost[] Hosts)
@@ -80,5 +107,7 @@ internal sealed class RateComparison(Arguments arguments, string unit, int defau
         public List<double> Rates { get; } = [];
 
         public JitTime Jit { get; set; }
+
+        public double Over(Side peer) => Quantile.Median(Rates.Zip(peer.Rates, (own, other) => own / other));
     }
 }

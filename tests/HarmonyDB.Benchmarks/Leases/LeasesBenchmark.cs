@@ -77,7 +77,7 @@ internal sealed class LeasesBenchmark(Arguments arguments, string[] only, Cancel
     private async Task CompareReadsAsync(LeaseCluster on, LeaseCluster off)
     {
         using var server = new PostgresServer(Path.GetTempPath());
-        using var postgres = new PostgresReads(server, "Maximum Pool Size=32");
+        using var postgres = new PostgresReads(server.ConnectionString, "Maximum Pool Size=32");
         await postgres.RunAsync("fill");
         await CompareAsync("leases-read-follower", node: 1, callers: 1);
         await CompareAsync("leases-read-leader", node: 0, callers: 1);

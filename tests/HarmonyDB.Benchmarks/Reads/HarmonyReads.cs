@@ -3,8 +3,8 @@ using HarmonyDB.Collections;
 
 namespace HarmonyDB.Benchmarks.Reads;
 
-/// <summary>Reads from a dictionary, in the process of a member.</summary>
-internal sealed class HarmonyReads(IHarmonyDb database, ReadConsistency consistency) : ReadLoad
+/// <summary>Reads from a dictionary.</summary>
+internal sealed class HarmonyReads(IHarmonyDb database, ReadConsistency consistency) : OrderedReadLoad
 {
     private readonly HarmonyDictionary<string, Customer> _customers =
         new HarmonyCollections(database).Open(new DictionaryDefinition<string, Customer>("customers"), consistency);
@@ -15,4 +15,21 @@ internal sealed class HarmonyReads(IHarmonyDb database, ReadConsistency consiste
         (customer, token) => _customers.SetAsync(customer.Id, customer, null, token));
 
     protected override async ValueTask<Customer?> ReadAsync(string id) => (await _customers.TryGetAsync(id)).Value;
+
+    protected override async Task ReadPageAsync(string from, Action<string, Customer> take)
+    {
+        Bounds<string> bounds = Bounds.From(from) with { Limit = PageEntries };
+        foreach ((string id, Customer customer) in (await _customers.ScanPageAsync(bounds)).Items)
+        {
+            take(id, customer);
+        }
+    }
+
+    protected override async Task ScanAsync(Action<string, Customer> take)
+    {
+        await foreach ((string id, Customer customer) in _customers.ScanAsync())
+        {
+            take(id, customer);
+        }
+    }
 }

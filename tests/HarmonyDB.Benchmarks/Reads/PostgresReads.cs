@@ -1,14 +1,14 @@
 using System.Text.Json;
-using HarmonyDB.Testing;
 using Npgsql;
 
 namespace HarmonyDB.Benchmarks.Reads;
 
 /// <summary>Reads with a prepared <c>SELECT</c> by primary key. Each read borrows a connection from a pool.</summary>
-internal sealed class PostgresReads(PostgresServer server, string settings, bool blocks = false) : ReadLoad, IDisposable
+internal sealed class PostgresReads(string connectionString, string settings, bool blocks = false)
+    : OrderedReadLoad, IDisposable
 {
     private readonly NpgsqlDataSource _source =
-        NpgsqlDataSource.Create($"{server.ConnectionString};Max Auto Prepare=16;No Reset On Close=true;{settings}");
+        NpgsqlDataSource.Create($"{connectionString};Max Auto Prepare=16;No Reset On Close=true;{settings}");
 
     public void Dispose() => _source.Dispose();
 
@@ -31,6 +31,23 @@ internal sealed class PostgresReads(PostgresServer server, string settings, bool
         command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = id });
         await using NpgsqlDataReader reader = blocks ? command.ExecuteReader() : await command.ExecuteReaderAsync();
         return await reader.ReadAsync() ? JsonSerializer.Deserialize<Customer>(reader.GetFieldValue<byte[]>(0)) : null;
+    }
+
+    protected override Task ReadPageAsync(string from, Action<string, Customer> take) =>
+        QueryAsync($"SELECT id, body FROM customers WHERE id >= $1 ORDER BY id LIMIT {PageEntries}", from, take);
+
+    protected override Task ScanAsync(Action<string, Customer> take) =>
+        QueryAsync("SELECT id, body FROM customers WHERE id >= $1 ORDER BY id", "", take);
+
+    private async Task QueryAsync(string sql, string from, Action<string, Customer> take)
+    {
+        await using NpgsqlCommand command = _source.CreateCommand(sql);
+        command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = from });
+        await using NpgsqlDataReader reader = await command.ExecuteReaderAsync();
+        while (await reader.ReadAsync())
+        {
+            take(reader.GetString(0), JsonSerializer.Deserialize<Customer>(reader.GetFieldValue<byte[]>(1))!);
+        }
     }
 
     private async Task ExecuteAsync(string sql, params string[][] columns)

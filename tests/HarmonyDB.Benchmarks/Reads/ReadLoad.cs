@@ -12,15 +12,15 @@ internal abstract class ReadLoad
         [.. Enumerable.Range(0, 10_000).Select(i => new Customer($"customer-{i:D5}", 10_000 + i, new('x', 151)))];
 
     /// <summary>Runs the command that a line names, and returns its figure.</summary>
-    public async Task<double[]> RunAsync(string line)
+    public virtual async Task<double[]> RunAsync(string line)
     {
         switch (line.Split(' '))
         {
             case ["fill"]:
                 await FillAsync();
                 return [Customers.Count];
-            case ["rate", var callers, var milliseconds, var seed]:
-                return [await RateAsync(Number(callers), Number(milliseconds), Number(seed))];
+            case ["rate", .. var rest]:
+                return [await RateAsync(rest, ReadOneAsync)];
             case ["median-us", var milliseconds]:
                 var calls = await Links.Calls.MeasureAsync(
                     () => ReadAsync(Customers[Random.Shared.Next(Customers.Count)].Id).AsTask(),
@@ -38,11 +38,14 @@ internal abstract class ReadLoad
 
     protected abstract ValueTask<Customer?> ReadAsync(string id);
 
-    private static int Number(string text) => int.Parse(text, provider: null);
-
-    private async Task<double> RateAsync(int callers, int milliseconds, int seed)
+    /// <summary>The reads a second of callers that each make one after the other.</summary>
+    /// <param name="arguments">The number of callers, the milliseconds and the seed.</param>
+    /// <param name="read">Makes and checks one read.</param>
+    protected static async Task<double> RateAsync(string[] arguments, Func<Random, ValueTask> read)
     {
-        IReadOnlyList<Customer> customers = Customers;
+        int callers = Number(arguments[0]);
+        int milliseconds = Number(arguments[1]);
+        int seed = Number(arguments[2]);
         var clock = Stopwatch.StartNew();
         long[] counts = await Task.WhenAll(Enumerable.Range(0, callers).Select(caller => Task.Run(async () =>
         {
@@ -50,15 +53,22 @@ internal abstract class ReadLoad
             long count = 0;
             for (; clock.ElapsedMilliseconds < milliseconds; count++)
             {
-                Customer expected = customers[random.Next(customers.Count)];
-                if ((await ReadAsync(expected.Id))?.Visits != expected.Visits)
-                {
-                    throw new InvalidOperationException($"{this} returned a wrong value for {expected.Id}.");
-                }
+                await read(random);
             }
 
             return count;
         })));
         return counts.Sum() / clock.Elapsed.TotalSeconds;
+    }
+
+    private static int Number(string text) => int.Parse(text, provider: null);
+
+    private async ValueTask ReadOneAsync(Random random)
+    {
+        Customer expected = Customers[random.Next(Customers.Count)];
+        if ((await ReadAsync(expected.Id))?.Visits != expected.Visits)
+        {
+            throw new InvalidOperationException($"{this} returned a wrong value for {expected.Id}.");
+        }
     }
 }

@@ -32,10 +32,11 @@ internal sealed class ReadsBenchmark(
     {
         ClusterFigure.CheckSelection(only, All);
         using var postgres = new PostgresServer(_directory, network.Tls);
-        using var few = new PostgresReads(postgres, "Maximum Pool Size=8");
-        using var many = new PostgresReads(postgres, "Maximum Pool Size=32");
-        using var multiplexed = new PostgresReads(postgres, "Maximum Pool Size=2;Multiplexing=true");
-        using var blocking = new PostgresReads(postgres, "Maximum Pool Size=1", blocks: true);
+        using var few = new PostgresReads(postgres.ConnectionString, "Maximum Pool Size=8");
+        using var many = new PostgresReads(postgres.ConnectionString, "Maximum Pool Size=32");
+        using var multiplexed =
+            new PostgresReads(postgres.ConnectionString, "Maximum Pool Size=2;Multiplexing=true");
+        using var blocking = new PostgresReads(postgres.ConnectionString, "Maximum Pool Size=1", blocks: true);
         using var redisServer = new RedisServer(_directory, network);
         var redis = new RedisReads(redisServer.Database);
         using var cluster = new JournalCluster(_directory, network, cancellationToken);

@@ -8,6 +8,7 @@ internal sealed record SummaryRun(string Name, string Command)
     private const string Rounds = "--seconds 1 --rounds 5";
     private const string Journal = $"journal {Rounds} --only replicated-1,replicated-100";
     private const string Reads = $"reads {Rounds} --warm-up 20 --only follower-1,follower-100";
+    private const string RemoteReads = $"connected {Rounds} --warm-up 20 --only read";
     private const string Clients = $"clients {Rounds} --only get-1-p50,put-1-p50,put-16-rate";
 
     public static IReadOnlyList<SummaryRun> All { get; } =
@@ -16,7 +17,10 @@ internal sealed record SummaryRun(string Name, string Command)
         new("journal", $"{Journal},replicated-1000,recovery,1n-1"),
         new("journal-dotnetty", $"{Journal},1n-1 --transport dotnetty"),
         new("journal-tls", $"{Journal} --tls on"),
-        new("connected", $"connected {Rounds} --tls on"),
+        new("connected", $"connected {Rounds} --tls on --only idle,persist,recovery,failover"),
+        new("remote-reads", RemoteReads),
+        new("remote-reads-tls", $"{RemoteReads} --tls on --of string,leases"),
+        new("remote-reads-links", $"{RemoteReads} --round-trip-ms 2 --of string,leases"),
         new("reads", $"{Reads},local-1"),
         new("reads-dotnetty", $"{Reads} --transport dotnetty"),
         new("reads-tls", $"{Reads} --tls on"),

@@ -205,6 +205,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
         var members = (_options.MembersFromAkkaCluster ? [position] : listed).Select(
             i => $$"""    { name = n{{i + 1}}, raft-address = "{{RaftAddress(i)}}", """
                 + $$"""client-urls = ["{{ClientUrl(i)}}"] }""");
+        string listenEverywhere = $"server.listen = \"0.0.0.0:{new Uri(ClientUrl(position)).Port}\"";
         Directory.CreateDirectory(folder);
         File.WriteAllText(configurationFile, $$"""
             harmony {
@@ -215,6 +216,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
             {{string.Join('\n', members)}}
               ]
               server.insecure = {{(_options.Network is null ? "off" : "on")}}
+              {{(_options.ServesClientsAtPeerAddress ? listenEverywhere : "")}}
             }
             {{(_options.MembersFromAkkaCluster ? AkkaCluster() : "")}}
             {{ClientTls()}}

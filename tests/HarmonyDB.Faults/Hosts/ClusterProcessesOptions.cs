@@ -42,6 +42,9 @@ public sealed record ClusterProcessesOptions
     /// </summary>
     public NetworkNamespaces? Network { get; init; }
 
+    /// <summary>With <see cref="Network"/>: whether clients can also come over the peers' links.</summary>
+    public bool ServesClientsAtPeerAddress { get; init; }
+
     /// <summary>
     /// Whether the members find each other by Akka.Cluster, and follow it ever after, instead of a list that all of
     /// them have.

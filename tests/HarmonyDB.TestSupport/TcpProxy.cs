@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
-namespace HarmonyDB.Faults.Connected;
+namespace HarmonyDB.Testing;
 
 /// <summary>A load balancer on loopback: each connection goes to the next port in turn, even if that is down.</summary>
 /// <remarks>Without ports it accepts no connection, so those that the kernel has accepted get no response.</remarks>
-internal sealed class TcpProxy : IDisposable
+public sealed class TcpProxy : IDisposable
 {
     private readonly TcpListener _listener;
 
@@ -14,6 +14,7 @@ internal sealed class TcpProxy : IDisposable
     private readonly ConcurrentDictionary<Socket, bool> _clients = new();
     private volatile bool _dropsResponses;
     private long _droppedBytes;
+    private long _passedBytes;
 
     public TcpProxy(params int[] ports)
         : this(new IPEndPoint(IPAddress.Loopback, 0), ports)
@@ -31,6 +32,9 @@ internal sealed class TcpProxy : IDisposable
     public Uri Endpoint { get; }
 
     public long DroppedBytes => Interlocked.Read(ref _droppedBytes);
+
+    /// <summary>The bytes of both directions so far.</summary>
+    public long PassedBytes => Interlocked.Read(ref _passedBytes);
 
     /// <summary>Passes only requests on, until the next <see cref="Cut"/>.</summary>
     public void DropResponses() => _dropsResponses = true;
@@ -108,6 +112,7 @@ internal sealed class TcpProxy : IDisposable
             }
             else
             {
+                Interlocked.Add(ref _passedBytes, count);
                 await target.SendAsync(buffer[..count]);
             }
         }

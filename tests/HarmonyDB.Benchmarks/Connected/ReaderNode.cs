@@ -1,0 +1,71 @@
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using HarmonyDB.Benchmarks.Reads;
+using HarmonyDB.Client;
+using HarmonyDB.Hosting;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Testing;
+using Microsoft.Extensions.Hosting;
+
+namespace HarmonyDB.Benchmarks.Connected;
+
+/// <summary>A process that reads in one way. It runs the load that each line of its input names.</summary>
+internal static class ReaderNode
+{
+    public const string Verb = "reader-node";
+
+    /// <summary>Starts the process, and opens its database.</summary>
+    /// <param name="way">string, client, dataless, embedded or postgres.</param>
+    /// <param name="target">A connection string, this node's and the members' addresses, or a directory.</param>
+    /// <param name="hocon">The settings of a node.</param>
+    /// <param name="wrapper">The command prefix.</param>
+    /// <param name="token">Cancels the waits for its responses.</param>
+    public static LineProcess Start(
+        string way, string target, string hocon, IReadOnlyList<string> wrapper, CancellationToken token) => new(
+        wrapper, token, typeof(ReaderNode).Assembly.Location, Verb, "--member", way, "--of", target, "--hocon", hocon);
+
+    public static async Task<int> RunAsync(Arguments arguments)
+    {
+        string target = arguments.Options["--of"];
+        string way = arguments.Options["--member"];
+        ReadLoad load = way == "postgres"
+            ? new PostgresReads(target, "Maximum Pool Size=32")
+            : new HarmonyReads(await OpenAsync(way, target, arguments.Options["--hocon"]), default);
+        while (await LineProcess.ReadCommandAsync() is { } line)
+        {
+            Console.WriteLine($"@{string.Join(' ', await load.RunAsync(line))}");
+        }
+
+        return 0;
+    }
+
+    /// <summary>Opens a database for the rest of the process's life.</summary>
+    public static async Task<IHarmonyDb> OpenAsync(string way, string target, string hocon)
+    {
+        if (way == "client")
+        {
+            return new HarmonyDbClient(EtcdClientOptions.Parse(target));
+        }
+
+        IHost host = await ApplicationHost.StartAsync(
+            "harmony",
+            "akka { loglevel = ERROR, stdout-loglevel = ERROR }",
+            akka => way switch
+            {
+                "string" => akka.WithHarmonyDb(db => db.RequireConnectionString(target)),
+                "embedded" => akka.WithHarmonyDb(db => db.DataDirectory = target),
+                _ => WithoutData(akka, target.Split(','), hocon),
+            });
+        return HarmonyDb.Connect(host.GetSystem());
+    }
+
+    private static AkkaConfigurationBuilder WithoutData(AkkaConfigurationBuilder akka, string[] addresses, string hocon)
+    {
+        var own = new Uri($"tcp://{addresses[0]}");
+        return akka.WithRemoting(own.Host, own.Port).WithHarmonyDb(db =>
+        {
+            db.Hocon = hocon;
+            db.Members = [.. addresses[1..]];
+        });
+    }
+}
