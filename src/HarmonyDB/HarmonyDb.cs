@@ -3,11 +3,11 @@ using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
-using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Node;
 using HarmonyDB.Raft;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
@@ -25,7 +25,7 @@ namespace HarmonyDB;
 /// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
 /// </remarks>
 public sealed class HarmonyDb
-    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IEmbeddedDatabase
+    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IEmbeddedDatabase, IReadsAhead
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
