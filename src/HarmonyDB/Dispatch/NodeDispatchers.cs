@@ -26,8 +26,11 @@ internal static class NodeDispatchers
     /// <summary>For WatchActor.</summary>
     public const string Watch = "harmony-dispatchers.watch";
 
-    /// <summary>For the two ends of the channels between members and nodes without data.</summary>
+    /// <summary>For RemoteServerActor, which may have thousands of channels to notify.</summary>
     public const string Remote = "harmony-dispatchers.remote";
+
+    /// <summary>For RemoteClientActor.</summary>
+    public const string Caller = "harmony-dispatchers.caller";
 
     /// <summary>The mailbox of actors without a dispatcher of their own.</summary>
     internal const string Mailbox = "harmony-mailbox";
@@ -43,6 +46,7 @@ internal static class NodeDispatchers
           leases { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
           client { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
           watch { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          caller { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
           remote { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
         }
         """;
@@ -53,5 +57,6 @@ internal static class NodeDispatchers
     private const string Pinned = "\"HarmonyDB.Dispatch.PinnedThreadConfigurator, HarmonyDB\"";
 
     /// <summary>Whether a dispatcher's actors never wait, and so may run in an <see cref="InlineScope"/>.</summary>
-    public static bool NeverBlocks(string id) => id is Raft or Client or "akka.remote.default-remote-dispatcher";
+    public static bool NeverBlocks(string id) =>
+        id is Raft or Client or Caller or "akka.remote.default-remote-dispatcher";
 }

@@ -20,7 +20,15 @@ internal sealed record RemoteCallContext(
 
     /// <summary>Whether the call uses <see cref="BinaryReads"/>.</summary>
     public bool IsBinary { get; init; }
+
+    /// <summary>Whether the call begins on the thread that receives the caller's messages.</summary>
+    public bool BeginsInline { get; init; }
 }
+
+/// <summary>Sends an encoded response. It waits while the caller has too much unread.</summary>
+/// <param name="response">The response.</param>
+/// <param name="isLast">Whether it is known that nothing follows.</param>
+internal delegate ValueTask SendResponse(byte[] response, bool isLast);
 
 /// <summary>What a remote call changes.</summary>
 internal enum RemoteEffect
@@ -55,8 +63,8 @@ internal abstract class RemoteMethod(string name, RemoteEffect effect)
     /// <summary>Whether only the leader can serve it.</summary>
     public bool NeedsLeader => effect == RemoteEffect.ChangesLeader;
 
-    /// <summary>Decodes a request, runs it, and encodes the responses.</summary>
-    public abstract IAsyncEnumerable<byte[]> ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context);
+    /// <summary>Decodes a request, runs it, and sends the responses.</summary>
+    public abstract Task ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context, SendResponse send);
 
     /// <summary>Encodes a request again, without <see cref="BinaryReads"/>.</summary>
     public abstract byte[] ToJson(ReadOnlyMemory<byte> request);
@@ -90,18 +98,12 @@ internal abstract class RemoteMethod(string name, RemoteEffect effect)
 
 /// <summary>A remote operation with its request and response types.</summary>
 internal sealed class RemoteMethod<TRequest, TResponse>(
-    string name, RemoteEffect effect, Func<TRequest, RemoteCallContext, IAsyncEnumerable<TResponse>> serve)
+    string name, RemoteEffect effect, Func<TRequest, RemoteCallContext, SendResponse, Task> serve)
     : RemoteMethod(name, effect)
 {
     /// <inheritdoc/>
-    public override async IAsyncEnumerable<byte[]> ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context)
-    {
-        TRequest decoded = Decode<TRequest>(new(request), context.IsBinary);
-        await foreach (TResponse response in serve(decoded, context).ConfigureAwait(false))
-        {
-            yield return Encode(response, context.IsBinary);
-        }
-    }
+    public override Task ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context, SendResponse send) =>
+        serve(Decode<TRequest>(new(request), context.IsBinary), context, send);
 
     /// <inheritdoc/>
     public override byte[] ToJson(ReadOnlyMemory<byte> request) =>

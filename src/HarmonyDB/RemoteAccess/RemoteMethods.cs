@@ -16,7 +16,7 @@ internal static class RemoteMethods
     private static readonly Dictionary<string, RemoteMethod> ByName = new(StringComparer.Ordinal);
 
     public static RemoteMethod<RangeRequest, RangeResult> Range { get; } =
-        Stream<RangeRequest, RangeResult>(nameof(Range), RangeInChunksAsync);
+        Add(new RemoteMethod<RangeRequest, RangeResult>(nameof(Range), RemoteEffect.None, RangeInChunksAsync));
 
     public static RemoteMethod<TxnRead, CommandResult> Txn { get; } = Unary<TxnRead, CommandResult>(
         nameof(Txn),
@@ -100,14 +100,24 @@ internal static class RemoteMethods
     /// <summary>The operation of a name; null if this release does not have it.</summary>
     public static RemoteMethod? Find(string name) => ByName.GetValueOrDefault(name);
 
-    private static RemoteMethod<TRequest, TResponse> Stream<TRequest, TResponse>(
-        string name,
-        Func<TRequest, RemoteCallContext, IAsyncEnumerable<TResponse>> serve,
-        RemoteEffect effect = RemoteEffect.None)
+    private static RemoteMethod<TRequest, TResponse> Add<TRequest, TResponse>(RemoteMethod<TRequest, TResponse> method)
     {
-        var method = new RemoteMethod<TRequest, TResponse>(name, effect, serve);
-        ByName.Add(name, method);
+        ByName.Add(method.Name, method);
         return method;
+    }
+
+    private static RemoteMethod<TRequest, TResponse> Stream<TRequest, TResponse>(
+        string name, Func<TRequest, RemoteCallContext, IAsyncEnumerable<TResponse>> serve)
+    {
+        return Add(new RemoteMethod<TRequest, TResponse>(name, RemoteEffect.None, SendAllAsync));
+
+        async Task SendAllAsync(TRequest request, RemoteCallContext call, SendResponse send)
+        {
+            await foreach (TResponse response in serve(request, call).ConfigureAwait(false))
+            {
+                await send(RemoteMethod.Encode(response, call.IsBinary), isLast: false).ConfigureAwait(false);
+            }
+        }
     }
 
     private static RemoteMethod<TRequest, TResponse> Unary<TRequest, TResponse>(
@@ -119,11 +129,12 @@ internal static class RemoteMethods
     private static RemoteMethod<TRequest, TResponse> Unary<TRequest, TResponse>(
         string name, Func<TRequest, RemoteCallContext, Task<TResponse>> serve, RemoteEffect effect = RemoteEffect.None)
     {
-        return Stream<TRequest, TResponse>(name, OneAsync, effect);
+        return Add(new RemoteMethod<TRequest, TResponse>(name, effect, SendOneAsync));
 
-        async IAsyncEnumerable<TResponse> OneAsync(TRequest request, RemoteCallContext call)
+        async Task SendOneAsync(TRequest request, RemoteCallContext call, SendResponse send)
         {
-            yield return await serve(request, call).ConfigureAwait(false);
+            TResponse response = await serve(request, call).ConfigureAwait(false);
+            await send(RemoteMethod.Encode(response, call.IsBinary), isLast: true).ConfigureAwait(false);
         }
     }
 
@@ -138,27 +149,35 @@ internal static class RemoteMethods
     }
 
     // Encoded one at a time, so that a large result is not in memory twice.
-    private static async IAsyncEnumerable<RangeResult> RangeInChunksAsync(RangeRequest request, RemoteCallContext call)
+    private static async Task RangeInChunksAsync(RangeRequest request, RemoteCallContext call, SendResponse send)
     {
+        if (call.BeginsInline && !request.RangeEnd.IsEmpty)
+        {
+            // A range can take long, and the caller's writes must not wait for it.
+            await Task.Yield();
+        }
+
         request = request with { Share = call.Share };
         RangeResult result = await call.Database.RangeAsync(request, call.Cancellation).ConfigureAwait(false);
-        List<KeyValue> chunk = [];
+        IReadOnlyList<KeyValue> all = result.KeyValues;
+        int start = 0;
         int bytes = 0;
-        foreach (KeyValue keyValue in result.KeyValues)
+        for (int i = 0; i < all.Count; i++)
         {
-            int size = keyValue.Key.Length + keyValue.Value.Length + (4 * sizeof(long));
-            if (chunk.Count > 0 && bytes + size > MaxChunkBytes)
+            int size = all[i].Key.Length + all[i].Value.Length + (4 * sizeof(long));
+            if (i > start && bytes + size > MaxChunkBytes)
             {
-                yield return result with { KeyValues = chunk, Ahead = [] };
-                chunk = [];
+                RangeResult chunk = result with { KeyValues = [.. all.Take(start..i)], Ahead = [] };
+                await send(RemoteMethod.Encode(chunk, call.IsBinary), isLast: false).ConfigureAwait(false);
+                start = i;
                 bytes = 0;
             }
 
-            chunk.Add(keyValue);
             bytes += size;
         }
 
-        yield return result with { KeyValues = chunk };
+        RangeResult last = start == 0 ? result : result with { KeyValues = [.. all.Skip(start)] };
+        await send(RemoteMethod.Encode(last, call.IsBinary), isLast: true).ConfigureAwait(false);
     }
 
     private static async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, RemoteCallContext call)

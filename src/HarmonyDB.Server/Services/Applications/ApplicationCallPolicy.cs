@@ -18,8 +18,8 @@ internal sealed class ApplicationCallPolicy(
     ];
 
     /// <inheritdoc/>
-    public async IAsyncEnumerable<byte[]> ServeAsync(
-        RemoteMethod method, ReadOnlyMemory<byte> request, RemoteCallContext context, Action cancel)
+    public async Task ServeAsync(
+        RemoteMethod method, ReadOnlyMemory<byte> request, RemoteCallContext context, SendResponse send, Action cancel)
     {
         if (!ForAnyLogin.Contains(method) || !member.Auth.HasState)
         {
@@ -29,12 +29,32 @@ internal sealed class ApplicationCallPolicy(
 
         CheckAccess(method);
         using AnswerShare share = budgets.Responses.Begin(copies: method == RemoteMethods.Range ? 1 : 2);
-        (IAsyncEnumerator<byte[]> results, bool hasNext) =
-            await BeginAsync(method, request, context with { Share = share }, share);
-        await using IAsyncEnumerator<byte[]> disposal = results;
-        for (; hasNext; hasNext = await results.MoveNextAsync())
+        bool hasResponded = false;
+        while (true)
         {
-            byte[] response = results.Current;
+            try
+            {
+                await method.ServeAsync(request, context with { Share = share }, SendAsync);
+                return;
+            }
+            catch (TooManyRequestsException) when (!hasResponded && share.WantedBytes > share.MaxBytes)
+            {
+                throw new InvalidRequestException(
+                    InvalidRequestReason.RequestTooLarge,
+                    $"The response needs {share.WantedBytes} bytes, and the server allows {share.MaxBytes}. Use a "
+                    + "limit or ScanAsync, or raise harmony.server.max-answer-bytes.");
+            }
+            catch (TooManyRequestsException) when (!hasResponded && share.WantedBytes > 0)
+            {
+                // A read that does not fit the budget waits, and runs again.
+                await share.ReserveAsync(share.WantedBytes, context.Cancellation);
+            }
+        }
+
+        async ValueTask SendAsync(byte[] response, bool isLast)
+        {
+            hasResponded = true;
+            share.ReturnUnused();
             if (method.IsIdempotent)
             {
                 // What was read may be newer than the last check.
@@ -50,7 +70,7 @@ internal sealed class ApplicationCallPolicy(
             // A caller that grants no credit must not keep its share from the other clients.
             await using Rpc.SendTimeout? timeout =
                 share.Bytes > AnswerBudget.MaxSmallBytes ? new(budgets.SendTimeout, cancel, response.Length) : null;
-            yield return response;
+            await send(response, isLast);
         }
     }
 
@@ -73,33 +93,6 @@ internal sealed class ApplicationCallPolicy(
         ILogger logger = member.LoggerFactory.CreateLogger("HarmonyDB.Server.HarmonyServer");
         Rpc.RpcInvoker.LogFault(logger, Client.EtcdMethods.Connect, failure);
         return new RemoteFailure { Kind = failure.GetType().Name, Message = "the server's log has the details." };
-    }
-
-    // A read that does not fit the budget waits, and runs again.
-    private static async Task<(IAsyncEnumerator<byte[]>, bool)> BeginAsync(
-        RemoteMethod method, ReadOnlyMemory<byte> request, RemoteCallContext context, AnswerShare share)
-    {
-        while (true)
-        {
-            IAsyncEnumerator<byte[]> results = method.ServeAsync(request, context).GetAsyncEnumerator();
-            try
-            {
-                bool hasFirst = await results.MoveNextAsync();
-                share.ReturnUnused();
-                return (results, hasFirst);
-            }
-            catch (TooManyRequestsException) when (share.WantedBytes > share.MaxBytes)
-            {
-                throw new InvalidRequestException(
-                    InvalidRequestReason.RequestTooLarge,
-                    $"The response needs {share.WantedBytes} bytes, and the server allows {share.MaxBytes}. Use a "
-                    + "limit or ScanAsync, or raise harmony.server.max-answer-bytes.");
-            }
-            catch (TooManyRequestsException) when (share.WantedBytes > 0)
-            {
-                await share.ReserveAsync(share.WantedBytes, context.Cancellation);
-            }
-        }
     }
 
     private void CheckAccess(RemoteMethod method)

@@ -31,7 +31,7 @@ internal sealed class ApplicationChannel(
         {
             if (frame.Method.Length > 0)
             {
-                Open(frame);
+                Open(frame, isAlone: message.Frames.Count == 1);
             }
             else if (frame.Cancels)
             {
@@ -47,7 +47,8 @@ internal sealed class ApplicationChannel(
     /// <summary>Ends all calls.</summary>
     public void Dispose() => CancelAll();
 
-    private void Open(ClientFrame opening)
+    // A get that is alone runs to completion, without a change of threads. Others share their messages.
+    private void Open(ClientFrame opening, bool isAlone)
     {
         long bytes = Budgets.CallBytes + (2L * opening.CalculateSize());
         if (_calls.ContainsKey(opening.Call))
@@ -61,8 +62,10 @@ internal sealed class ApplicationChannel(
             return;
         }
 
-        ServedCall call = _calls[opening.Call] = new(_policy);
-        call.Start(opening, _database, frame =>
+        ServedCall call = _calls[opening.Call] = new(opening, _database, Emit, _policy);
+        call.Start(mayRunHere: isAlone);
+
+        void Emit(MemberFrame frame)
         {
             if (frame.EndsCall)
             {
@@ -70,8 +73,8 @@ internal sealed class ApplicationChannel(
                 budgets.Calls.Leave(bytes);
             }
 
-            responses.Add(frame);
-        });
+            responses.Add(frame, sendsHere: isAlone && frame is { EndsCall: true, EndsResponse: true });
+        }
     }
 
     private void CancelAll()

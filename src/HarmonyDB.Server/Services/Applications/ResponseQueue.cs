@@ -47,7 +47,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
 
             _frames.Clear();
             (_channel, _sequence, _frameBytes) = (channel, 0, 0);
-            Signal(ref _taken);
+            ReportTaken();
             return true;
         }
     }
@@ -58,7 +58,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
         lock (_gate)
         {
             _isStateDue = true;
-            Signal(ref _added);
+            WakeSender();
         }
     }
 
@@ -82,17 +82,29 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
     }
 
     /// <summary>Queues a frame of a call.</summary>
-    public void Add(MemberFrame frame)
+    /// <param name="frame">The frame.</param>
+    /// <param name="sendsHere">Whether a sender that waits goes on on this thread, which must hold no lock.</param>
+    public void Add(MemberFrame frame, bool sendsHere = false)
     {
+        TaskCompletionSource? sender = null;
         lock (_gate)
         {
-            if (!_isClosed)
+            if (_isClosed)
             {
-                _frames.Enqueue(frame);
-                _frameBytes += SizeOf(frame);
-                Signal(ref _added);
+                return;
             }
+
+            _frames.Enqueue(frame);
+            _frameBytes += SizeOf(frame);
+            if (sendsHere)
+            {
+                sender = Interlocked.Exchange(ref _added, null);
+            }
+
+            WakeSender();
         }
+
+        sender?.SetResult();
     }
 
     /// <summary>Queues the outcome of a batch.</summary>
@@ -105,7 +117,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
             {
                 _outcomes.Add(outcome);
                 _outcomeBytes += bytes;
-                Signal(ref _added);
+                WakeSender();
             }
         }
     }
@@ -123,7 +135,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
                     return _isClosed ? null : Take();
                 }
 
-                added = Await(ref _added);
+                added = (_added ??= new()).Task;
             }
 
             await added;
@@ -155,19 +167,20 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
             _isClosed = true;
             _frames.Clear();
             _outcomes.Clear();
-            Signal(ref _added);
+            WakeSender();
         }
     }
 
     private static int SizeOf(MemberFrame frame) => frame.Piece.Length + ItemOverheadBytes;
 
-    private static Task Await(ref TaskCompletionSource? signal) =>
-        (signal ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    private void ReportTaken() => Interlocked.Exchange(ref _taken, null)?.SetResult();
 
-    private static void Signal(ref TaskCompletionSource? signal)
+    private void WakeSender()
     {
-        signal?.SetResult();
-        signal = null;
+        if (Interlocked.Exchange(ref _added, null) is { } sender)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(static sender => sender.SetResult(), sender, preferLocal: true);
+        }
     }
 
     private ConnectResponse Take()
@@ -189,7 +202,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
 
         _outcomes.Clear();
         (_outcomeBytes, _isStateDue, _isReceiving) = (0, false, false);
-        Signal(ref _taken);
+        ReportTaken();
         return response;
     }
 
@@ -205,7 +218,7 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
                     return;
                 }
 
-                taken = Await(ref _taken);
+                taken = (_taken ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
             await taken.WaitAsync(cancellationToken);

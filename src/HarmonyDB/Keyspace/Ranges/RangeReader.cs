@@ -128,6 +128,15 @@ internal static class RangeReader
             : new(limit);
         if (request.Share is { } share)
         {
+            // A page that is bounded in bytes is small enough to be counted after it is copied, which saves a pass.
+            if (page.MaxBytes < long.MaxValue
+                && Collect(view, request, revision, page with { MinKeys = 0 }, out var hasMore) is var small
+                && (small.Count >= limit || !hasMore))
+            {
+                share.Take(small.Count, small.Sum(keyValue => (long)keyValue.Key.Length + keyValue.Value.Length));
+                return (small, small.Count, hasMore);
+            }
+
             // Reserve the whole size before the first copy. A read that fails halfway would hold back others, and leave
             // garbage.
             var (keys, bytes, _) = Measure(view, request, revision, page, withValues: !request.KeysOnly);

@@ -103,7 +103,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
 
     /// <summary>Makes calls on the members, each with this timeout.</summary>
     public RemoteCaller Caller(TimeSpan timeout, bool isAnonymous = false) =>
-        new(_actor, timeout, _stopped.Token) { IsAnonymous = isAnonymous };
+        new(_actor, timeout, _stopped.Token) { IsAnonymous = isAnonymous, SendsInline = Servers is not null };
 
     /// <summary>The header of a response of the leader at a revision.</summary>
     public ResponseHeader Header(long revision)

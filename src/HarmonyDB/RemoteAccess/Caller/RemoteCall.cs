@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
@@ -10,10 +9,12 @@ namespace HarmonyDB.RemoteAccess;
 /// <param name="opening">The frame that opens it, with a call id that is unique on this node.</param>
 internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILocalMessage
 {
-    // Bounded by the credit that the member has.
-    private readonly Channel<(MemberFrame Frame, int CountedBytes)> _frames =
-        Channel.CreateUnbounded<(MemberFrame, int)>(new() { SingleReader = true });
+    // Bounded by the credit that the member has. It is also the lock.
+    private readonly Queue<(MemberFrame Frame, int CountedBytes)> _frames = new(1);
 
+    private TaskCompletionSource? _arrived;
+    private Exception? _failure;
+    private bool _isClosed;
     private MemoryBudget? _memory;
     private int _unreadResponses;
 
@@ -36,53 +37,80 @@ internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILo
         }
     }
 
-    /// <summary>Waits for the member's next frame.</summary>
-    /// <exception cref="HarmonyException">The call was lost.</exception>
-    public async ValueTask<MemberFrame> ReadAsync(CancellationToken cancellationToken)
+    /// <summary>Takes the member's next frame; null if none has arrived. It throws what has failed the call.</summary>
+    /// <param name="arrived">Without a frame: completes on the thread pool when it is worth asking again.</param>
+    public MemberFrame? TryRead(out Task arrived)
     {
-        (MemberFrame Frame, int CountedBytes) next;
-        while (!_frames.Reader.TryRead(out next))
+        lock (_frames)
         {
-            await _frames.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false);
-        }
+            if (!_frames.TryDequeue(out (MemberFrame Frame, int CountedBytes) next))
+            {
+                arrived = _failure is null
+                    ? (_arrived ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task
+                    : throw _failure;
+                return null;
+            }
 
-        _memory?.Add(-next.CountedBytes);
-        Interlocked.Add(ref _unreadResponses, next.Frame.EndsResponse ? -1 : 0);
-        return next.Frame;
+            _memory?.Add(-next.CountedBytes);
+            _unreadResponses -= next.Frame.EndsResponse ? 1 : 0;
+            arrived = Task.CompletedTask;
+            return next.Frame;
+        }
     }
 
     /// <summary>Hands a frame to the caller.</summary>
     /// <remarks>A query's pages behind an unread one need memory. Without it the query ends, and resumes.</remarks>
     public void Deliver(MemberFrame frame)
     {
-        int bytes = method == RemoteMethods.ReadStreams && _unreadResponses > 0 ? frame.Piece.Length : 0;
-        if (bytes > 0 && (_memory ??= Budgets.QueryPages.Part()).Check(bytes) is { } refusal)
+        lock (_frames)
         {
-            Fail(refusal);
-        }
-        else if (_frames.Writer.TryWrite((frame, bytes)))
-        {
-            _memory?.Add(bytes);
-            Interlocked.Add(ref _unreadResponses, frame.EndsResponse ? 1 : 0);
+            int bytes = method == RemoteMethods.ReadStreams && _unreadResponses > 0 ? frame.Piece.Length : 0;
+            if (bytes > 0 && (_memory ??= Budgets.QueryPages.Part()).Check(bytes) is { } refusal)
+            {
+                Fail(refusal);
+            }
+            else if (!_isClosed && _failure is null)
+            {
+                _frames.Enqueue((frame, bytes));
+                _memory?.Add(bytes);
+                _unreadResponses += frame.EndsResponse ? 1 : 0;
+                WakeCaller();
+            }
         }
     }
 
     /// <summary>Releases the unread frames, once the caller has left.</summary>
     public void Close()
     {
-        _frames.Writer.TryComplete();
-        while (_frames.Reader.TryRead(out (MemberFrame Frame, int CountedBytes) unread))
+        lock (_frames)
         {
-            _memory?.Add(-unread.CountedBytes);
+            _isClosed = true;
+            while (_frames.TryDequeue(out (MemberFrame Frame, int CountedBytes) unread))
+            {
+                _memory?.Add(-unread.CountedBytes);
+            }
         }
     }
 
     /// <summary>Fails the call, after the frames that it has already.</summary>
-    public void Fail(HarmonyException failure) => _frames.Writer.TryComplete(failure);
+    public void Fail(Exception failure)
+    {
+        lock (_frames)
+        {
+            _failure ??= failure;
+            WakeCaller();
+        }
+    }
 
     /// <summary>Fails a call that a member may have received.</summary>
     public void Lose(string address) => Fail(method.IsIdempotent
         ? new RequestTimeoutException($"The member at {address} became unavailable.")
         : new OutcomeUnknownException(
             $"The member at {address} became unavailable: the request may or may not have happened."));
+
+    private void WakeCaller()
+    {
+        _arrived?.SetResult();
+        _arrived = null;
+    }
 }

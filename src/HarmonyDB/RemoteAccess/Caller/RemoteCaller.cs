@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Google.Protobuf;
 using HarmonyDB.Client;
+using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.RemoteAccess;
@@ -14,20 +15,48 @@ namespace HarmonyDB.RemoteAccess;
 /// <param name="stopped">Cancelled when that actor has stopped.</param>
 internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, CancellationToken stopped)
 {
-    // An attempt with less time would only replace the cause of the failure by a timeout.
-    private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(20);
     private static long _lastCallId;
 
     /// <summary>Whether the calls are for network clients, which a node without data cannot identify.</summary>
     public bool IsAnonymous { get; init; }
 
-    /// <summary>Makes a call that has one response.</summary>
+    /// <summary>Whether a caller on the thread pool may do the actor's work of sending its call.</summary>
+    /// <remarks>Not over Akka.Remote, whose work includes the application's serializers.</remarks>
+    public bool SendsInline { get; init; }
+
+    /// <summary>Makes a call that has one response, or several that <paramref name="join"/> combines.</summary>
+    /// <remarks>After a failure it starts again.</remarks>
     public async Task<TResponse> CallAsync<TRequest, TResponse>(
-        RemoteMethod<TRequest, TResponse> method, TRequest request, CancellationToken cancellationToken)
+        RemoteMethod<TRequest, TResponse> method,
+        TRequest request,
+        CancellationToken cancellationToken,
+        Func<List<TResponse>, TResponse>? join = null)
     {
         byte[] encoded = RemoteMethod.Encode(request);
-        return await StreamAsync(method, () => encoded, null, cancellationToken)
-            .LastAsync(cancellationToken).ConfigureAwait(false);
+        var retries = new Retries(timeout, isSubscription: false);
+        while (true)
+        {
+            try
+            {
+                using CallAttempt attempt = Begin(method, encoded, retries.Left, null, cancellationToken);
+                List<TResponse> responses = new(1);
+                while (await attempt.NextAsync().ConfigureAwait(false) is { } response)
+                {
+                    retries.Responded();
+                    responses.Add(RemoteMethod.Decode<TResponse>(response, attempt.IsBinary));
+                }
+
+                return responses.Count > 1 && join is not null ? join(responses) : responses[^1];
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                throw NodeHasStopped(method);
+            }
+            catch (HarmonyException e) when (retries.Allows(e))
+            {
+                await Task.Delay(retries.Failed(), cancellationToken).ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Makes a call that has any number of responses.</summary>
@@ -41,116 +70,98 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
         WatchProgress? subscription,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopped);
-        (long? failingSince, bool hasBegun) = (Stopwatch.GetTimestamp(), false);
-        int failures = 0;
+        var retries = new Retries(timeout, subscription is not null);
         while (true)
         {
-            TimeSpan pause;
-            IAsyncEnumerator<TResponse> attempt =
-                AttemptAsync(method, request(), Left(), subscription, end.Token).GetAsyncEnumerator(end.Token);
-            await using var _ = attempt.ConfigureAwait(false);
-            while (true)
+            using (CallAttempt attempt = Begin(method, request(), retries.Left, subscription, cancellationToken))
             {
-                try
+                while (true)
                 {
-                    if (!await attempt.MoveNextAsync().ConfigureAwait(false))
+                    TResponse response;
+                    try
                     {
-                        yield break;
-                    }
-                }
-                catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-                {
-                    throw method.IsIdempotent
-                        ? new NodeStoppedException("The node has stopped.")
-                        : new OutcomeUnknownException(
-                            "The node has stopped: the request may or may not have happened.");
-                }
-                catch (HarmonyException e) when (Repeats(e) && Left() > 2 * MinAttemptTime)
-                {
-                    failingSince ??= Stopwatch.GetTimestamp();
-                    pause = TimeSpan.FromTicks(Math.Clamp(Left().Ticks / 2, 0, Backoff.After(++failures).Ticks));
-                    break;
-                }
+                        if (await attempt.NextAsync().ConfigureAwait(false) is not { } bytes)
+                        {
+                            yield break;
+                        }
 
-                (failingSince, failures, hasBegun) = (null, 0, true);
-                yield return attempt.Current;
+                        response = RemoteMethod.Decode<TResponse>(bytes, attempt.IsBinary);
+                    }
+                    catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+                    {
+                        throw NodeHasStopped(method);
+                    }
+                    catch (HarmonyException e) when (retries.Allows(e))
+                    {
+                        break;
+                    }
+
+                    retries.Responded();
+                    yield return response;
+                }
             }
 
-            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(retries.Failed(), cancellationToken).ConfigureAwait(false);
         }
-
-        // As on a member, the caller handles overload until the call has begun. Another member may have a leader.
-        bool Repeats(HarmonyException failure) => hasBegun ? failure.IsTransient : failure is RequestTimeoutException;
-
-        TimeSpan Left() => failingSince is { } since && !(hasBegun && subscription is not null)
-            ? timeout - Stopwatch.GetElapsedTime(since)
-            : timeout;
     }
 
-    private async IAsyncEnumerable<TResponse> AttemptAsync<TRequest, TResponse>(
-        RemoteMethod<TRequest, TResponse> method,
-        byte[] request,
-        TimeSpan left,
-        WatchProgress? progress,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static HarmonyException NodeHasStopped(RemoteMethod method) => method.IsIdempotent
+        ? new NodeStoppedException("The node has stopped.")
+        : new OutcomeUnknownException("The node has stopped: the request may or may not have happened.");
+
+    private CallAttempt Begin(
+        RemoteMethod method, byte[] request, TimeSpan left, WatchProgress? progress, CancellationToken token)
     {
-        cancellationToken.ThrowIfCancellationRequested();
-        ulong id = (ulong)Interlocked.Increment(ref _lastCallId);
+        token.ThrowIfCancellationRequested();
         var call = new RemoteCall(method, new ClientFrame
         {
-            Call = id,
+            Call = (ulong)Interlocked.Increment(ref _lastCallId),
             Method = method.Name,
             IsAnonymous = IsAnonymous,
             IsBinary = true,
             Request = UnsafeByteOperations.UnsafeWrap(request),
             TimeoutMilliseconds = (uint)Math.Max(1, left.TotalMilliseconds),
         });
-        actor.Tell(call);
-        progress?.Requested += RequestProgress;
-        var frame = new MemberFrame();
-        try
+        if (!stopped.IsCancellationRequested)
         {
-            ResponsePieces response = default;
-            for (int pieces = 1; ; pieces++)
-            {
-                frame = await call.ReadAsync(cancellationToken).ConfigureAwait(false);
-                if (frame.EndsCall)
-                {
-                    break;
-                }
-
-                if (pieces % (FrameBatch.Window / 2) == 0)
-                {
-                    actor.Tell(new ContinueCall(new ClientFrame { Call = id, Credit = FrameBatch.Window / 2 }));
-                }
-
-                if (frame.EndsResponse)
-                {
-                    yield return
-                        RemoteMethod.Decode<TResponse>(response.End(frame.Piece.Memory), call.Opening.IsBinary);
-                }
-                else
-                {
-                    response.Add(frame.Piece.Memory);
-                }
-            }
-        }
-        finally
-        {
-            progress?.Requested -= RequestProgress;
-            if (!frame.EndsCall)
-            {
-                call.Close();
-                actor.Tell(new ContinueCall(new ClientFrame { Call = id, Cancels = true }));
-            }
+            bool isInline = SendsInline && Thread.CurrentThread.IsThreadPoolThread;
+            using InlineScope scope = isInline ? InlineScope.Open() : default;
+            actor.Tell(call, ActorRefs.NoSender);
         }
 
-        if (frame.Failure is { } failure)
+        return new CallAttempt(actor, call, progress, token, stopped);
+    }
+
+    // When a call is repeated, and how much time it has left.
+    private struct Retries(TimeSpan timeout, bool isSubscription)
+    {
+        // An attempt with less time would only replace the cause of the failure by a timeout.
+        private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(20);
+
+        private long? _failingSince = Stopwatch.GetTimestamp();
+        private int _failures;
+        private bool _hasBegun;
+
+        public readonly TimeSpan Left => _failingSince is { } since && !(_hasBegun && isSubscription)
+            ? timeout - Stopwatch.GetElapsedTime(since)
+            : timeout;
+
+        // As on a member, the caller handles overload until the call has begun. Another member may have a leader.
+        public readonly bool Allows(HarmonyException failure) =>
+            (_hasBegun ? failure.IsTransient : failure is RequestTimeoutException) && Left > 2 * MinAttemptTime;
+
+        public void Responded()
         {
-            throw RemoteFailures.FromWire(failure, method.IsIdempotent);
+            _failingSince = null;
+            _failures = 0;
+            _hasBegun = true;
         }
 
-        void RequestProgress() => actor.Tell(new ContinueCall(new ClientFrame { Call = id, RequestsProgress = true }));
+        // Returns the pause before the next attempt.
+        public TimeSpan Failed()
+        {
+            _failingSince ??= Stopwatch.GetTimestamp();
+            return TimeSpan.FromTicks(Math.Clamp(Left.Ticks / 2, 0, Backoff.After(++_failures).Ticks));
+        }
     }
 }

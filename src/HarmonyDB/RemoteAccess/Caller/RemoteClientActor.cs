@@ -76,7 +76,7 @@ internal sealed class RemoteClientActor : ReceiveActor
 
     /// <summary>Props of the actor.</summary>
     public static Props Props(RemoteClientSettings settings) =>
-        Akka.Actor.Props.Create(() => new RemoteClientActor(settings)).WithDispatcher(NodeDispatchers.Remote);
+        Akka.Actor.Props.Create(() => new RemoteClientActor(settings)).WithDispatcher(NodeDispatchers.Caller);
 
     /// <inheritdoc/>
     protected override void PreStart() => Self.Tell(ClockTick.Instance);
@@ -105,7 +105,7 @@ internal sealed class RemoteClientActor : ReceiveActor
 
     private void Receive(MemberFrames message)
     {
-        if (_channels.Values.FirstOrDefault(channel => channel.Id == message.Channel) is not { } channel)
+        if (Find(message.Channel) is not { } channel)
         {
             return;
         }
@@ -128,6 +128,9 @@ internal sealed class RemoteClientActor : ReceiveActor
             Rebalance();
         }
     }
+
+    private MemberChannel? Find(ulong id) =>
+        _preferred?.Id == id ? _preferred : _channels.Values.FirstOrDefault(channel => channel.Id == id);
 
     // A partitioned member may report a deposed leader. The node stays with its cluster while that has a leader.
     private void Follow(MemberState state)

@@ -18,27 +18,11 @@ internal sealed class RemoteReader(RemoteCaller caller)
         caller.CallAsync(RemoteMethods.Txn, new TxnRead { Txn = txn, Consistency = (int)OnMember(consistency) }, token);
 
     /// <summary>Reads a range. After a failure it starts again.</summary>
-    public async Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
-    {
-        byte[] encoded =
-            RemoteMethod.Encode(request with { Share = null, Consistency = OnMember(request.Consistency) });
-        List<KeyValue> keyValues = [];
-        RangeResult? last = null;
-        IAsyncEnumerable<RangeResult> chunks =
-            caller.StreamAsync(RemoteMethods.Range, Restart, null, cancellationToken);
-        await foreach (RangeResult chunk in chunks.ConfigureAwait(false))
-        {
-            keyValues.AddRange((last = chunk).KeyValues);
-        }
-
-        return last! with { KeyValues = keyValues };
-
-        byte[] Restart()
-        {
-            keyValues.Clear();
-            return encoded;
-        }
-    }
+    public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) => caller.CallAsync(
+        RemoteMethods.Range,
+        request with { Consistency = OnMember(request.Consistency) },
+        cancellationToken,
+        static chunks => chunks[^1] with { KeyValues = chunks.SelectMany(chunk => chunk.KeyValues).ToList() });
 
     /// <summary>Scans a range. After a failure it continues after the last page, at the same revision.</summary>
     public async IAsyncEnumerable<ScanPage> ScanAsync(

@@ -6,8 +6,8 @@ namespace HarmonyDB.RemoteAccess;
 internal interface ICallPolicy
 {
     /// <summary>Runs a method as far as its caller may. It can end the call with <paramref name="cancel"/>.</summary>
-    IAsyncEnumerable<byte[]> ServeAsync(
-        RemoteMethod method, ReadOnlyMemory<byte> request, RemoteCallContext context, Action cancel);
+    Task ServeAsync(
+        RemoteMethod method, ReadOnlyMemory<byte> request, RemoteCallContext context, SendResponse send, Action cancel);
 
     /// <summary>What the caller learns of a failure.</summary>
     RemoteFailure ToWire(Exception failure);

@@ -127,8 +127,8 @@ internal sealed class RemoteServerActor : ReceiveActor, IWithTimers
 
     private void Open(Channel channel, ClientFrame frame)
     {
-        var call = new ServedCall();
         IActorRef self = Self;
+        var call = new ServedCall(frame, _database, emitted => self.Tell(new Emitted(channel, emitted)));
         if (!channel.Calls.TryAdd(frame.Call, call))
         {
             return;
@@ -136,7 +136,7 @@ internal sealed class RemoteServerActor : ReceiveActor, IWithTimers
 
         if (channel.Calls.Count <= FrameBatch.MaxCalls)
         {
-            call.Start(frame, _database, emitted => self.Tell(new Emitted(channel, emitted)));
+            call.Start();
             return;
         }
 

@@ -7,32 +7,24 @@ namespace HarmonyDB.RemoteAccess;
 /// <summary>
 /// One remote call on a member: runs it, and emits its responses in pieces as the caller grants credit.
 /// </summary>
+/// <param name="opening">The frame that opens it.</param>
+/// <param name="database">The member's database.</param>
+/// <param name="emit">Receives its frames, in order. The last one ends the call.</param>
 /// <param name="policy">Null for a peer, which is trusted.</param>
-internal sealed class ServedCall(ICallPolicy? policy = null)
+internal sealed class ServedCall(
+    ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit, ICallPolicy? policy = null)
 {
+    private readonly RemoteMethod? _method = RemoteMethods.Find(opening.Method);
     private readonly CancellationTokenSource _cancellation = new();
     private readonly SemaphoreSlim _credit = new(FrameBatch.Window);
     private readonly WatchProgress _progress = new();
+    private bool _hasEnded;
 
     /// <summary>Starts the call on the thread pool.</summary>
-    /// <param name="opening">The frame that opens it.</param>
-    /// <param name="database">The member's database.</param>
-    /// <param name="emit">Receives its frames, in order. The last one ends the call.</param>
-    public void Start(ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit) =>
-        _ = Task.Run(async () =>
-        {
-            var end = new MemberFrame { Call = opening.Call, EndsCall = true };
-            try
-            {
-                await RunAsync(opening, database, emit).ConfigureAwait(false);
-            }
-            catch (Exception failure)
-            {
-                end.Failure = policy?.ToWire(failure) ?? RemoteFailures.ToWire(failure);
-            }
-
-            emit(end);
-        });
+    /// <param name="mayRunHere">Whether the read of a key may run on this thread instead.</param>
+    public void Start(bool mayRunHere = false) => _ = mayRunHere && _method == RemoteMethods.Range
+        ? RunAsync(beginsInline: true)
+        : Task.Run(() => RunAsync(beginsInline: false));
 
     /// <summary>Handles a later frame of the caller.</summary>
     public void Receive(ClientFrame frame)
@@ -51,53 +43,73 @@ internal sealed class ServedCall(ICallPolicy? policy = null)
     /// <summary>Ends the call. Its continuations run on the thread pool.</summary>
     public void Cancel() => _ = _cancellation.CancelAsync();
 
-    private static void ThrowIfLoginIsNeeded(ClientFrame opening, IMemberDatabase database) =>
+    private void ThrowIfLoginIsNeeded() =>
         AuthException.ThrowIf(opening.IsAnonymous && database.IsAuthEnabled ? AuthRefusal.UserNameEmpty : null);
 
-    private async Task RunAsync(ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit)
+    private async Task RunAsync(bool beginsInline)
     {
-        RemoteMethod method = RemoteMethods.Find(opening.Method)
-            ?? throw new ClusterVersionException($"This member does not know {opening.Method}. Upgrade it.");
-        var timeout = TimeSpan.FromMilliseconds(Math.Max(1, opening.TimeoutMilliseconds));
-        var context = new RemoteCallContext(
-            (IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token)
+        RemoteFailure? failure = null;
+        try
         {
-            IsBinary = opening.IsBinary,
-        };
-        if (opening.IsAnonymous && !method.IsIdempotent)
-        {
-            // The change is not checked again when it is applied, so this member must be up to date.
-            await context.Database.AlarmsAsync(context.Cancellation).ConfigureAwait(false);
-        }
-
-        ThrowIfLoginIsNeeded(opening, database);
-        IAsyncEnumerable<byte[]> responses = policy?.ServeAsync(method, opening.Request.Memory, context, Cancel)
-            ?? method.ServeAsync(opening.Request.Memory, context);
-        await foreach (byte[] response in responses.ConfigureAwait(false))
-        {
-            if (method.IsIdempotent)
+            RemoteMethod method = _method
+                ?? throw new ClusterVersionException($"This member does not know {opening.Method}. Upgrade it.");
+            var timeout = TimeSpan.FromMilliseconds(Math.Max(1, opening.TimeoutMilliseconds));
+            var context = new RemoteCallContext(
+                (IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token)
             {
-                // What was read may be newer than the last check.
-                ThrowIfLoginIsNeeded(opening, database);
+                IsBinary = opening.IsBinary,
+                BeginsInline = beginsInline,
+            };
+            if (opening.IsAnonymous && !method.IsIdempotent)
+            {
+                // The change is not checked again when it is applied, so this member must be up to date.
+                await context.Database.AlarmsAsync(context.Cancellation).ConfigureAwait(false);
             }
 
-            // A page that waits for its reader is in memory twice. A refused query resumes when its reader does.
-            bool waits = (method == RemoteMethods.ReadStreams || policy is not null) && _credit.CurrentCount == 0;
-            using MemoryBudget.Share memory = waits ? Budgets.QueryPages.Enter(2L * response.Length) : default;
-            ReadOnlyMemory<byte> rest = response;
-            do
-            {
-                await _credit.WaitAsync(_cancellation.Token).ConfigureAwait(false);
-                ReadOnlyMemory<byte> piece = rest[..Math.Min(rest.Length, FrameBatch.MaxPieceBytes)];
-                rest = rest[piece.Length..];
-                emit(new MemberFrame
-                {
-                    Call = opening.Call,
-                    Piece = UnsafeByteOperations.UnsafeWrap(piece),
-                    EndsResponse = rest.IsEmpty,
-                });
-            }
-            while (!rest.IsEmpty);
+            ThrowIfLoginIsNeeded();
+            Task served = policy?.ServeAsync(method, opening.Request.Memory, context, SendAsync, Cancel)
+                ?? method.ServeAsync(opening.Request.Memory, context, SendAsync);
+            await served.ConfigureAwait(false);
         }
+        catch (Exception e)
+        {
+            failure = policy?.ToWire(e) ?? RemoteFailures.ToWire(e);
+        }
+
+        if (!_hasEnded)
+        {
+            emit(new MemberFrame { Call = opening.Call, EndsCall = true, Failure = failure });
+        }
+    }
+
+    private async ValueTask SendAsync(byte[] response, bool isLast)
+    {
+        if (_method!.IsIdempotent)
+        {
+            // What was read may be newer than the last check.
+            ThrowIfLoginIsNeeded();
+        }
+
+        // A page that waits for its reader is in memory twice. A refused query resumes when its reader does.
+        bool waits = (_method == RemoteMethods.ReadStreams || policy is not null) && _credit.CurrentCount == 0;
+        using MemoryBudget.Share memory = waits ? Budgets.QueryPages.Enter(2L * response.Length) : default;
+        ReadOnlyMemory<byte> rest = response;
+        do
+        {
+            await _credit.WaitAsync(_cancellation.Token).ConfigureAwait(false);
+            ReadOnlyMemory<byte> piece = rest[..Math.Min(rest.Length, FrameBatch.MaxPieceBytes)];
+            rest = rest[piece.Length..];
+
+            // Callers before 0.9.0 ignore a piece in the frame that ends their call.
+            _hasEnded = isLast && rest.IsEmpty && opening.IsBinary;
+            emit(new MemberFrame
+            {
+                Call = opening.Call,
+                Piece = UnsafeByteOperations.UnsafeWrap(piece),
+                EndsResponse = rest.IsEmpty,
+                EndsCall = _hasEnded,
+            });
+        }
+        while (!rest.IsEmpty);
     }
 }

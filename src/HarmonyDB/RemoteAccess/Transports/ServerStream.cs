@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using HarmonyDB.Client;
+using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Server.Client;
 
@@ -15,9 +16,12 @@ internal sealed record LinkTarget(EtcdClientOptions Options, int AddressNumber, 
 /// <remarks>Its <see cref="ServerLink"/> calls all members but <see cref="RunAsync"/> under its lock.</remarks>
 internal sealed class ServerStream
 {
-    // Bounded by the window of writes and by the open calls.
+    private const int FrameOverheadBytes = 32;
+
+    // Bounded by the window of writes and by the open calls. Writing to the stream only fills a buffer, so whoever
+    // queues a request for an idle stream also sends it.
     private readonly Channel<ConnectRequest> _unsent =
-        Channel.CreateUnbounded<ConnectRequest>(new() { SingleReader = true });
+        Channel.CreateUnbounded<ConnectRequest>(new() { SingleReader = true, AllowSynchronousContinuations = true });
 
     // It has no timer and is not linked, so it needs no disposal.
     private readonly CancellationTokenSource _end = new();
@@ -101,7 +105,10 @@ internal sealed class ServerStream
             using CancellationTokenRegistration closing = _end.Token.Register(stream.Dispose);
             while (await stream.ReadAsync(CancellationToken.None).ConfigureAwait(false) is { } response)
             {
-                deliver(response);
+                using (InlineScope.Open())
+                {
+                    deliver(response);
+                }
 
                 // A member that is behind does not know yet that the login has ended, and would not end the stream.
                 if (response.Outcomes is [.., var outcome] && RejectsLogin(outcome))
@@ -118,13 +125,30 @@ internal sealed class ServerStream
         }
     }
 
+    // Calls that have queued up share a message. A server does not check the numbers of a stream's messages.
+    private ConnectRequest TakeNext()
+    {
+        _unsent.Reader.TryRead(out ConnectRequest? request);
+        int bytes = 0;
+        while (request!.Calls is { Frames.Count: > 0 } calls && bytes < FrameBatch.MaxPieceBytes
+            && _unsent.Reader.TryPeek(out ConnectRequest? next) && next.Calls is { Frames.Count: > 0 } more
+            && more.Channel == calls.Channel)
+        {
+            _unsent.Reader.TryRead(out _);
+            calls.Frames.Add(more.Frames);
+            bytes += more.Frames.Sum(frame => frame.Request.Length + FrameOverheadBytes);
+        }
+
+        return request;
+    }
+
     private async Task SendAsync(EtcdStream<ConnectRequest, ConnectResponse> stream)
     {
         try
         {
-            await foreach (ConnectRequest request in _unsent.Reader.ReadAllAsync().ConfigureAwait(false))
+            while (await _unsent.Reader.WaitToReadAsync().ConfigureAwait(false))
             {
-                await stream.WriteAsync(request).ConfigureAwait(false);
+                await stream.WriteAsync(TakeNext()).ConfigureAwait(false);
             }
         }
         catch (EtcdException)
