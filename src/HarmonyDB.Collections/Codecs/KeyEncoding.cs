@@ -70,7 +70,7 @@ internal static class KeyEncoding
     public static object? ReadPart(ref ReadOnlySpan<byte> rest) => (char)Take(ref rest, 1)[0] switch
     {
         '\0' => null,
-        's' => StrictUtf8.GetString(ReadEscaped(ref rest)),
+        's' => ReadText(ref rest),
         'b' => ReadEscaped(ref rest),
         'o' => Take(ref rest, 1)[0] != 0,
         'i' => ReadSigned(ref rest),
@@ -197,6 +197,15 @@ internal static class KeyEncoding
 
         int[] bits = decimal.GetBits((decimal)digits);
         return new decimal(bits[0], bits[1], bits[2], digits.Sign < 0, scale);
+    }
+
+    private static string ReadText(ref ReadOnlySpan<byte> rest)
+    {
+        int zero = rest.IndexOf((byte)0);
+        bool hasNoEscape = zero >= 0 && rest[zero..] is [0, 1, ..];
+        return hasNoEscape
+            ? StrictUtf8.GetString(Take(ref rest, zero + TerminatorBytes)[..zero])
+            : StrictUtf8.GetString(ReadEscaped(ref rest));
     }
 
     private static byte[] ReadEscaped(ref ReadOnlySpan<byte> rest)

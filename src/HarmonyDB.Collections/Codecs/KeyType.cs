@@ -18,7 +18,7 @@ internal static class KeyType
     /// <exception cref="FormatException">The bytes are not a key of this type.</exception>
     public static T Decode<T>(ReadOnlySpan<byte> key)
     {
-        object? value = Read(typeof(T), ref key);
+        object? value = typeof(T) == typeof(string) ? KeyEncoding.ReadPart(ref key) : Read(typeof(T), ref key);
         return key.IsEmpty && value is T typed ? typed : throw new FormatException($"The key is not a {typeof(T)}.");
     }
 

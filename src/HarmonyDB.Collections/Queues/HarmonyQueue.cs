@@ -215,7 +215,7 @@ public sealed class HarmonyQueue<T>
 
     /// <summary>Reads the items that used up their attempts, by id. They stay until requeued or discarded.</summary>
     public IAsyncEnumerable<QueueItem<T>> DeadLettersAsync(CancellationToken cancellationToken = default) =>
-        _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item)>(
+        _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item), QueueItem<T>>(
             async (tx, last, token) =>
             {
                 var cursor = new RangeCursor(tx, KeyRange.Of(_store.Keys.DeadLetters).After(last?.Key));
@@ -224,8 +224,9 @@ public sealed class HarmonyQueue<T>
                     ? (true, (next.Key, ItemOf(next.Key[_store.Keys.DeadLetters.Length..].ToArray(), next)))
                     : default;
             },
+            found => found.Item,
             null,
-            cancellationToken).Select(found => found.Item);
+            cancellationToken);
 
     /// <summary>Moves a dead letter back into the queue under its item's id, due now and with no attempts.</summary>
     /// <remarks>One that holds its key returns to its old place.</remarks>
@@ -249,7 +250,7 @@ public sealed class HarmonyQueue<T>
 
     /// <summary>Reads the items whose ids start with a prefix, by id.</summary>
     internal CollectionScan<QueueItem<T>> ScanAsync(string prefix, CancellationToken cancellationToken) =>
-        _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item)>(
+        _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item), QueueItem<T>>(
             async (tx, last, token) =>
             {
                 byte[] start = _store.Keys.Entry(KeyEncoding.Encode(prefix).AsSpan(..^KeyEncoding.TerminatorBytes));
@@ -270,8 +271,9 @@ public sealed class HarmonyQueue<T>
                     return default;
                 };
             },
+            found => found.Item,
             null,
-            cancellationToken).Select(found => found.Item);
+            cancellationToken);
 
     /// <summary>Makes a transaction depend on a claim, and leaves the item as it is.</summary>
     internal async ValueTask ThrowIfLostAsync(Delivery<T> delivery) =>

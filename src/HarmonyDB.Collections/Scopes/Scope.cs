@@ -56,8 +56,9 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
         RunAsync(operation, cancellationToken);
 
     /// <summary>Runs a scan at one revision. Other operations may run between its items.</summary>
-    public CollectionScan<T> ScanAsync<T>(ScanOpener<T> open, int? limit, CancellationToken cancellationToken)
-        where T : struct => new(continues => RunScanAsync(open, limit, continues, cancellationToken));
+    public CollectionScan<TResult> ScanAsync<T, TResult>(
+        ScanOpener<T> open, Func<T, TResult> map, int? limit, CancellationToken cancellationToken)
+        where T : struct => new(continues => RunScanAsync(open, map, limit, continues, cancellationToken));
 
     /// <summary>The same scope with another consistency for reads outside of transactions.</summary>
     protected virtual Scope With(ReadConsistency wanted) => this;
@@ -68,8 +69,12 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
     /// <summary>This snapshot at the current revision; null if it belongs to a transaction.</summary>
     protected virtual Scope? Renewed() => null;
 
-    private async IAsyncEnumerable<T> RunScanAsync<T>(
-        ScanOpener<T> open, int? limit, bool continues, [EnumeratorCancellation] CancellationToken token)
+    private async IAsyncEnumerable<TResult> RunScanAsync<T, TResult>(
+        ScanOpener<T> open,
+        Func<T, TResult> map,
+        int? limit,
+        bool continues,
+        [EnumeratorCancellation] CancellationToken token)
         where T : struct
     {
         Scope scope = Snapshot();
@@ -98,7 +103,7 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
                 continue;
             }
 
-            yield return last.Value;
+            yield return map(last.Value);
         }
     }
 }

@@ -23,6 +23,9 @@ internal sealed class StandaloneScope(
     /// <summary>The database, if the caller may read it in place: it is a member, and no transaction runs.</summary>
     public IInPlaceDatabase? InPlace => UserTransaction.IsRunning ? null : _member;
 
+    /// <summary>The database, if it supports <see cref="ReadAhead"/>, and no transaction runs.</summary>
+    public IHarmonyDb? Remote => runner.Database is IReadsAhead && !UserTransaction.IsRunning ? runner.Database : null;
+
     /// <summary>A scope whose writes throw.</summary>
     public static ICollectionScope ReadOnly(
         Catalog catalog, IHarmonyDb database, ReadConsistency consistency = ReadConsistency.Linearizable) =>

@@ -19,7 +19,7 @@ internal sealed class StoredCollection(
 
     public Strictness Strictness => strictness;
 
-    /// <summary>A hint: whether the last entry that was looked up had a time to live.</summary>
+    /// <summary>A hint: whether any entry that was looked up had a time to live.</summary>
     public bool ExpectsDeadline { get; set; }
 
     /// <summary>The program's indexes, built or not.</summary>

@@ -74,7 +74,7 @@ internal static class EntryWriter
             return null;
         }
 
-        stored.ExpectsDeadline = entry.Lease != 0;
+        stored.ExpectsDeadline |= entry.Lease != 0;
         bool hasExpired = await stored.Keys.HasExpiredAsync(tx, entry, following ?? [], token).ConfigureAwait(false);
         return hasExpired ? null : entry;
     }

@@ -255,12 +255,12 @@ public sealed class HarmonyDictionary<TKey, TValue>
         new(_stored.DecodeKey<TKey>(entry.Key.Span), _stored.Decode(_codec, entry.Key.Span, entry.Value.Span));
 
     internal CollectionScan<KeyValuePair<TKey, TValue>> Scan<T>(
-        IndexDefinition? index, Bounds<T> bounds, CancellationToken cancellationToken) => _scope
-        .ScanAsync<ScannedEntry>(
+        IndexDefinition? index, Bounds<T> bounds, CancellationToken cancellationToken) =>
+        _scope.ScanAsync<ScannedEntry, KeyValuePair<TKey, TValue>>(
             (tx, last, token) => _stored.OpenScanAsync(tx, index, bounds.Past(last), token),
+            Decode,
             bounds.Limit,
-            cancellationToken)
-        .Select(Decode);
+            cancellationToken);
 
     /// <summary>Removes the first entry in the order of the keys or of an index; null if there is none.</summary>
     internal ValueTask<KeyValuePair<TKey, TValue>?> PopAsync(

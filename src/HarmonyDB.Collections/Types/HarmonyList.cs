@@ -68,7 +68,7 @@ public sealed class HarmonyList<T>
     /// <param name="range">The positions, such as <c>..10</c> or <c>^10..</c>, clamped; null for all.</param>
     /// <param name="cancellationToken">Ends the scan.</param>
     public IAsyncEnumerable<T> RangeAsync(Range? range = null, CancellationToken cancellationToken = default) =>
-        _scope.ScanAsync<(KeyValue Item, KeyRange Keys)>(
+        _scope.ScanAsync<(KeyValue Item, KeyRange Keys), T>(
             async (tx, last, token) =>
             {
                 // A continued scan keeps the keys that it began with, even if the ends have moved.
@@ -80,8 +80,9 @@ public sealed class HarmonyList<T>
                 return async () =>
                     await cursor.NextAsync(token).ConfigureAwait(false) is { } next ? (true, (next, keys)) : default;
             },
+            found => Decode(found.Item),
             null,
-            cancellationToken).Select(found => Decode(found.Item));
+            cancellationToken);
 
     /// <summary>Removes all items outside a range, and returns how many.</summary>
     /// <remarks>

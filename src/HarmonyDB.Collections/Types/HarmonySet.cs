@@ -76,7 +76,7 @@ public sealed class HarmonySet<T>
         SetDefinition<T> other, Func<bool, bool, bool> keeps, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return _scope.ScanAsync<ScannedEntry>(OpenAsync, null, cancellationToken).Select(Decode);
+        return _scope.ScanAsync<ScannedEntry, T>(OpenAsync, Decode, null, cancellationToken);
 
         async ValueTask<ScanStep<ScannedEntry>> OpenAsync(Transaction tx, ScannedEntry? last, CancellationToken token)
         {

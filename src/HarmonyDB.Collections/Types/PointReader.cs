@@ -4,7 +4,7 @@ namespace HarmonyDB.Collections;
 
 /// <summary>
 /// Reads single entries. On a member, and outside of transactions, it finds the descriptor, the entry and its deadline
-/// in one snapshot of the store, and decodes the value in place.
+/// in one snapshot of the store, and decodes the value in place. On another node, one request reads all three.
 /// </summary>
 /// <typeparam name="TResult">The result; its default stands for a missing entry.</typeparam>
 /// <param name="scope">The scope of the handle.</param>
@@ -16,13 +16,18 @@ internal sealed class PointReader<TResult>(
 {
     private const int MaxStackBytes = 512;
 
+    // The database has once ignored the other keys of a read, so a transaction needs fewer round trips there.
+    private bool _lacksReadAhead;
+
     private byte[][] Prefixes => field ??= [stored.Keys.Entries, stored.Keys.Deadlines];
 
     public ValueTask<TResult> ReadAsync(byte[] key, CancellationToken token)
     {
         if (scope is not StandaloneScope { InPlace: { } database } standalone)
         {
-            return ReadInTransactionAsync(key, token);
+            return scope is StandaloneScope { Remote: not null } remote && !_lacksReadAhead
+                ? ReadRemotelyAsync(remote, key, token)
+                : ReadInTransactionAsync(key, token);
         }
 
         ValueTask<TResult?> read = database.ReadInScopeAsync(
@@ -56,6 +61,30 @@ internal sealed class PointReader<TResult>(
         bool hasExpired = entry.Lease != 0 && EntryExpiry.HasExpired(
             entry.Lease, database.ReadBeside(descriptor, stored.Keys.Deadline(key)), time.GetUtcNow());
         return entry.Exists && !hasExpired ? convert(key, entry.Value) : default;
+    }
+
+    private async ValueTask<TResult> ReadRemotelyAsync(StandaloneScope standalone, byte[] key, CancellationToken token)
+    {
+        ReadOnlyMemory<byte>[] others =
+            stored.ExpectsDeadline ? [stored.Keys.Definition, stored.Keys.Deadline(key)] : [stored.Keys.Definition];
+        var request = new RangeRequest(stored.Keys.Entry(key))
+        {
+            Consistency = standalone.Consistency,
+            Ahead = new ReadAhead(others, 0, ReadAhead.MaxAllowedBytes),
+        };
+        RangeResult result = await standalone.Remote!.RangeAsync(request, token).ConfigureAwait(false);
+        KeyValue? entry = result.KeyValues is [var found] ? found : null;
+        bool hasDeadline = entry is { Lease: not 0 };
+        if (result.Ahead.Count < (hasDeadline ? 2 : 1))
+        {
+            _lacksReadAhead = result.Ahead.Count == 0;
+            return await ReadInTransactionAsync(key, token).ConfigureAwait(false);
+        }
+
+        stored.Open(new KeyEntry(result.Ahead[0], 0), key);
+        bool hasExpired = hasDeadline
+            && EntryExpiry.HasExpired(entry!.Lease, new KeyEntry(result.Ahead[1], 0), standalone.Time.GetUtcNow());
+        return entry is null || hasExpired ? default : convert(key, entry.Value.Span);
     }
 
     private ValueTask<TResult> ReadInTransactionAsync(byte[] key, CancellationToken token) => scope.ReadAsync(

@@ -19,6 +19,12 @@ internal sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<
 
     private JsonTypeInfo<T> Contract => field ??= (JsonTypeInfo<T>)Shape.Contract.Options.GetTypeInfo(typeof(T));
 
+    // How an object begins whose first property is this type's first member; empty for other shapes.
+    private byte[] OwnStart => field ??=
+        Shape.Kind == JsonTypeInfoKind.Object && Shape.Members.FirstOrDefault() is { } first
+            ? [.. "{\""u8, .. JsonEncodedText.Encode(first.Property.Name).EncodedUtf8Bytes, (byte)'"']
+            : [];
+
     public byte[] Encode(T value)
     {
         object boxed = value ?? throw new ArgumentNullException(nameof(value));
@@ -43,17 +49,20 @@ internal sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<
         return json;
     }
 
-    public T Decode(ReadOnlySpan<byte> bytes) => HasMembers && UnknownMembers.AreAll(Shape, bytes)
-        ? throw new JsonException(
-            $"The value has no member in common with {typeof(T)}. Read it as the type that wrote it, or give renamed "
-            + "properties their stored names with [JsonPropertyName].")
-        : Read(bytes) ?? throw new JsonException("The value is null.");
+    public T Decode(ReadOnlySpan<byte> bytes) =>
+        HasMembers && !BeginsAsOwn(bytes) && UnknownMembers.AreAll(Shape, bytes)
+            ? throw new JsonException(
+                $"The value has no member in common with {typeof(T)}. Read it as the type that wrote it, or give "
+                + "renamed properties their stored names with [JsonPropertyName].")
+            : Read(bytes) ?? throw new JsonException("The value is null.");
 
     public byte[] KeepUnknownMembers(ReadOnlySpan<byte> stored, byte[] replacement) =>
         UnknownMembers.Keep(Shape, stored, replacement);
 
     private static bool ContainsObjects(Shape shape, HashSet<Shape> outer) => shape.Kind == JsonTypeInfoKind.Object
         || (shape.Kind != JsonTypeInfoKind.None && outer.Add(shape) && ContainsObjects(shape.Element, outer));
+
+    private bool BeginsAsOwn(ReadOnlySpan<byte> bytes) => OwnStart.Length > 0 && bytes.StartsWith(OwnStart);
 
     // The converters of the completed contract hide a cycle from the program's reference handler.
     private byte[] Write(T value, out bool isComplete)
