@@ -39,7 +39,8 @@ internal sealed class NodeFiles : IDisposable
         OpenStore open,
         StoreOptions storeOptions,
         SpaceReserve reserve,
-        SegmentSizes segmentSizes)
+        SegmentSizes segmentSizes,
+        Action<string> tell)
     {
         _allowedSizes = segmentSizes;
         Reserve = reserve;
@@ -51,7 +52,7 @@ internal sealed class NodeFiles : IDisposable
         Log = log;
         CatchUp = new CatchUpMark(disk, directory);
         Findings = new StoreFindings(disk, directory, open);
-        QuarantineBudget = new QuarantineBudget(disk, directory);
+        QuarantineBudget = new QuarantineBudget(disk, directory, tell);
         LogUpkeep = new LogUpkeep(this, disk, directory);
         _open = open;
         _mayHaveReplacedStores = disk.ProtectsOpenFiles;
@@ -111,7 +112,8 @@ internal sealed class NodeFiles : IDisposable
     /// <param name="disk">The disk.</param>
     /// <param name="newBirthId">Creates a birth id for a new directory.</param>
     /// <param name="tell">
-    /// Receives messages for the operator about truncation, quarantine and slow progress. May be null.
+    /// Receives messages for the operator about truncation, quarantine and slow progress. Deletions from the quarantine
+    /// are reported for as long as the directory is open, on any thread. May be null.
     /// </param>
     /// <exception cref="DataFolderException">
     /// It belongs to another node, is corrupt, is open to other users, or cannot be read.
@@ -171,7 +173,7 @@ internal sealed class NodeFiles : IDisposable
             reserve = new SpaceReserve(disk, directory, sizes.MinBytes);
             StoreOptions options = recovery.StoreOptions(identity);
             var files = new NodeFiles(
-                disk, directory, (@lock, storeLock), identity, log, open, options, reserve, sizes);
+                disk, directory, (@lock, storeLock), identity, log, open, options, reserve, sizes, tell);
             files.BoundQuarantine();
             files.TakeReserve();
             reserve.Trim(files.SegmentSizes.MaxBytes);

@@ -68,8 +68,7 @@ internal sealed class NodeLifecycle
     public static (NodeFiles Files, ReplicaRestore Restore) Open(
         HarmonySettings settings, NodeLog log, string? peerProblem)
     {
-        NodeFiles files =
-            NodeFiles.Open(settings, new SystemDisk(), Guid.NewGuid, text => log.Recovery(LogLevel.Warning, text));
+        NodeFiles files = NodeFiles.Open(settings, new SystemDisk(), Guid.NewGuid, Warn(log));
         try
         {
             var mark = new MajorityMark(new SystemDisk(), settings.DataDirectory, files.Identity.ClusterId);
@@ -161,6 +160,8 @@ internal sealed class NodeLifecycle
         }
     }
 
+    private static Action<string> Warn(NodeLog log) => text => log.Recovery(LogLevel.Warning, text);
+
     // Like a restart of the process: term, vote and log are read from the disk. A device failure is not retried here,
     // since only a new process may forget it (A17).
     private NodeParts Reopen(Exception failure)
@@ -187,7 +188,8 @@ internal sealed class NodeLifecycle
         }
 
         (NodeFiles files, ReplicaRestore restore) = failure is StoreEvictionException
-            ? StoreEviction.Run(new SystemDisk(), Settings.DataDirectory, () => Open(Settings, _log, _node.PeerProblem))
+            ? StoreEviction.Run(
+                new SystemDisk(), Settings.DataDirectory, () => Open(Settings, _log, _node.PeerProblem), Warn(_log))
             : Open(Settings, _log, _node.PeerProblem);
         Volatile.Write(ref _view, ViewOf(restore));
         _incarnation.Opened(files, LacksData(files, restore), View, servesFrom);

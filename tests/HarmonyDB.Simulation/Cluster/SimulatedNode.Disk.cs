@@ -236,8 +236,9 @@ internal sealed partial class SimulatedNode
         Begin(open());
     }
 
-    private NodeFiles Open() =>
-        NodeFiles.Open(_settings, Disk.Device, _random.NextGuid, text => _simulation.Note(Number, text));
+    private NodeFiles Open() => NodeFiles.Open(_settings, Disk.Device, _random.NextGuid, Note);
+
+    private void Note(string text) => _simulation.Note(Number, text);
 
     // The log was read to its end.
     private void Opened(NodeFiles files)

@@ -413,7 +413,7 @@ internal sealed partial class SimulatedNode : IDisposable
                     _simulation.Note(Number, evict.Reason);
                     Rules.GivesUpFiles(this, lacksSpace: true);
                     RepairRules.IsEvicted(this);
-                    Reopen(() => StoreEviction.Run(Disk.Device, DataDirectory, Open));
+                    Reopen(() => StoreEviction.Run(Disk.Device, DataDirectory, Open, Note));
                     return;
                 default:
                     throw new InvalidOperationException(

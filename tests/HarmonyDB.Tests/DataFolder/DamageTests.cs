@@ -382,7 +382,8 @@ public sealed class DamageTests
     public void Quarantine_IsBoundedOnceItIsReplaced(bool isDiskFull, bool isCatchingUp, int kept)
     {
         using SimulatedDisk disk = Shortened(Others);
-        using NodeFiles files = Open(disk);
+        var told = new List<string>();
+        using NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add);
         string[] names = [.. Enumerable.Range(1, 12).Select(number => $"{number}-store.hdb"), "1-notes.txt"];
         disk.CreateDirectory(QuarantineDirectory);
         Array.ForEach(names, name => Write(disk, Path.Combine(QuarantineDirectory, name), new byte[4096]));
@@ -395,13 +396,15 @@ public sealed class DamageTests
         files.BoundQuarantine();
 
         Assert.Equivalent(names[(12 - kept)..], disk.ListFiles(QuarantineDirectory), strict: true);
+        AssertDeletionsAreLogged(names[..(12 - kept)], told);
     }
 
     [Fact]
     public void Quarantine_GivesWayToASnapshot()
     {
         using SimulatedDisk disk = Shortened(Others);
-        using NodeFiles files = Open(disk);
+        var told = new List<string>();
+        using NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add);
         disk.CreateDirectory(QuarantineDirectory);
         Write(disk, Path.Combine(QuarantineDirectory, "1-store.hdb"), new byte[100_000]);
         disk.CapacityBytes = disk.UsedBytes + 150_000;
@@ -409,6 +412,62 @@ public sealed class DamageTests
 
         Assert.Equal(SnapshotRoom.Enough, incoming.MakeRoom(200_000));
         Assert.Empty(disk.ListFiles(QuarantineDirectory));
+        AssertDeletionsAreLogged(["1-store.hdb"], told);
+    }
+
+    [Fact]
+    public void Quarantine_GivesWayToARebuild_AndLogsIt()
+    {
+        using SimulatedDisk disk = Member(5, others: Others);
+        DamageStore(disk);
+        disk.CapacityBytes = disk.UsedBytes;
+        var told = new List<string>();
+
+        NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add).Dispose();
+
+        AssertDeletionsAreLogged(["1-store.hdb"], told);
+    }
+
+    [Fact]
+    public void Quarantine_IsClearedUnderAPermit_AndLogsIt()
+    {
+        using SimulatedDisk disk = Shortened(Others);
+        var told = new List<string>();
+        NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add);
+        files.Dispose();
+        disk.CreateDirectory(QuarantineDirectory);
+        Write(disk, Path.Combine(QuarantineDirectory, "1-store.hdb"), new byte[4096]);
+
+        StoreEviction.MakeRoom(disk, files, new RepairEffect("No space.") { MakesRoom = true });
+
+        AssertDeletionsAreLogged(["1-store.hdb"], told);
+    }
+
+    [Fact]
+    public void Quarantine_LosesTheLogOfAnEvictedMember_AndLogsIt()
+    {
+        using SimulatedDisk disk = Member(5, others: Others);
+        string[] segments = [.. disk.ListFiles(LogDirectory).Select(name => $"1-{name}")];
+        var told = new List<string>();
+
+        StoreEviction.Run(disk, DataDirectory, () => Open(disk, birth: 2), told.Add).Dispose();
+
+        AssertDeletionsAreLogged(segments, told);
+    }
+
+    [Fact]
+    public void Quarantine_LosesTheFilesOfAnEarlierRemoval_AndLogsIt()
+    {
+        using SimulatedDisk disk = Member(5, others: Others);
+        var removed = new StoredIdentity(Discovers.Name, BirthId(1), ClusterId, 1) { IsRemoved = true };
+        IdentityFile.Write(disk, DataDirectory, removed);
+        disk.CreateDirectory(QuarantineDirectory);
+        Write(disk, Path.Combine(QuarantineDirectory, "7-removed-store.hdb"), new byte[4096]);
+        var told = new List<string>();
+
+        NodeFiles.Open(Discovers, disk, () => BirthId(2), told.Add).Dispose();
+
+        AssertDeletionsAreLogged(["7-removed-store.hdb"], told);
     }
 
     [Theory]
@@ -485,6 +544,10 @@ public sealed class DamageTests
         new RecoveryProgress(told.Add, time).ReportApplied(200, first: 101, last: 200);
         Assert.Empty(told);
     }
+
+    private static void AssertDeletionsAreLogged(string[] names, List<string> told) => Assert.Equal(
+        names.Select(name => Path.Combine(QuarantineDirectory, name)),
+        told.Where(text => text.StartsWith("Deleted", StringComparison.Ordinal)).Select(text => text.Split('\'')[1]));
 
     // Twice: what the first start says the second must find as well.
     private static void AssertRefusedUnchanged(SimulatedDisk disk, HarmonySettings settings, params string[] why)

@@ -150,15 +150,22 @@ internal static partial class Quarantine
     /// </summary>
     /// <returns>The new identity.</returns>
     public static StoredIdentity TakeRemoved(
-        Disk disk, string directory, StoredIdentity identity, Func<Guid> newBirthId)
+        Disk disk, string directory, StoredIdentity identity, Func<Guid> newBirthId, Action<string> tell)
     {
         string folder = Create(disk, directory);
         foreach (string name in disk.ListFiles(folder).Where(n => n.Contains(RemovedTag, StringComparison.Ordinal)))
         {
-            disk.Delete(Path.Combine(folder, name));
+            Delete(disk, Path.Combine(folder, name), "only the files of the last removal are kept", tell);
         }
 
         return ClaimDirectory(disk, directory, identity, newBirthId, finding: null, RemovedTag);
+    }
+
+    /// <summary>Deletes a quarantined file, and tells the operator why. Every deletion goes through here.</summary>
+    public static void Delete(Disk disk, string path, string reason, Action<string> tell)
+    {
+        disk.Delete(path);
+        tell($"Deleted the quarantined file '{path}': {reason}.");
     }
 
     /// <summary>The corruption that caused the last quarantine of the directory, and where its files are now.</summary>

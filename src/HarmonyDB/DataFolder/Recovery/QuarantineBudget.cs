@@ -4,10 +4,15 @@ namespace HarmonyDB.DataFolder;
 
 /// <summary>Deletes quarantined files, oldest first. The caller knows that the member has replaced them.</summary>
 /// <remarks>Thread-safe. Files that an operator has put there or renamed stay.</remarks>
-internal sealed class QuarantineBudget(Disk disk, string directory)
+/// <param name="disk">The disk.</param>
+/// <param name="directory">The data directory.</param>
+/// <param name="tell">Receives a message for each deleted file, on the thread that deletes it.</param>
+internal sealed class QuarantineBudget(Disk disk, string directory, Action<string> tell)
 {
     /// <summary>The most incidents whose files are kept.</summary>
     public const int MaxIncidents = 10;
+
+    private const string ForNewStore = "a new store needs the space";
 
     private readonly Lock _gate = new();
 
@@ -21,15 +26,20 @@ internal sealed class QuarantineBudget(Disk disk, string directory)
     }
 
     /// <summary>Keeps the files of the last incidents, and no more than the volume has free.</summary>
-    public void Enforce() => DeleteWhile(
-        () => List().DistinctBy(file => file.Number).Count() > MaxIncidents
-            || MeasureBytes() > disk.FreeBytesOf(directory));
+    public void Enforce()
+    {
+        DeleteWhile(
+            () => List().DistinctBy(file => file.Number).Count() > MaxIncidents,
+            $"only the last {MaxIncidents} incidents are kept");
+        DeleteWhile(
+            () => MeasureBytes() > disk.FreeBytesOf(directory), "the quarantine took more space than is free");
+    }
 
     /// <summary>Deletes files until so many bytes are free, or none is left.</summary>
-    public void MakeRoom(long bytes) => DeleteWhile(() => disk.FreeBytesOf(directory) < bytes);
+    public void MakeRoom(long bytes) => DeleteWhile(() => disk.FreeBytesOf(directory) < bytes, ForNewStore);
 
     /// <summary>Deletes all files.</summary>
-    public void Clear() => DeleteWhile(() => true);
+    public void Clear() => DeleteWhile(() => true, ForNewStore);
 
     /// <summary>A file's length; 0 if it is gone or cannot be opened.</summary>
     public static long LengthOf(Disk disk, string path)
@@ -49,7 +59,7 @@ internal sealed class QuarantineBudget(Disk disk, string directory)
     private static bool IsTransient(Exception e) =>
         e is (IOException and not (DeviceFailedException or PowerCutException)) or UnauthorizedAccessException;
 
-    private void DeleteWhile(Func<bool> condition)
+    private void DeleteWhile(Func<bool> condition, string reason)
     {
         lock (_gate)
         {
@@ -57,7 +67,7 @@ internal sealed class QuarantineBudget(Disk disk, string directory)
             {
                 try
                 {
-                    disk.Delete(path);
+                    Quarantine.Delete(disk, path, reason, tell);
                 }
                 catch (Exception e) when (IsTransient(e))
                 {

@@ -62,7 +62,7 @@ internal sealed class StartupRecovery
             _tell($"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} is no longer a member. Its files "
                 + $"are set aside in '{Path.Combine(Folder, "quarantine")}', and this node joins as a new member. "
                 + "They can be deleted once it has caught up.");
-            identity = Quarantine.TakeRemoved(_disk, Folder, identity, _newBirthId);
+            identity = Quarantine.TakeRemoved(_disk, Folder, identity, _newBirthId, _tell);
         }
 
         SegmentedLog log;
@@ -92,7 +92,8 @@ internal sealed class StartupRecovery
     {
         StoreStatistics size = store.Statistics;
         long lacking = (size.UsedPageCount * size.PageSizeBytes / 10 * 11) - size.FileBytes;
-        return lacking - new QuarantineBudget(disk, directory).MeasureBytes() <= disk.FreeBytesOf(directory);
+        long quarantined = new QuarantineBudget(disk, directory, tell: _ => { }).MeasureBytes();
+        return lacking - quarantined <= disk.FreeBytesOf(directory);
     }
 
     /// <summary>The options for opening a directory's store.</summary>
@@ -182,7 +183,7 @@ internal sealed class StartupRecovery
             open?.Dispose();
             long bytes = log.FirstIndex == 1 ? QuarantineBudget.LengthOf(_disk, NodeFiles.StorePath(Folder)) : 0;
             QuarantineStore(damage);
-            new QuarantineBudget(_disk, Folder).MakeRoom(bytes);
+            new QuarantineBudget(_disk, Folder, _tell).MakeRoom(bytes);
             return OpenStore(identity, log);
         }
 

@@ -47,7 +47,7 @@ internal static class StoreEviction
 
     /// <summary>Deletes the store of a closed data directory, opens it, and deletes the quarantined log.</summary>
     /// <remarks>After a crash in between, the next start finds the store missing, and asks for a copy.</remarks>
-    public static T Run<T>(Disk disk, string directory, Func<T> open)
+    public static T Run<T>(Disk disk, string directory, Func<T> open, Action<string> tell)
     {
         string quarantine = Quarantine.PathIn(directory);
         string[] earlier = disk.DirectoryExists(quarantine) ? [.. disk.ListFiles(quarantine)] : [];
@@ -59,7 +59,7 @@ internal static class StoreEviction
         {
             if (segments.Any(segment => name.EndsWith(segment, StringComparison.Ordinal)))
             {
-                disk.Delete(Path.Combine(quarantine, name));
+                Quarantine.Delete(disk, Path.Combine(quarantine, name), "the member needs the space to rejoin", tell);
             }
         }
 
