@@ -21,7 +21,6 @@ internal sealed class StoreRepair(
     PeerDirectory peers)
 {
     private const string Manual = "(docs/operate/recovery.md).";
-    private const string Restore = "restore a backup, or run harmony recover --salvage-to " + Manual;
 
     private static readonly TimeSpan RequestInterval = TimeSpan.FromSeconds(1);
 
@@ -187,10 +186,21 @@ internal sealed class StoreRepair(
             return "It is being repaired. Check its disk " + Manual;
         }
 
-        return _hasWholeLog ? "A rebuilt store does not fit on its disk. Add space " + Manual
-            : IsAlone(node) ? "No other member has the data: " + Restore
-            : "It waits for a copy from a sound member of release 0.8.0 or later. Start the others. If they are older, "
-                + "upgrade another member, or roll this one back. If all are damaged, " + Restore;
+        if (_hasWholeLog)
+        {
+            return "A rebuilt store does not fit on its disk. Add space " + Manual;
+        }
+
+        if (IsAlone(node))
+        {
+            return "No other member has the data: restore a backup, or run harmony recover --salvage-to " + Manual;
+        }
+
+        // No member can tell that no copy will come: another's log may still reach back to a sound member's state.
+        return "It waits for a copy from a sound member of release 0.8.0 or later. Start any member that is down. If "
+            + "the others are older, upgrade one, or roll this one back. If every sound member stays behind, or none "
+            + "is left, no copy will come: stop all nodes, and run harmony recover --salvage-to on the one with the "
+            + "newest log. A member that is behind lacks acknowledged writes, and so may a backup " + Manual;
     }
 
     private void Explain(StoreDamage damage, string nextStep)

@@ -144,6 +144,53 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task SoundMemberIsBehindTheLogsOfTheDamagedOnes_TheirAdviceKeepsEveryWrite()
+    {
+        await FillAsync(marked: "k500");
+        await _cluster.MoveLeaderAsync(await IdOfAsync(_cluster["n2"]));
+        await _cluster.StopAsync("n1");
+        await _cluster["n2"].PutAsync("k500", "missed");
+        await _cluster.EqualContentAsync();
+        await CompactLogsAsync(isMemberDown: true);
+        EmbeddedNode[] damaged = [_cluster["n2"], _cluster["n3"]];
+        foreach (EmbeddedNode node in damaged)
+        {
+            // Only the history still has this value.
+            DamageKey(node, Value + "k500");
+            await Assert.ThrowsAsync<RequestTimeoutException>(() => node.SaveAsync(_folder.File(node.Name)));
+        }
+
+        EmbeddedNode sound = await _cluster.StartAsync("n1");
+        await Poll.UntilAsync("n1 follows", () => !sound.Database.View.Leader.IsNone);
+        await damaged[0].PutAsync("last", "acknowledged");
+        foreach (EmbeddedNode node in damaged)
+        {
+            const string Advice = "stays behind, or none is left, no copy will come: stop all nodes, and run harmony "
+                + "recover --salvage-to on the one with the newest log";
+            ulong firstIndex = node.Database.LocalNode.Incarnation.Files.Log.FirstIndex;
+            Assert.True(sound.Database.View.LastIndex.Value + 1 < firstIndex);
+            await Poll.UntilAsync("it names the next step", async () =>
+                (await node.Database.StatusAsync()).Damage?.Contains(Advice) == true);
+            Assert.Contains(Advice, node.Database.Readiness.IfReadable.Text, StringComparison.Ordinal);
+        }
+
+        string[] names = ["n1", "n2", "n3"];
+        foreach (string name in names)
+        {
+            await _cluster.StopAsync(name);
+        }
+
+        string newest = names.Select(name => DataDirectoryRecovery.InspectDamaged(_cluster.DataFolder(name), default))
+            .MaxBy(member => (member.LastTerm, member.LastIndex))!.Name;
+        DataDirectoryRecovery.Salvage(_cluster.DataFolder(newest), _folder.File("salvaged"));
+        EmbeddedNode salvaged = await _cluster.StartAsync(newest, _folder.File("salvaged"));
+
+        await VotesAsync(salvaged);
+        Assert.Equal(("missed", "acknowledged"), (await salvaged.GetAsync("k500"), await salvaged.GetAsync("last")));
+        Assert.Equal(999, (await salvaged.PrefixAsync("k")).KeyValues.Count(entry => Text(entry.Value) == Value));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task StalledMember_SendsNetworkClientsAway_WhileItsApplicationReadsOnTheLeader()
     {
         await FillAsync(marked: "k500");
@@ -306,13 +353,22 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
         return keys;
     }
 
-    private async Task CompactLogsAsync()
+    private async Task CompactLogsAsync(bool isMemberDown = false)
     {
         foreach (EmbeddedNode node in _cluster.Nodes)
         {
             string first = Directory.GetFiles(NodeFiles.LogPath(_cluster.DataFolder(node.Name)), "*.log").Single();
             await node.Database.DefragmentAsync();
-            await Poll.UntilAsync("the log is compacted", () => !File.Exists(first));
+            await Poll.UntilAsync("the log is compacted", async () =>
+            {
+                if (isMemberDown)
+                {
+                    // The leader keeps the log for it for some seconds, and looks again at each checkpoint.
+                    await node.PutAsync("z", "");
+                }
+
+                return !File.Exists(first);
+            });
         }
     }
 
