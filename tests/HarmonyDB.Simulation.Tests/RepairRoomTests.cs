@@ -35,13 +35,47 @@ public sealed class RepairRoomTests(ITestOutputHelper output)
     });
 
     [Theory]
-    [InlineData(Rot.CurrentKeys, null)]
-    [InlineData(Rot.MetaPagesAtStart, null)]
-    [InlineData(Rot.CurrentKeys, 3)]
-    [InlineData(Rot.CurrentKeys, 16)]
-    internal void LogOfAStalledMemberFillsItsVolume_ItGivesWayUnderAPermit(Rot rot, int? cutAt) => Run(3, 0, world =>
+    [InlineData(Rot.CurrentKeys)]
+    [InlineData(Rot.MetaPagesAtStart)]
+    internal void LogOfAStalledMemberFillsItsVolume_ItGivesWayUnderAPermit(Rot rot) => Run(3, 0, world =>
     {
         SimulatedNode node = world.Followers[0];
+        RottingDisk disk = StallUntilFull(world, node, rot);
+        LogIndex stalledAt = node.View.Applied;
+
+        world.Await("a shorter log", () => node.Files?.Log.FirstIndex > stalledAt.Next.Value);
+        Assert.Equal(3, node.View.Configuration?.Members.Count);
+        ScrubUntil(world, node, () => disk.IsIntact && node.CanRead);
+    });
+
+    // LogDropTests cuts the power at every disk operation. Here the cluster continues after a cut before the first
+    // segment is deleted, between two, and after the store.
+    [Theory]
+    [InlineData(3)]
+    [InlineData(30)]
+    [InlineData(56)]
+    [Trait("Speed", "Slow")]
+    public void MemberDiesWhileItDeletesItsLog_AndThenTheLeader_NothingIsLost(int cutAt) => Run(3, 0, world =>
+    {
+        (SimulatedNode node, SimulatedNode leader) = (world.Followers[0], world.Leader);
+        RottingDisk disk = StallUntilFull(world, node, Rot.CurrentKeys);
+        LogIndex stalledAt = node.View.Applied;
+        long crashes = world.Simulation.CrashCount;
+
+        node.OperationsUntilCutInRepair = cutAt;
+        world.Await("the power cut", () => world.Simulation.CrashCount > crashes);
+        world.Kill(leader);
+        world.Run(seconds: 5);
+        leader.Start();
+
+        world.Await("a shorter log", () => node.Files?.Log.FirstIndex > stalledAt.Next.Value);
+        Assert.Equal(3, node.View.Configuration?.Members.Count);
+        ScrubUntil(world, node, () => disk.IsIntact && node.CanRead);
+    });
+
+    // The others send neither a copy nor a permit until the member's log has filled its volume.
+    private static RottingDisk StallUntilFull(Orchestrator world, SimulatedNode node, Rot rot)
+    {
         world.Production.Nodes.ForEach(other => other.IsOlderRelease = other != node);
         RottingDisk disk = Strike(world, node, rot);
         node.Disk.Fill(1 << 20);
@@ -49,15 +83,10 @@ public sealed class RepairRoomTests(ITestOutputHelper output)
         world.Await("a full log", () => node.IsUp && node.View.IsDiskFull
             && node.Files!.Log.LastIndex + 300 < world.Leader.View.Commit.Value, seconds: 600);
         world.Production.Timeline.Load.Begin(LoadSettings.QuietOperationsPerSecond);
-        LogIndex stalledAt = node.View.Applied;
-        Assert.InRange(node.Files!.Log.FirstIndex, 1ul, stalledAt.Next.Value);
-
-        node.OperationsUntilCutInRepair = cutAt;
+        Assert.InRange(node.Files!.Log.FirstIndex, 1ul, node.View.Applied.Next.Value);
         world.Production.Nodes.ForEach(other => other.IsOlderRelease = false);
-        world.Await("a shorter log", () => node.Files?.Log.FirstIndex > stalledAt.Next.Value);
-        Assert.Equal(3, node.View.Configuration?.Members.Count);
-        ScrubUntil(world, node, () => disk.IsIntact && node.CanRead);
-    });
+        return disk;
+    }
 
     private static RottingDisk Strike(Orchestrator world, SimulatedNode node, Rot rot)
     {
