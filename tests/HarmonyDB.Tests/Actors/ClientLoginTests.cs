@@ -1,4 +1,3 @@
-using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
