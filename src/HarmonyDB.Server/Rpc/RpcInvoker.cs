@@ -201,6 +201,12 @@ internal sealed partial class RpcInvoker
         {
             return status;
         }
+        catch (GrpcStatusException e) when (e.Status == GrpcStatus.CallerGone)
+        {
+            // A read can fail before the connection's token fires, which a disposed source would no longer pass on.
+            await end.CancelAsync();
+            throw;
+        }
         finally
         {
             watch?.Dispose();
