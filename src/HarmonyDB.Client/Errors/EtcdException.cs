@@ -45,7 +45,7 @@ public sealed class EtcdException : Exception
     /// <summary>Whether a node lacks the method. A proxy without a route gives the same status code.</summary>
     /// <remarks>Envoy's response then has no message.</remarks>
     internal bool IsUnknownMethod =>
-        StatusCode == GrpcStatusCode.Unimplemented && Detail.Length > 0 && CallFailure.HttpStatusIn(Detail) is null;
+        StatusCode == GrpcStatusCode.Unimplemented && Detail.Length > 0 && ProxyStatus.In(Detail) is null;
 
     /// <summary>The failure of a write that waited in the client for too long.</summary>
     internal static EtcdException NotSent(Uri endpoint) => new(

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Google.Protobuf;
@@ -26,9 +25,6 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     private const string ClosedAtOnce = "the connection was closed without a response: "
         + "this is not a node's client port, or the node is stopping or at its connection limit; "
         + "if the port speaks TLS, use https://";
-
-    // How Grpc.Net.Client reports a response that is not gRPC. It derives a status code from the HTTP status.
-    private const string HttpStatusPrefix = "Bad gRPC response. HTTP status code: ";
 
     // RFC 9113, section 7.
     private const long InadequateSecurity = 12;
@@ -107,13 +103,6 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
         },
     };
 
-    /// <summary>The HTTP status with which a proxy has responded in place of a node; null if none has.</summary>
-    public static int? HttpStatusIn(string detail) =>
-        detail.StartsWith(HttpStatusPrefix, StringComparison.Ordinal) && detail.Length >= HttpStatusPrefix.Length + 3
-        && int.TryParse(detail.AsSpan(HttpStatusPrefix.Length, 3), CultureInfo.InvariantCulture, out int status)
-            ? status
-            : null;
-
     /// <param name="endpoint">The node that was called.</param>
     /// <param name="isSentWrite">Whether the request is a write that may have reached the node.</param>
     public EtcdException ToException(Uri endpoint, bool isSentWrite = false) =>
@@ -130,9 +119,9 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
 
     private string DetailFor(Uri endpoint)
     {
-        if (HttpStatusIn(Status.Message) is { } status)
+        if (ProxyStatus.In(Status.Message) is { } status)
         {
-            return $"{Status.Message}, {DescribeProxy(status)}{TlsAdvice(endpoint)}{PortAdvice(endpoint)}";
+            return $"{Status.Message}, {ProxyStatus.Describe(status)}{TlsAdvice(endpoint)}{PortAdvice(endpoint)}";
         }
 
         if (!IsRejection && IsClosedBeforeResponse(Cause))
@@ -150,15 +139,6 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
             && Status.Code is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Internal;
         return isConnectionFailure ? Status.Message + PortAdvice(endpoint) : Status.Message;
     }
-
-    private static string DescribeProxy(int status) => "from a proxy or a web server, and not from a node: "
-        + status switch
-        {
-            404 => "it has no route for this call; pass all paths to the nodes, as gRPC",
-            413 => "it limits the size of a request; lift that limit (nginx: client_max_body_size 0)",
-            502 or 503 or 504 => "it reaches no node; check that they run, and its addresses and TLS for them",
-            _ => "see its log",
-        };
 
     // nginx responds to clear text on its TLS port in HTTP/1.1, and Traefik with status 404.
     private static string TlsAdvice(Uri endpoint) =>

@@ -242,7 +242,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         }
     }
 
-    private static bool IsOfNode(EtcdException failure) => CallFailure.HttpStatusIn(failure.Detail) is null;
+    private static bool IsOfNode(EtcdException failure) => ProxyStatus.In(failure.Detail) is null;
 
     // Waits for any response to a call that has no content and needs no login. Returns whether a node gave it.
     private async Task<bool> ProbeAsync(Uri endpoint, CallDeadline deadline)

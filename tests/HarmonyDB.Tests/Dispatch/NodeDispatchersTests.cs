@@ -53,6 +53,7 @@ public sealed class NodeDispatchersTests : TestKit
             ClientActor.Props(null!, null!).Dispatcher,
             LeaseActor.Props(null!, ActorRefs.Nobody).Dispatcher,
             RemoteClientActor.Props(null!).Dispatcher,
+            RemoteServerActor.Props(null!, null!).Dispatcher,
         ];
         Assert.Equal(Paths.Order(StringComparer.Ordinal), used.Order(StringComparer.Ordinal));
     }

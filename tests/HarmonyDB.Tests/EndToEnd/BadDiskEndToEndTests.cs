@@ -209,6 +209,11 @@ public sealed class BadDiskEndToEndTests : IAsyncLifetime
         DamageKey(leader, "k200");
         DamageKey(victim, "k500");
         await leader.PutAsync("k500", "new");
+
+        // The leader finds its own damage when it is asked for a copy. If it has not heard of the stall by then, it
+        // hands over to the stalled member, which hands back. A write completes only after that.
+        await Poll.UntilAsync("the leader finds its damage", () => leader.Database.View.Damage is not null);
+        await leader.PutAsync("z", "new");
         await Poll.UntilAsync("it stalls", () => victim.Database.Serving.Stall == Stall.LeftBehind);
 
         await NamesDamageAsync<RequestTimeoutException>(watch.MoveNextAsync().AsTask());

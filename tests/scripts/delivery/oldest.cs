@@ -115,6 +115,8 @@ static AkkaConfigurationBuilder WithFeatures(AkkaConfigurationBuilder akka, Acti
         .WithHarmonyCollections()
         .WithHarmonyProjection<Sales>();
 
+string Quoted(string name) => $"\"{Path.Combine(files, name).Replace('\\', '/')}\"";
+
 IHost CreateMember(int port)
 {
     string hocon = $$"""
@@ -122,8 +124,8 @@ IHost CreateMember(int port)
         akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = {{port}} }
         akka.cluster { roles = [harmony], seed-nodes = ["akka.tcp://shop@127.0.0.1:{{nodes.Ports[0]}}"] }
         harmony.server {
-          tls { cert-file = "{{files}}/cert.pem", key-file = "{{files}}/key.pem" }
-          auth { token = jwt, bcrypt-cost = 4, jwt { sign-method = HS256, private-key-file = "{{files}}/jwt" } }
+          tls { cert-file = {{Quoted("cert.pem")}}, key-file = {{Quoted("key.pem")}} }
+          auth { token = jwt, bcrypt-cost = 4, jwt { sign-method = HS256, private-key-file = {{Quoted("jwt")}} } }
         }
         """;
     HostApplicationBuilder host = SampleNodes.CreateBuilder();

@@ -35,12 +35,12 @@ internal sealed class ArrivalObserver(HttpMessageHandler inner, Action arrived) 
 
         public override bool CanWrite => false;
 
-        public override long Length => throw new NotSupportedException();
+        public override long Length => throw ReadsOnly();
 
         public override long Position
         {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
+            get => throw ReadsOnly();
+            set => throw ReadsOnly();
         }
 
         // The client reads again as soon as a read has returned data, so the start of a read shows an arrival.
@@ -52,11 +52,11 @@ internal sealed class ArrivalObserver(HttpMessageHandler inner, Action arrived) 
 
         public override int Read(byte[] buffer, int offset, int count) => inner.Read(buffer, offset, count);
 
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+        public override long Seek(long offset, SeekOrigin origin) => throw ReadsOnly();
 
-        public override void SetLength(long value) => throw new NotSupportedException();
+        public override void SetLength(long value) => throw ReadsOnly();
 
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+        public override void Write(byte[] buffer, int offset, int count) => throw ReadsOnly();
 
         public override void Flush()
         {
@@ -71,5 +71,7 @@ internal sealed class ArrivalObserver(HttpMessageHandler inner, Action arrived) 
 
             base.Dispose(disposing);
         }
+
+        private static NotSupportedException ReadsOnly() => new("A response can only be read, from its start.");
     }
 }
