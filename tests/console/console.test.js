@@ -626,6 +626,39 @@ describe('web console', () => {
     assert.equal(await page.getByLabel('Value').textContent(), stored);
   });
 
+  test('Protobuf is shown by field number, as text, and within limits', async () => {
+    const varint = n => (n < 128 ? [n] : [n % 128 + 128, ...varint(n >> 7)]);
+    const field = (number, bytes) => Buffer.concat([Buffer.from([8 * number + 2, ...varint(bytes.length)]), bytes]);
+    const numbers = Buffer.from('08ffffffffffffffffff011100000000000029401dcdcccc3d', 'hex');
+    const payloads = [
+      Buffer.concat([field(1, Buffer.from(`${MARKUP}\u202e`)), field(2, numbers), field(3, Buffer.from([1, 2]))]),
+      Array(3000).fill().reduce(inner => field(1, inner), numbers),
+      Buffer.alloc(9000, 8),
+      Buffer.from('0a05ff', 'hex'),
+    ];
+    const events = payloads.map((payload, i) => ({
+      sequence_number: i + 1,
+      data: Buffer.concat([Buffer.from([1, 99, ...Array(9).fill(0)]), payload]).toString('base64'),
+    }));
+    await node.call('journal/write', { stream: 'protobuf', append: { events } });
+    const linesOf = async number => {
+      await open(`journal?id=protobuf&at=${number}`);
+      return (await page.getByLabel('Value').textContent()).split('\n');
+    };
+
+    assert.deepEqual(await linesOf(1), [
+      `1: ${JSON.stringify(MARKUP).slice(0, -1)}\\u202e"`,
+      '2: {', '  1: -1', '  2: 12.5 (0x4029000000000000)', '  3: 0.1 (0x3dcccccd)', '}', "3: x'0102'",
+    ]);
+    assert.equal(await page.locator('main img, main b').count(), 0);
+    await picture('journal-protobuf');
+    await press('Hex');
+    assert.match(await page.getByLabel('Value').textContent(), /^0a /);
+    assert.match((await linesOf(2))[7], /^ {14}1: x'[0-9a-f]{512}'\.\.\. \([\d,]+ bytes\)$/);
+    assert.deepEqual(await linesOf(3), [...Array(1000).fill('1: 8'), '...']);
+    assert.deepEqual(await linesOf(4), ['0a 05 ff ']);
+  });
+
   test('a compressed event is shown as a plain one, and a wrong length as damage', async () => {
     const json = `{"$type":"Shop.Sold, Shop","Note":"${'sold '.repeat(2000)}"}`;
     const events = [json.length, 600, 2 ** 31].map((length, i) => {

@@ -1,6 +1,7 @@
-// Shows bytes as text, JSON or hex.
+// Shows bytes as text, JSON, Protobuf or hex.
 import { button, el, fill } from './dom.js';
 import { count, size, toHex, toText } from './format.js';
+import { protobufText } from './protobuf.js';
 
 const MAX_SHOWN_BYTES = 256 * 1024;
 
@@ -8,9 +9,11 @@ const MAX_SHOWN_BYTES = 256 * 1024;
 export function valueView(bytes, simplify = json => json) {
   const shown = bytes.subarray(0, MAX_SHOWN_BYTES);
   const text = toText(bytes);
+  const fields = protobufText(bytes);
   const views = {
     Text: () => new TextDecoder().decode(shown),
     JSON: isJson(text) && bytes.length === shown.length && (() => indent(simplify(text))),
+    ...fields !== null && { Protobuf: () => fields },
     Hex: () => toHex(shown),
   };
   const element = el('div.stack');
@@ -18,11 +21,17 @@ export function valueView(bytes, simplify = json => json) {
     el('div.row', {},
       Object.entries(views).map(([name, view]) =>
         button(name, () => show(name), { 'aria-pressed': String(name === selected), disabled: !view })),
-      el('span.muted', {}, bytes.length > shown.length
+      el('span.muted', {}, bytes.length > shown.length && selected !== 'Protobuf'
         ? `First ${size(shown.length)} of ${size(bytes.length)}`
         : `${count(bytes.length)} bytes`)),
     el('pre', { tabindex: 0, 'aria-label': 'Value' }, views[selected]()));
-  return show(views.JSON && /^\s*[[{]/.test(text) ? 'JSON' : text === null ? 'Hex' : 'Text');
+  if (views.JSON && /^\s*[[{]/.test(text)) {
+    return show('JSON');
+  }
+  if (views.Protobuf) {
+    return show('Protobuf');
+  }
+  return show(text === null ? 'Hex' : 'Text');
 }
 
 function isJson(text) {
