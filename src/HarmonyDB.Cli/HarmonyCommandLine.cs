@@ -83,9 +83,12 @@ internal sealed class HarmonyCommandLine
         _root.Add(journal);
         Add(journal, new JournalIdsCommand(host, _globals));
         Add(journal, new JournalEventsCommand(host, _globals));
+        Add(journal, new JournalSnapshotsCommand(host, _globals));
         Add(journal, new JournalStatsCommand(host, _globals));
         Add(journal, new JournalExportCommand(host, _globals));
         Add(journal, new JournalImportCommand(host, _globals));
+        Add(journal, new JournalDeleteSnapshotsCommand(host, _globals));
+        Add(journal, new JournalPurgeCommand(host, _globals));
         AddGroup(new Command("projections", "Inspect and control projections."), ProjectionCommand.All(host, _globals));
         AddGroup(
             new Command("collections", "Look inside typed collections, queues and reminders."),

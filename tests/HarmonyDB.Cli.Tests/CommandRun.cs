@@ -30,6 +30,8 @@ internal sealed class CommandRun
 
     public bool IsInteractive { get; set; }
 
+    public bool IsInputInteractive { get; set; }
+
     /// <summary>Whether the command talks to real nodes instead of <see cref="ClientFor"/>.</summary>
     public bool UsesSockets { get; set; }
 
@@ -64,7 +66,7 @@ internal sealed class CommandRun
     public async Task RunAsync(params string[] arguments)
     {
         var host = new CommandHost(
-            new Terminal(TextOutput ?? _output, _error, IsInteractive),
+            new Terminal(TextOutput ?? _output, _error, IsInteractive) { IsInputInteractive = IsInputInteractive },
             Connect,
             Environment.GetValueOrDefault,
             () => ByteInput ?? new MemoryStream(Encoding.UTF8.GetBytes(Input)),

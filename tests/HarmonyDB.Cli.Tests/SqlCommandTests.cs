@@ -39,6 +39,12 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         await cluster.Database.Streams().AppendAsync(new("order-3", [Paid(1, 7)]));
         await cluster.Database.Streams().AppendAsync(new("order-1", [Paid(1, 10), Paid(2, 2) with { Tags = ["é"] }]));
         await cluster.Database.Streams("raw").AppendAsync(new("r", [new(1, new byte[] { 1, 255 })]));
+        await cluster.Database.Streams().SaveSnapshotAsync("order-1", new(1, 0, Paid(1, 10).Data));
+        await cluster.Database.Streams().SaveSnapshotAsync("order-1", new(2, DateTime.UtcNow.Ticks, Paid(2, 12).Data));
+        await cluster.Database.Streams().SaveSnapshotAsync("order-3", new(1, 0, new byte[] { 8, 7, 16, 0 }));
+        byte[] compressed = new StoredPayload(1, "", Encoding.UTF8.GetBytes($"\"{new string('x', 999)}\"")).Compress();
+        await cluster.Database.Streams("raw").SaveSnapshotAsync("r", new(2, 0, compressed));
+        await cluster.Database.Streams("raw").SaveSnapshotAsync("r", new(1, 0, compressed.AsMemory(..^9)));
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => PutAsync($"n/{i}", i == 0 ? "" : $"{i}")));
         await SnapshotFile.SaveAsync(cluster.Database, Backup);
     }
@@ -71,6 +77,11 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     [InlineData("3", "SELECT position FROM events", "--stream", "order-1", "--after", "2")]
     [InlineData("2", "SELECT position FROM events", "--after", "1", "--through", "2")]
     [InlineData(",,x'01ff'", "SELECT time, type, value FROM events", "--journal", "raw")]
+    [InlineData("order-3,1,4 order-1,2,67 order-1,1,67", "SELECT stream, sequence_number, size FROM snapshots")]
+    [InlineData(
+        "Shop.Paid,12", "SELECT type, value ->> 'Amount' FROM snapshots WHERE time > datetime('now', '-1 hour')")]
+    [InlineData("{1: 7, 2: 0},", "SELECT protobuf(value), protobuf(NULL) FROM snapshots", "--stream", "order-3")]
+    [InlineData("2,999 1,", "SELECT sequence_number, length(value) FROM snapshots", "--journal", "raw")]
     [Trait("Speed", "Slow")]
     public async Task Query_HasTheSameRows_OnTheClusterAndOnItsBackup(string rows, params string[] arguments)
     {
@@ -214,7 +225,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         try
         {
             Assert.Equal("3", await RowsAsync("SELECT count(*) FROM orders", "--user", "ann:a"));
-            foreach (string table in (string[])["customers", "keys", "events"])
+            foreach (string table in (string[])["customers", "keys", "events", "snapshots"])
             {
                 CommandRun run = await RunAsync(ExitCode.Failed, $"SELECT * FROM {table}", "--user", "ann:a");
                 Assert.Contains("permission denied", run.Error);
@@ -223,6 +234,37 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         finally
         {
             await cluster.RunAsync("auth", "disable", "--user", "root:r");
+        }
+    }
+
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task CollectionNamedSnapshots_KeepsItsName_AlsoForAUserWhoMayReadNothingElse()
+    {
+        const string Keys = "/harmony/collections/snapshots/";
+        await FillAsync("snapshots", (1, "own"));
+        try
+        {
+            Assert.Equal("own", await RowsAsync("SELECT value FROM snapshots"));
+            Assert.Equal("3", await RowsAsync("SELECT count(*) FROM \"journal/snapshots\""));
+            await RunAsync(ExitCode.Success, "--save", Path.Combine(cluster.Root.FullName, "both.db"));
+            string[] setup =
+            [
+                "user add root:r", "user add bob:b", "role add photos", "user grant-role bob photos",
+                $"role grant-permission photos read {Keys} --prefix", "auth enable",
+            ];
+            foreach (string line in setup)
+            {
+                await cluster.RunAsync(line.Split(' '));
+            }
+
+            Assert.Equal("own", await RowsAsync("SELECT value FROM snapshots", "--user", "bob:b"));
+        }
+        finally
+        {
+            await cluster.RunAsync("auth", "disable", "--user", "root:r");
+            await cluster.RunAsync("user", "delete", "root");
+            await cluster.RunAsync("del", Keys, "--prefix");
         }
     }
 

@@ -11,24 +11,34 @@ internal static class EventContent
     /// <summary>The payload; all of the data if the event was written without Akka.Persistence.</summary>
     public static StoredPayload Payload(this StoredEvent e)
     {
-        bool isCompressed = StoredPayload.InflatedLength(e.Data.Span) is not null;
         try
         {
-            // An exception for each event would make a large journal slow.
-            return isCompressed || StoredPayload.HasKnownFormat(e.Data.Span)
-                ? StoredPayload.Decode(e.Data)
-                : new(0, "", e.Data);
+            return Payload(e.Data);
         }
-        catch (InvalidDataException damage) when (isCompressed)
+        catch (InvalidDataException damage)
         {
             throw new CommandException(
                 ExitCode.Failed,
                 $"event {e.SequenceNumber} of {ByteText.ForLine(e.Stream)} at offset {e.Position}: {damage.Message}",
                 $"harmony journal events --after {e.Position}");
         }
-        catch (InvalidDataException)
+    }
+
+    /// <summary>The same for the data of an event or a snapshot.</summary>
+    /// <exception cref="InvalidDataException">It is compressed and damaged.</exception>
+    public static StoredPayload Payload(ReadOnlyMemory<byte> data)
+    {
+        bool isCompressed = StoredPayload.InflatedLength(data.Span) is not null;
+        try
         {
-            return new(0, "", e.Data);
+            // An exception for each event would make a large journal slow.
+            return isCompressed || StoredPayload.HasKnownFormat(data.Span)
+                ? StoredPayload.Decode(data)
+                : new(0, "", data);
+        }
+        catch (InvalidDataException) when (!isCompressed)
+        {
+            return new(0, "", data);
         }
     }
 
@@ -46,6 +56,5 @@ internal static class EventContent
     }
 
     /// <summary>The timestamp as UTC; null if it is not a time.</summary>
-    public static DateTime? Time(this StoredEvent e) =>
-        e.Timestamp > 0 && e.Timestamp <= DateTime.MaxValue.Ticks ? new DateTime(e.Timestamp, DateTimeKind.Utc) : null;
+    public static DateTime? Time(this StoredEvent e) => Timestamps.ToTime(e.Timestamp);
 }

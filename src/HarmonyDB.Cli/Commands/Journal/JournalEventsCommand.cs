@@ -1,8 +1,8 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Unicode;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Archive;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
@@ -27,6 +27,12 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     private readonly Option<long> _last = NumberOption("--last", "Start with the last N events.");
     private readonly Option<long> _limit = NumberOption("--limit", "Print at most N events; 0 for all.");
     private readonly Option<bool> _follow = new("--follow") { Description = "Wait for new events until interrupted." };
+    private readonly Option<DateTimeOffset?> _since = ArchiveTarget.TimeOption("--since", "Only from this time on");
+    private readonly Option<DateTimeOffset?> _until = ArchiveTarget.TimeOption("--until", "Only before this time");
+    private readonly Option<bool> _protobuf = new("--protobuf")
+    {
+        Description = "Show Protobuf by field number also in a pipe, as on a terminal.",
+    };
 
     /// <inheritdoc/>
     public override string[] Examples =>
@@ -34,12 +40,14 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         "harmony journal events account-7",
         "harmony journal events --tag accounts --last 10 --follow",
         "harmony journal events --after 5000 --limit 100 -w json",
+        "harmony journal events --since 2026-03-01T14:00:00Z --until 2026-03-01T15:00:00Z",
     ];
 
     /// <inheritdoc/>
     public override string Notes =>
         "Each line has the offset, id, sequence number, time, tags, serializer's manifest and payload, separated "
-        + "by tabs. With -w json, a payload that is JSON is also given decoded, as \"value\".";
+        + "by tabs. With -w json, a payload that is JSON is also given decoded, as \"value\".\n"
+        + "--since and --until examine each event's time, so in a large journal add an ID, --tag or --after.";
 
     /// <inheritdoc/>
     public override bool Lasts => true;
@@ -50,7 +58,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     {
         var command = new Command("events", "Print events in the order of their commits.")
         {
-            _id, _tag, _after, _through, _last, _limit, _follow,
+            _id, _tag, _after, _through, _last, _limit, _follow, _since, _until, _protobuf,
         };
         command.Validators.Add(result =>
         {
@@ -68,6 +76,8 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     protected override async Task<int> RunAsync(
         IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
+        var period = new EventPeriod(arguments.GetValue(_since), arguments.GetValue(_until));
+        ThrowIfContradictory(arguments, period);
         var query = new EventQuery
         {
             Stream = arguments.GetValue(_id),
@@ -94,29 +104,47 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         }
 
         bool isJson = IsJson(arguments);
-        await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken))
+        bool showsFields = Host.Terminal.IsInteractive || arguments.GetValue(_protobuf);
+        await foreach (IReadOnlyList<StoredEvent> page in period.ReadAsync(streams, query, cancellationToken))
         {
             // A page of compressed events can be a thousand times its size.
             bool isCompressed = page.Any(e => StoredPayload.InflatedLength(e.Data.Span) is not null);
             foreach (StoredEvent[] some in page.Chunk(isCompressed ? 1 : int.MaxValue))
             {
-                Host.Terminal.WriteLine(
-                    string.Join('\n', some.Select(e => isJson ? JsonReport.Write(json => Write(json, e)) : Line(e))));
+                Host.Terminal.WriteLine(string.Join(
+                    '\n', some.Select(e => isJson ? JsonReport.Write(json => Write(json, e)) : Line(e, showsFields))));
             }
         }
 
         return ExitCode.Success;
     }
 
-    private static string Line(StoredEvent e)
+    private void ThrowIfContradictory(ParseResult arguments, EventPeriod period)
+    {
+        if (period.Since >= period.Until)
+        {
+            throw new CommandException(ExitCode.Usage, "--since is not before --until", "an earlier --since");
+        }
+
+        if (period.Until is not null && arguments.GetValue(_follow))
+        {
+            throw new CommandException(ExitCode.Usage, "--until and --follow exclude each other", "one of them");
+        }
+
+        if (arguments.GetValue(_protobuf) && IsJson(arguments))
+        {
+            throw new CommandException(ExitCode.Usage, "--protobuf and -w json exclude each other", "one of them");
+        }
+    }
+
+    private static string Line(StoredEvent e, bool showsFields)
     {
         StoredPayload payload = e.Payload();
-        string time = e.Time()?.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
-            ?? $"{e.Timestamp}";
-        return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{time}\t"
+        string? fields = showsFields ? ProtobufText.Of(payload.Bytes) : null;
+        return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{Timestamps.ForLine(e.Timestamp)}\t"
             + $"{ByteText.ForLine(string.Join(',', e.Tags))}"
             + $"\t{ByteText.ForLine(payload.SerializerManifest)}"
-            + $"\t{ByteText.ForLine(payload.Bytes.Span)}";
+            + $"\t{fields ?? ByteText.ForLine(payload.Bytes.Span)}";
     }
 
     private static void Write(Utf8JsonWriter json, StoredEvent e)

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
@@ -10,7 +11,8 @@ namespace HarmonyDB.Cli.Commands.Journal;
 /// </summary>
 internal sealed class JournalExporter(IEventStreams streams, JournalStatistics start, Stream output)
 {
-    private const int StreamsAtOnce = 32;
+    private const int StreamsPerCheck = 512;
+    private const int LastEventsAtOnce = 32;
     private const int FlushBytes = 64 << 10;
 
     private readonly ArrayBufferWriter<byte> _lines = new();
@@ -18,7 +20,10 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
     private long _streams;
     private long _snapshots;
 
-    /// <summary>Whether events were appended during the export. They are not in it.</summary>
+    /// <summary>The streams to write. Default: all.</summary>
+    public SelectedStreams Selected { get; init; } = new(streams, []);
+
+    /// <summary>Whether those got events during the export. They are not in it.</summary>
     public bool HasChanged { get; private set; }
 
     /// <summary>Writes everything.</summary>
@@ -26,8 +31,7 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
     public async Task<JournalRecord> RunAsync(Action<TransferProgress> report, CancellationToken cancellationToken)
     {
         Write(new() { Type = RecordType.Journal, Format = JournalRecord.CurrentFormat, Position = start.Position });
-        await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(
-            new() { Through = start.Position }, cancellationToken))
+        await foreach (IReadOnlyList<StoredEvent> page in Selected.ReadAsync(start.Position, cancellationToken))
         {
             foreach (StoredEvent e in page)
             {
@@ -46,14 +50,15 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
             report(new TransferProgress(_events, _events));
         }
 
-        await foreach (StreamInfo[] chunk in streams.ListAsync(follow: false, cancellationToken).Chunk(StreamsAtOnce))
+        await foreach ((StreamInfo stream, StreamSnapshot? snapshot) in await LoadAsync(cancellationToken))
         {
-            JournalStatistics now = await streams.StatisticsAsync(cancellationToken);
-            HasChanged |= now.Position != start.Position;
-            foreach ((StreamInfo stream, List<SnapshotInfo> snapshots) in
-                await Task.WhenAll(chunk.Select(stream => DescribeAsync(stream, now.Snapshots > 0, cancellationToken))))
+            if (snapshot is null)
             {
-                await WriteAsync(stream, snapshots, cancellationToken);
+                WriteStream(stream);
+            }
+            else
+            {
+                WriteSnapshot(stream, snapshot);
             }
 
             report(new TransferProgress(_events + _streams + _snapshots, _events + _streams + _snapshots));
@@ -66,22 +71,46 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
         return end;
     }
 
-    private async Task<(StreamInfo, List<SnapshotInfo>)> DescribeAsync(
-        StreamInfo stream, bool hasSnapshots, CancellationToken cancellationToken)
+    private async Task<IAsyncEnumerable<(StreamInfo, StreamSnapshot?)>> LoadAsync(CancellationToken cancellationToken)
     {
-        // The highest number must not cover events that came too late for the export: it would hide their loss.
-        if (HasChanged && await streams.ReadAsync(new() { Stream = stream.Name, Last = 1 }, cancellationToken)
-            .AnyAsync(page => page[^1].Position > start.Position, cancellationToken))
-        {
-            stream = stream with { HighestSequenceNumber = stream.DeletedThrough };
-        }
-
-        return (stream, hasSnapshots
-            ? await streams.ListSnapshotsAsync(stream.Name, new(), cancellationToken).ToListAsync(cancellationToken)
-            : []);
+        IAsyncEnumerable<StreamInfo> listed = ListAsync(cancellationToken);
+        return (await streams.StatisticsAsync(cancellationToken)).Snapshots > 0
+            ? new SnapshotLoader(streams).LoadAsync(listed, cancellationToken)
+            : listed.Select(stream => (stream, (StreamSnapshot?)null));
     }
 
-    private async Task WriteAsync(StreamInfo stream, List<SnapshotInfo> snapshots, CancellationToken cancellationToken)
+    private async IAsyncEnumerable<StreamInfo> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (StreamInfo[] chunk in Selected.ListAsync(cancellationToken).Chunk(StreamsPerCheck))
+        {
+            bool hasMoved = (await streams.StatisticsAsync(cancellationToken)).Position != start.Position;
+            HasChanged |= hasMoved && Selected.IsAll;
+            foreach (StreamInfo[] some in chunk.Chunk(LastEventsAtOnce))
+            {
+                foreach (StreamInfo stream in hasMoved
+                    ? await Task.WhenAll(some.Select(stream => WithoutLateEventsAsync(stream, cancellationToken)))
+                    : some)
+                {
+                    yield return stream;
+                }
+            }
+        }
+    }
+
+    // The highest number must not cover events that came too late for the export: it would hide their loss.
+    private async Task<StreamInfo> WithoutLateEventsAsync(StreamInfo stream, CancellationToken cancellationToken)
+    {
+        if (!await streams.ReadAsync(new() { Stream = stream.Name, Last = 1 }, cancellationToken)
+            .AnyAsync(page => page[^1].Position > start.Position, cancellationToken))
+        {
+            return stream;
+        }
+
+        HasChanged = true;
+        return stream with { HighestSequenceNumber = stream.DeletedThrough };
+    }
+
+    private void WriteStream(StreamInfo stream)
     {
         _streams++;
         Write(new()
@@ -91,28 +120,18 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
             HighestSequenceNumber = stream.HighestSequenceNumber,
             DeletedThrough = stream.DeletedThrough,
         });
-        foreach (long number in snapshots.Select(snapshot => snapshot.SequenceNumber))
-        {
-            // If it was deleted meanwhile, a newer one has usually taken its place.
-            StreamSnapshot? s = await LoadAsync(new() { MinSequenceNumber = number, MaxSequenceNumber = number })
-                ?? (number == snapshots[0].SequenceNumber
-                    ? await LoadAsync(new() { MinSequenceNumber = number })
-                    : null);
-            if (s is not null)
-            {
-                _snapshots++;
-                Write(s.Data, new()
-                {
-                    Type = RecordType.Snapshot,
-                    Stream = stream.Name,
-                    SequenceNumber = s.SequenceNumber,
-                    Timestamp = s.Timestamp,
-                });
-            }
-        }
+    }
 
-        Task<StreamSnapshot?> LoadAsync(SnapshotCriteria criteria) =>
-            streams.LoadSnapshotAsync(stream.Name, criteria, cancellationToken);
+    private void WriteSnapshot(StreamInfo stream, StreamSnapshot snapshot)
+    {
+        _snapshots++;
+        Write(snapshot.Data, new()
+        {
+            Type = RecordType.Snapshot,
+            Stream = stream.Name,
+            SequenceNumber = snapshot.SequenceNumber,
+            Timestamp = snapshot.Timestamp,
+        });
     }
 
     private void Write(ReadOnlyMemory<byte> content, JournalRecord record)

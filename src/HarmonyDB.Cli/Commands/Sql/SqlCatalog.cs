@@ -53,6 +53,11 @@ internal sealed class SqlCatalog
             });
         }
 
+        // A collection keeps the short name, which it had before this table existed.
+        var snapshots = new SnapshotsTable(source, end);
+        bool isTaken = catalog._tables.Any(table => Names.Equals(table.Name, snapshots.Name));
+        catalog._tables.Add(isTaken ? snapshots with { Name = snapshots.FullName } : snapshots);
+
         // Full names that differ only in case get a number.
         catalog._tables =
         [
@@ -70,12 +75,23 @@ internal sealed class SqlCatalog
     public async Task<SqlTable[]> FindAsync(string name, CancellationToken cancellationToken)
     {
         SqlTable[] found = [.. _tables.Where(t => Names.Equals(t.FullName, name) || Names.Equals(t.Name, name))];
-        if (found is not [] || IsComplete)
+        if (IsComplete)
         {
             return found;
         }
 
-        // A user may have permission for single collections.
+        if (found is [SnapshotsTable] && Names.Equals(name, found[0].Name))
+        {
+            await IfPermittedAsync(
+                async () => found = await FindUnlistedAsync(name, cancellationToken) is [var own] ? [own] : found);
+        }
+
+        return found is [] ? await FindUnlistedAsync(name, cancellationToken) : found;
+    }
+
+    // A user may have permission for single collections.
+    private async Task<SqlTable[]> FindUnlistedAsync(string name, CancellationToken cancellationToken)
+    {
         int start = name.LastIndexOf('/') + 1;
         CollectionInspector inspector = InspectorOf(start == 0 ? Collections : name[..start]);
         return await inspector.DescribeAsync(name[start..], cancellationToken) is { } summary

@@ -25,8 +25,10 @@ internal sealed class SqlCommand(CommandHost host, GlobalOptions globals) : ICom
         "--save", "FILE", "Keep the statement's tables in a new SQLite file; all tables without a statement.");
 
     private readonly Option<string?> _prefix = NameOption("--prefix", "KEY", "In keys, only those with this prefix.");
-    private readonly Option<string?> _journal = NameOption("--journal", "NAME", "Read events from this journal.");
-    private readonly Option<string?> _stream = NameOption("--stream", "ID", "Only the events of this persistence id.");
+    private readonly Option<string?> _journal = NameOption(
+        "--journal", "NAME", "Read events and snapshots from this journal.");
+    private readonly Option<string?> _stream = NameOption(
+        "--stream", "ID", "Only the events and snapshots of this persistence id.");
     private readonly Option<string?> _tag = NameOption("--tag", "TAG", "Only the events with this tag.");
     private readonly Option<long> _after = NumberOption("--after", "Only the events after this position.");
     private readonly Option<long> _through = NumberOption("--through", "Only the events up to this position.");
@@ -39,8 +41,9 @@ internal sealed class SqlCommand(CommandHost host, GlobalOptions globals) : ICom
     ];
 
     public string Notes =>
-        "The tables are keys, events, and each collection, also of read models. Those that a statement uses are copied "
-        + "into a temporary SQLite file. -w also takes csv; with json, each row is a line.\n" + SqlSession.Help;
+        "The tables are keys, events, snapshots, and each collection, also of read models. Those that a statement uses "
+        + "are copied into a temporary SQLite file. protobuf(value) shows Protobuf by field number. -w also takes csv; "
+        + "with json, each row is a line.\n" + SqlSession.Help;
 
     public bool Lasts => true;
 

@@ -35,6 +35,8 @@ internal sealed class SqlDatabase : IDisposable
         _connection.CreateCollation(TimeText.InstantCollation, TimeText.CompareInstants);
         _connection.CreateCollation(TimeText.DurationCollation, TimeText.CompareDurations);
         _connection.CreateFunction<string?, double?>(TimeText.SecondsFunction, TimeText.Seconds, isDeterministic: true);
+        _connection.CreateFunction<byte[]?, string?>(
+            "protobuf", bytes => ProtobufText.Of(bytes), isDeterministic: true);
         Execute("PRAGMA page_size = 32768");
 
         // By default, a misspelled column in double quotes is a string.

@@ -46,6 +46,8 @@ internal sealed class SqlStatement : IDisposable
     public SqlStatement Add(long? value) =>
         value is { } number ? Check(sqlite3_bind_int64(_statement, ++_bound, number)) : AddNull();
 
+    public SqlStatement AddNull() => Check(sqlite3_bind_null(_statement, ++_bound));
+
     public SqlStatement Add(string? text) =>
         text is null ? AddNull() : Check(sqlite3_bind_text(_statement, ++_bound, text));
 
@@ -112,8 +114,6 @@ internal sealed class SqlStatement : IDisposable
             System.Text.Encoding.UTF8.GetString(text),
         _ => sqlite3_column_blob(_statement, column).ToArray(),
     };
-
-    private SqlStatement AddNull() => Check(sqlite3_bind_null(_statement, ++_bound));
 
     private SqlStatement Check(int result) => result is SQLITE_OK or SQLITE_DONE
         ? this

@@ -30,7 +30,7 @@ internal sealed class TableShapes(SqliteConnection connection)
                 values.ReadRows().Select(row => row[0]),
                 definition.Contains("INTEGER") || table.HasTypedNumbers,
                 hasTuples: column == "key",
-                isAkkaJson: column == "value" && table is EventsTable { HasAkkaJson: true });
+                isAkkaJson: column == "value" && table is PayloadTable { HasAkkaJson: true });
         }
 
         return shape;
