@@ -77,7 +77,7 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
     [InlineData("3", "SELECT position FROM events", "--stream", "order-1", "--after", "2")]
     [InlineData("2", "SELECT position FROM events", "--after", "1", "--through", "2")]
     [InlineData(",,x'01ff'", "SELECT time, type, value FROM events", "--journal", "raw")]
-    [InlineData("order-3,1,4 order-1,2,67 order-1,1,67", "SELECT stream, sequence_number, size FROM snapshots")]
+    [InlineData("order-3,1,4 order-1,2,70 order-1,1,70", "SELECT stream, sequence_number, size FROM snapshots")]
     [InlineData(
         "Shop.Paid,12", "SELECT type, value ->> 'Amount' FROM snapshots WHERE time > datetime('now', '-1 hour')")]
     [InlineData("{1: 7, 2: 0},", "SELECT protobuf(value), protobuf(NULL) FROM snapshots", "--stream", "order-3")]
