@@ -53,7 +53,7 @@ public sealed class RememberedEntityErasureTests
 
         IEventStreams Streams() => HarmonyPersistence.Get(system!).Streams();
 
-        IActorRef Region() => ClusterSharding.Get(system).ShardRegion("people");
+        IActorRef Region() => ClusterSharding.Get(system!).ShardRegion("people");
 
         Task SendAsync(string id, string text) => Region().Ask(new ShardingEnvelope(id, text), Plugins.Timeout);
 
