@@ -35,9 +35,9 @@ public sealed class HarmonyJournal : AsyncWriteJournal
 
         async Task<long> ReadAsync(IFencedStreams streams)
         {
-            (StreamVersion version, ulong clusterId) = await streams.Behind(barrier)
-                .GetVersionAndClusterAsync(persistenceId, cancellationToken).ConfigureAwait(false);
-            writer?.Recovers(version, clusterId);
+            (StreamVersion version, StreamOrigin origin) = await streams.Behind(barrier)
+                .GetVersionAndOriginAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            writer?.Recovers(version, origin);
             return version.HighestSequenceNumber;
         }
     }
@@ -91,7 +91,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             }
             catch (Exception e)
             {
-                throw UnreadableEventException.Of(stored, e);
+                throw UnreadableEventException.Of(stored, _store.JournalName, e);
             }
         }
     }

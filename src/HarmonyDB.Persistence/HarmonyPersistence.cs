@@ -53,6 +53,15 @@ public sealed class HarmonyPersistence : IExtension
     /// <exception cref="ConfigurationException">It is not one of HarmonyDB's plugins.</exception>
     public IEventStreams Streams(string? pluginId = null) => StoreOf(pluginId).Streams;
 
+    /// <summary>Skips, replaces or rewrites the events of a journal.</summary>
+    /// <param name="pluginId">The path of a journal; null for the system's default journal.</param>
+    /// <exception cref="ConfigurationException">It is not one of HarmonyDB's plugins.</exception>
+    public JournalRepairs Repairs(string? pluginId = null)
+    {
+        PluginStore store = StoreOf(pluginId);
+        return new JournalRepairs(HarmonyDb.Connect(_system, store.Database), store.JournalName);
+    }
+
     /// <summary>
     /// Deletes everything of a persistence id: events, snapshots, the highest sequence number and the id itself. Stop
     /// its actor first. It is durable when the task completes; the space is freed afterwards.

@@ -193,7 +193,7 @@ public sealed class HarmonyReadJournal :
         }
         catch (Exception e)
         {
-            throw UnreadableEventException.Of(stored, e);
+            throw UnreadableEventException.Of(stored, _store.JournalName, e);
         }
     }
 }

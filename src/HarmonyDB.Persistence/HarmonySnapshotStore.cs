@@ -40,10 +40,10 @@ public sealed class HarmonySnapshotStore : SnapshotStore
         {
             // Off this actor: a large snapshot would hold up all others.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            (StreamSnapshot? found, ulong clusterId) = await streams
-                .LoadSnapshotAndClusterAsync(persistenceId, Convert(criteria), cancellationToken)
+            (StreamSnapshot? found, StreamOrigin origin) = await streams
+                .LoadSnapshotAndOriginAsync(persistenceId, Convert(criteria), cancellationToken)
                 .ConfigureAwait(false);
-            RecoveredWriter.Loaded(actor, _store, persistenceId, clusterId);
+            RecoveredWriter.Loaded(actor, _store, persistenceId, found is null ? null : origin);
             return found is null ? null : _store.Serializer.FromSnapshot(persistenceId, found);
         }
     }

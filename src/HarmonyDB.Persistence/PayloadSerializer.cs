@@ -18,6 +18,9 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
     /// <summary>Whether the next payload is to be compressed.</summary>
     public Func<bool> Compresses { get; init; } = () => false;
 
+    /// <summary>The journal's name, for the advice in an exception.</summary>
+    public string Journal { get; init; } = "";
+
     /// <summary>Serializes an event, with a timestamp in UTC ticks.</summary>
     public StreamEvent ToEvent(IPersistentRepresentation message, long now)
     {
@@ -40,7 +43,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
     public Persistent FromEvent(StoredEvent stored) => FromEvent(stored, _deserialize ??= Deserialize);
 
     /// <summary>The same with a <see cref="RawPayload"/>.</summary>
-    public static IPersistentRepresentation FromEventAsRaw(StoredEvent stored) => FromEvent(stored, RawPayload.Of);
+    public IPersistentRepresentation FromEventAsRaw(StoredEvent stored) => FromEvent(stored, RawPayload.Of);
 
     /// <summary>Serializes a snapshot.</summary>
     public StreamSnapshot ToSnapshot(SnapshotMetadata metadata, object state) =>
@@ -79,7 +82,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         }
     }
 
-    private static Persistent FromEvent(StoredEvent stored, Func<StoredPayload, object> read)
+    private Persistent FromEvent(StoredEvent stored, Func<StoredPayload, object> read)
     {
         try
         {
@@ -96,7 +99,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         }
         catch (Exception e)
         {
-            throw UnreadableEventException.Of(stored, e);
+            throw UnreadableEventException.Of(stored, Journal, e);
         }
     }
 

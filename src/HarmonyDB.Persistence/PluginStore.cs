@@ -44,6 +44,7 @@ internal sealed class PluginStore
         Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer)
         {
             Compresses = () => settings.Compress && ClusterFeatures.HasCompression(system, settings.Database),
+            Journal = settings.JournalName,
         };
         Telemetry = new PluginTelemetry(settings.PluginId);
     }

@@ -17,12 +17,12 @@ internal sealed class RecoveredWriter
 
     private readonly PluginStore _journal;
     private readonly string _persistenceId;
-    private readonly ulong _snapshotCluster;
+    private readonly LoadedSnapshot? _snapshot;
     private readonly Lock _gate = new();
 
-    private RecoveredWriter(PluginStore journal, string persistenceId, ulong snapshotCluster)
+    private RecoveredWriter(PluginStore journal, string persistenceId, LoadedSnapshot? snapshot)
     {
-        _snapshotCluster = snapshotCluster;
+        _snapshot = snapshot;
         _journal = journal;
         _persistenceId = persistenceId;
     }
@@ -55,16 +55,14 @@ internal sealed class RecoveredWriter
             return;
         }
 
-        ulong snapshotCluster = Snapshots.Remove(actor, out LoadedSnapshot? loaded)
-            && loaded.Database == journal.Database && loaded.PersistenceId == persistenceId
-                ? loaded.ClusterId
-                : 0;
-        ByActor.AddOrUpdate(actor, new RecoveredWriter(journal, persistenceId, snapshotCluster));
+        bool hasSnapshot = Snapshots.Remove(actor, out LoadedSnapshot? loaded)
+            && loaded.Database == journal.Database && loaded.PersistenceId == persistenceId;
+        ByActor.AddOrUpdate(actor, new RecoveredWriter(journal, persistenceId, hasSnapshot ? loaded : null));
     }
 
-    /// <summary>Notes the cluster from which an actor has loaded a snapshot; 0 if it has found none.</summary>
-    public static void Loaded(IActorRef actor, PluginStore snapshots, string persistenceId, ulong clusterId) =>
-        Snapshots.AddOrUpdate(actor, new LoadedSnapshot(snapshots.Database, persistenceId, clusterId));
+    /// <summary>Notes where the snapshot that an actor has loaded comes from; null if it has found none.</summary>
+    public static void Loaded(IActorRef actor, PluginStore snapshots, string persistenceId, StreamOrigin? origin) =>
+        Snapshots.AddOrUpdate(actor, new(snapshots.Database, snapshots.JournalName, persistenceId, origin));
 
     /// <summary>An actor's current incarnation; null if it has not recovered.</summary>
     public static RecoveredWriter? Of(IActorRef? actor) =>
@@ -76,17 +74,27 @@ internal sealed class RecoveredWriter
 
     /// <summary>Takes the version that the recovery replays to.</summary>
     /// <exception cref="ClusterChangedException">Its snapshot is from the cluster before a restore.</exception>
-    public void Recovers(StreamVersion version, ulong clusterId)
+    /// <exception cref="WriterConflictException">An event was repaired after its snapshot was loaded.</exception>
+    public void Recovers(StreamVersion version, StreamOrigin origin)
     {
-        ClusterChangedException.Check(_snapshotCluster, clusterId);
+        if (_snapshot is { Origin: { } loaded })
+        {
+            ClusterChangedException.Check(loaded.ClusterId, origin.ClusterId);
+            if (_snapshot.Journal == _journal.JournalName && loaded.RepairedAt != origin.RepairedAt)
+            {
+                long highest = version.HighestSequenceNumber;
+                throw new WriterConflictException(_persistenceId, highest, highest);
+            }
+        }
+
         Version = version;
     }
 
     /// <summary>
-    /// Saves a snapshot or deletes, unless the actor's events are lost. The snapshot would hide the restored events,
-    /// and the delete would rely on a snapshot that may be lost too.
+    /// Saves a snapshot or deletes, unless the actor's events are lost or repaired. The snapshot would hide the
+    /// stored events, and the delete would rely on a snapshot that may be lost too.
     /// </summary>
-    /// <exception cref="WriterConflictException">They are lost.</exception>
+    /// <exception cref="WriterConflictException">They are lost or repaired.</exception>
     public async Task ChangeAsync(
         PluginStore store, string persistenceId, Func<IEventStreams, Task> change, CancellationToken cancellationToken)
     {
@@ -122,8 +130,8 @@ internal sealed class RecoveredWriter
     // For a write that cannot name the version: a read comes first.
     private async Task ThrowIfLostAsync(StreamVersion version, CancellationToken cancellationToken)
     {
-        if (version.Position is > 0 and long position
-            && await _journal.Streams.FindLossAsync(position, cancellationToken).ConfigureAwait(false) is not null)
+        if (version.Position is > 0 and long position && await _journal.Streams
+            .IsOutdatedAsync(_persistenceId, position, cancellationToken).ConfigureAwait(false))
         {
             StreamInfo stored =
                 await _journal.Streams.GetAsync(_persistenceId, cancellationToken).ConfigureAwait(false);
@@ -131,5 +139,5 @@ internal sealed class RecoveredWriter
         }
     }
 
-    private sealed record LoadedSnapshot(string? Database, string PersistenceId, ulong ClusterId);
+    private sealed record LoadedSnapshot(string? Database, string Journal, string PersistenceId, StreamOrigin? Origin);
 }

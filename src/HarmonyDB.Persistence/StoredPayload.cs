@@ -101,6 +101,9 @@ public readonly record struct StoredPayload(
         return data;
     }
 
+    /// <summary>Encodes it as other data is: compressed or not.</summary>
+    internal byte[] EncodeLike(ReadOnlySpan<byte> data) => InflatedLength(data) is null ? Encode() : Compress();
+
     private static bool IsCompressed(ReadOnlySpan<byte> data) =>
         data is [WriterIsText + AddedIfCompressed or WriterIsGuid + AddedIfCompressed, ..];
 

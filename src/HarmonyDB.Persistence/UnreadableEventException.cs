@@ -4,14 +4,15 @@ namespace HarmonyDB.Persistence;
 
 /// <summary>
 /// A stored event or snapshot cannot be deserialized, or an event adapter has failed on it. The inner exception says
-/// why. Nothing was skipped or changed.
+/// why. Nothing was skipped or changed; <see cref="Client.JournalRepairs"/> can do that.
 /// </summary>
 public sealed class UnreadableEventException : SerializationException
 {
-    internal UnreadableEventException(string what, string persistenceId, long sequenceNr, long? offset, Exception cause)
+    internal UnreadableEventException(
+        string what, string persistenceId, long sequenceNr, long? offset, Exception cause, string advice = "")
         : base(
             $"{what} {sequenceNr} of \"{persistenceId}\"{(offset is null ? "" : $" at offset {offset}")} cannot be "
-            + $"read: {cause.Message}",
+            + $"read: {cause.Message}{advice}",
             cause)
     {
         PersistenceId = persistenceId;
@@ -31,6 +32,11 @@ public sealed class UnreadableEventException : SerializationException
     /// </summary>
     public long? Offset { get; }
 
-    internal static UnreadableEventException Of(Client.StoredEvent stored, Exception cause) =>
-        new("Event", stored.Stream, stored.SequenceNumber, stored.Position, cause);
+    internal static UnreadableEventException Of(Client.StoredEvent stored, string journal, Exception cause) => new(
+        "Event",
+        stored.Stream,
+        stored.SequenceNumber,
+        stored.Position,
+        cause,
+        $" {Client.RepairAdvice.For(journal, stored.Stream, stored.SequenceNumber)}");
 }

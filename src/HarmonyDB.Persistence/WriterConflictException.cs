@@ -1,8 +1,9 @@
 namespace HarmonyDB.Persistence;
 
 /// <summary>
-/// The persistence id does not have the history that the actor recovered: another actor has written to it, or a restore
-/// or a purge has removed events. Nothing was written. If events were to be stored, the actor stops.
+/// The persistence id does not have the history that the actor recovered: another actor has written to it, a restore
+/// or a purge has removed events, or one was repaired. Nothing was written. If events were to be stored, the actor
+/// stops.
 /// </summary>
 /// <param name="persistenceId">The persistence id.</param>
 /// <param name="sequenceNr">The first sequence number of the write.</param>
@@ -11,7 +12,8 @@ public sealed class WriterConflictException(string persistenceId, long sequenceN
     : Exception($"The write at sequence number {sequenceNr} of \"{persistenceId}\" was not stored: the journal is at "
         + $"{highestSequenceNr}, with another history than this actor recovered. "
         + $"Another actor has written to the id, or "
-        + "a restore or a purge has removed events. Restart the actor to recover.")
+        + "a restore or a purge has removed events. Restart the actor to recover. "
+        + "A repair of one of its events has the same effect.")
 {
     /// <summary>The persistence id.</summary>
     public string PersistenceId => persistenceId;

@@ -173,6 +173,8 @@ internal sealed class TestNodes : IAsyncDisposable
 internal sealed class LoginSetup(ApplicationLogin login) : Akka.Actor.Setup.Setup
 {
     public void Grant(string journal) => Task.Run(() => login.GrantAsync(journal)).Wait();
+
+    public void AllowRepairs() => Task.Run(login.AllowRepairsAsync).Wait();
 }
 
 /// <summary>A local node and a cluster, for the tests that stop no node. Each test has a journal of its own.</summary>

@@ -59,5 +59,16 @@ public sealed class ApplicationLogin : IDisposable
         Perm = new JournalPermission { PermType = JournalPermission.Types.Type.Readwrite, Journal = journal },
     });
 
+    /// <summary>Lets the user repair its journals.</summary>
+    public async Task AllowRepairsAsync()
+    {
+        const string Role = "journal-repair";
+        if (!(await _root.RoleListAsync(new())).Roles.Contains(Role))
+        {
+            await _root.RoleAddAsync(new() { Name = Role });
+            await _root.UserGrantRoleAsync(new() { User = User, Role = Role });
+        }
+    }
+
     public void Dispose() => _root.Dispose();
 }

@@ -3,17 +3,16 @@ namespace HarmonyDB.Client;
 /// <summary>The streams of a node, with what the persistence plugins need to fence an actor. Thread-safe.</summary>
 internal interface IFencedStreams : IEventStreams
 {
-    /// <summary>
-    /// Gets a stream's version, and the id of the cluster that served it: 0 if the member does not report it.
-    /// </summary>
-    Task<(StreamVersion Version, ulong ClusterId)> GetVersionAndClusterAsync(
+    /// <summary>Gets a stream's version, and where it comes from.</summary>
+    Task<(StreamVersion Version, StreamOrigin Origin)> GetVersionAndOriginAsync(
         string stream, CancellationToken cancellationToken);
 
-    /// <summary>
-    /// The newest matching snapshot, and the id of the cluster that served it: 0 if the member does not report it.
-    /// </summary>
-    Task<(StreamSnapshot? Snapshot, ulong ClusterId)> LoadSnapshotAndClusterAsync(
+    /// <summary>The newest matching snapshot, and where it comes from.</summary>
+    Task<(StreamSnapshot? Snapshot, StreamOrigin Origin)> LoadSnapshotAndOriginAsync(
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken);
+
+    /// <summary>Whether a restore has lost the position of a stream's version, or a repair has come after it.</summary>
+    Task<bool> IsOutdatedAsync(string stream, long position, CancellationToken cancellationToken);
 
     /// <summary>
     /// The same streams for a writer that has seen a version. Its snapshots and deletes need cluster version 3, and
@@ -28,6 +27,11 @@ internal interface IFencedStreams : IEventStreams
     /// <summary>The same streams for a caller that orders its writes itself, which then may wait out a burst.</summary>
     IFencedStreams Unordered();
 }
+
+/// <summary>The history that a read of a stream has seen.</summary>
+/// <param name="ClusterId">The cluster that served it; 0 if the member does not report it.</param>
+/// <param name="RepairedAt">The position of the last repair that fenced the stream's writers; 0 for none.</param>
+internal readonly record struct StreamOrigin(ulong ClusterId, long RepairedAt);
 
 /// <summary>A stream lacks history that its writer has seen. Nothing was written.</summary>
 /// <param name="highestSequenceNumber">The stream's highest sequence number.</param>

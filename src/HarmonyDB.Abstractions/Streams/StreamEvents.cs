@@ -23,7 +23,14 @@ public sealed record StreamEvent(long SequenceNumber, ReadOnlyMemory<byte> Data)
 /// <param name="Data">Its content. It shares one array with its page, which is not reused.</param>
 public sealed record StoredEvent(
     string Stream, long Position, long SequenceNumber, long Timestamp, IReadOnlyList<string> Tags,
-    ReadOnlyMemory<byte> Data);
+    ReadOnlyMemory<byte> Data)
+{
+    /// <summary>
+    /// Whether a repair has hidden it. Only a query with <see cref="EventQuery.IncludeSkipped"/> returns such an event.
+    /// An import keeps the mark, which needs cluster version 8.
+    /// </summary>
+    public bool IsSkipped { get; init; }
+}
 
 /// <summary>An atomic append to one stream.</summary>
 /// <param name="Stream">The stream, which is created if it does not exist.</param>
@@ -49,7 +56,7 @@ public sealed record AppendRequest(string Stream, IReadOnlyList<StreamEvent> Eve
 /// <summary>
 /// Identifies the history of a stream. After an append with events it is that append's
 /// <see cref="AppendResult.HighestSequenceNumber"/> and <see cref="AppendResult.Position"/>. An append without events
-/// changes only the number. Deletes and snapshots change neither.
+/// changes only the number. Deletes and snapshots change neither. A repair moves the position to one without an event.
 /// </summary>
 /// <param name="HighestSequenceNumber">The stream's highest number; 0 if it does not exist.</param>
 /// <param name="Position">
@@ -115,6 +122,9 @@ public sealed record EventQuery
     /// </summary>
     public bool Follow { get; init; }
 
+    /// <summary>Whether to return the events that <see cref="JournalRepairs"/> has skipped, too.</summary>
+    public bool IncludeSkipped { get; init; }
+
     /// <summary>
     /// Gets the position of an event that was deleted before the query reached it, no later than the page that passes
     /// that position. Only a node calls it, and not for the query of one stream.
@@ -147,7 +157,7 @@ public sealed record StreamListQuery
 public sealed record StreamListPage(IReadOnlyList<StreamInfo> Streams, long Cursor);
 
 /// <summary>The counters of a journal. What is deleted counts until its space is free.</summary>
-/// <param name="Position">The position of the last event that was appended, or where a restore has moved it.</param>
+/// <param name="Position">The position of the last appended event, or where a restore or a repair moved it.</param>
 /// <param name="Streams">The number of streams.</param>
 /// <param name="Events">The number of events.</param>
 /// <param name="EventBytes">Their size with tags, without indexes.</param>

@@ -239,7 +239,7 @@ internal sealed class CopySource : IAsyncDisposable
             StreamInfo stream = await streams.GetAsync(id, cancellationToken).ConfigureAwait(false);
             var query = new EventQuery { Stream = id, After = from - 1, Through = to, Limit = max };
             List<IPersistentRepresentation> events = await streams.ReadAsync(query, cancellationToken)
-                .SelectMany(page => page).Select(PayloadSerializer.FromEventAsRaw)
+                .SelectMany(page => page).Select(_ownJournal!.Serializer.FromEventAsRaw)
                 .ToListAsync(cancellationToken).ConfigureAwait(false);
             return (events, stream.HighestSequenceNumber);
         }

@@ -20,13 +20,16 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
     public void CaughtUp(long position) =>
         log.Info("The projection {0} has caught up, at offset {1}.", projection, position);
 
-    public void Failed(ProjectionFailure failure, Exception error, bool isLast) => log.Error(
+    public void Failed(ProjectionFailure failure, Exception error, bool isLast, string journal) => log.Error(
         error,
-        "The projection {0} has failed in attempt {1}, {2}: {3}",
+        "The projection {0} has failed in attempt {1}, {2}: {3}{4}",
         projection,
         failure.Attempts,
         isLast ? "the last one" : "and retries",
-        failure);
+        failure,
+        failure.PersistenceId is { } id && !isLast && error is not UnreadableEventException
+            ? $" {RepairAdvice.For(journal, id, failure.SequenceNumber)}"
+            : "");
 
     public void BatchFailed(int events, Exception error) => log.Warning(
         error, "A batch of {0} events has failed. The projection {1} retries them one by one.", events, projection);

@@ -240,7 +240,7 @@ internal sealed class ProjectionWorker(
         int earlier = term.Failure is { } last && last.Position == (stored?.Position ?? 0) ? last.Attempts : 0;
         ProjectionFailure failure = Attempts.Describe(error, stored, isOutage ? earlier : earlier + 1);
         await term.CommitAsync(checkpoint, failure, [], aborted).ConfigureAwait(false);
-        context.Log.Failed(failure, error, isLast: context.Projection.Parks(failure));
+        context.Log.Failed(failure, error, context.Projection.Parks(failure), checkpoint.Definition.Journal);
         context.Metrics.CountEvent("failed");
     }
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Google.Protobuf;
+using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -47,6 +48,7 @@ internal sealed record LoggedWrite(string Kind, string Detail = "")
         { Mark: { Name: not "" } mark } => new("mark", mark.Name),
         { Auth: { Action: not AuthCommand.Types.Action.Login } auth } =>
             new($"auth-{NameOf(auth.Action)}", $"{auth.User} {auth.Role}".Trim()),
+        { Stream.Repair.IsDryRun: true } => null,
         { Stream: { ActionCase: not (StreamAction.Stage or StreamAction.Abandon or StreamAction.Sweep) } stream } =>
             new(NameOf(stream.ActionCase), NumbersOf(stream))
             {
@@ -63,6 +65,7 @@ internal sealed record LoggedWrite(string Kind, string Detail = "")
         StreamAction.Append => $"{stream.Append.First}..{stream.Append.Last}",
         StreamAction.DeleteThrough => $"{stream.DeleteThrough}",
         StreamAction.SaveSnapshot => $"{stream.SaveSnapshot.Sequence}",
+        StreamAction.Repair => NameOf((RepairKind)stream.Repair.Kind),
         _ => "",
     };
 

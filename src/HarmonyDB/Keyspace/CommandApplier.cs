@@ -318,7 +318,7 @@ internal sealed class CommandApplier(
                 writer.Sessions.Expire(command.SessionExpire.UnusedSince, index);
                 break;
             case Command.OperationOneofCase.Stream:
-                result.Stream = Streams.Apply(command.Stream, writer.ClusterVersion);
+                result.Stream = Streams.Apply(command.Stream, writer.ClusterVersion, command.Caller?.User ?? "");
                 break;
             case Command.OperationOneofCase.Auth:
                 result.LoginIndex = command.Auth.Login is null ? 0 : index;

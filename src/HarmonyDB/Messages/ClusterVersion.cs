@@ -27,7 +27,7 @@ internal static class ClusterVersion
     /// <summary>Release 0.8.0: sessions of network clients, and permissions for journals.</summary>
     public const int V7 = 7;
 
-    /// <summary>Release 0.9.0: sessions that outlast a login.</summary>
+    /// <summary>Release 0.9.0: sessions that outlast a login, and repairs of events.</summary>
     public const int V8 = 8;
 
     /// <summary>The newest version that this build supports.</summary>

@@ -14,6 +14,10 @@ internal static class Denials
     /// <summary>The exception for a command. It needs no <see cref="Command.Caller"/>.</summary>
     public static AuthException Of(AuthRefusal reason, Command command) => command switch
     {
+        { Stream: { Repair: not null } or { ImportRepair: not null } } => Denial(
+            reason,
+            $"repair events, which needs the role {RepairRules.Role} and permission to write the journal",
+            $"harmony role add {RepairRules.Role}; harmony user grant-role USER {RepairRules.Role}"),
         { Stream: { HasAbandon: false, HasSweep: false } stream } =>
             OfJournal(reason, stream.Journal.Span, writes: true),
         { Put: { Lease: not 0 } put } =>
@@ -88,12 +92,8 @@ internal static class Denials
             .Concat(txn.Compares.Select(compare => compare.Key));
     }
 
-    // A name goes into a command line only if no shell interprets any of it.
     private static string Word(ReadOnlySpan<byte> name, string placeholder) =>
-        name is [not (byte)'-', ..] && name.Length <= MaxShownBytes && Encoding.Latin1.GetString(name) is var text
-        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or '-' or '_' or ':')
-            ? text
-            : placeholder;
+        RepairAdvice.Word(Encoding.Latin1.GetString(name), placeholder);
 
     private static string Quote(ReadOnlySpan<byte> name)
     {

@@ -62,6 +62,7 @@ internal static class OperationTable
         StreamAction.SaveSnapshot or StreamAction.Stage => new(V2, DataEffect.Adds),
         StreamAction.DeleteThrough or StreamAction.DeleteSnapshots or StreamAction.Purge => new(V2, DataEffect.Changes),
         StreamAction.Abandon or StreamAction.Sweep => new(V2, DataEffect.Changes),
+        StreamAction.Repair or StreamAction.ImportRepair => new(ClusterVersion.V8, DataEffect.Adds),
     };
 
     // An operator must be able to log in and to repair permissions under any alarm.

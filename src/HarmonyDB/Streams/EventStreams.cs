@@ -9,7 +9,7 @@ namespace HarmonyDB.Streams;
 
 /// <summary>Turns the calls of <see cref="IEventStreams"/> into commands and queries, for any transport.</summary>
 internal sealed class EventStreams(StreamTransport transport, string journal, StreamVersion? builtOn = null)
-    : IFencedStreams
+    : IFencedStreams, IRepairableStreams
 {
     private readonly ByteString _journal = StreamEncoding.Journal(journal);
 
@@ -43,8 +43,40 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         };
         ReadOnlyMemory<byte> page = StreamEncoding.Encode(request.Events, range);
         var command = new StreamCommand { Journal = _journal, Import = range };
-        StreamResult result = await transport.WriteAsync(command, page, cancellationToken).ConfigureAwait(false);
-        return new EventImportResult(result.Outcome == Outcome.Done, result.Position);
+        StreamResult result = await transport.SendAsync(command, page, cancellationToken).ConfigureAwait(false);
+        if (result.Outcome == Outcome.Malformed && request.Events.Any(e => e.IsSkipped))
+        {
+            throw OlderMembers.TooOld();
+        }
+
+        return new EventImportResult(StreamTransport.Checked(result).Outcome == Outcome.Done, result.Position);
+    }
+
+    /// <inheritdoc/>
+    public async Task<RepairStepResult> RepairAsync(RepairStep step, CancellationToken cancellationToken)
+    {
+        StreamCommand command = step.Stream.Length > 0 ? Command(step.Stream) : new() { Journal = _journal };
+        command.Repair = RepairEncoding.TermsOf(step);
+        Task<StreamResult> write = transport.WriteAsync(command, RepairEncoding.ContentOf(step), cancellationToken);
+        return RepairEncoding.ResultOf(await OlderMembers.WriteAsync(write).ConfigureAwait(false));
+    }
+
+    /// <inheritdoc/>
+    public async Task ImportRepairAsync(RepairRecord record, CancellationToken cancellationToken)
+    {
+        StreamCommand command = record.Stream.Length > 0 ? Command(record.Stream) : new() { Journal = _journal };
+        command.ImportRepair = RepairEncoding.ToEntry(record);
+        await OlderMembers.WriteAsync(transport.WriteAsync(command, default, cancellationToken)).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<RepairRecord> ListRepairsAsync(long after, CancellationToken cancellationToken)
+    {
+        StreamQuery query = Query(Kind.Repairs);
+        query.After = after;
+        return OlderMembers.ListAsync(
+            transport.Read(query, cancellationToken).SelectMany(page => page.Repairs).Select(RepairEncoding.ToRecord),
+            failure => failure is InvalidRequestException);
     }
 
     /// <inheritdoc/>
@@ -72,14 +104,23 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
 
     /// <inheritdoc/>
     public async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default) =>
-        (await GetVersionAndClusterAsync(stream, cancellationToken).ConfigureAwait(false)).Version;
+        (await GetVersionAndOriginAsync(stream, cancellationToken).ConfigureAwait(false)).Version;
 
     /// <inheritdoc/>
-    public async Task<(StreamVersion Version, ulong ClusterId)> GetVersionAndClusterAsync(
+    public async Task<(StreamVersion Version, StreamOrigin Origin)> GetVersionAndOriginAsync(
         string stream, CancellationToken cancellationToken)
     {
         StreamPage page = await ReadOneAsync(Query(Kind.Stream, stream), cancellationToken).ConfigureAwait(false);
-        return (new StreamVersion(page.Streams[0].Highest, page.Streams[0].Position), page.ClusterId);
+        return (new StreamVersion(page.Streams[0].Highest, page.Streams[0].Position), OriginOf(page));
+    }
+
+    /// <inheritdoc/>
+    public async Task<bool> IsOutdatedAsync(string stream, long position, CancellationToken cancellationToken)
+    {
+        StreamQuery query = Query(Kind.Statistics);
+        (query.Name, query.After) = (StreamEncoding.Name(stream), position);
+        StreamPage page = await ReadOneAsync(query, cancellationToken).ConfigureAwait(false);
+        return page.Loss is not null || page.RepairedAt > position;
     }
 
     /// <inheritdoc/>
@@ -120,6 +161,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
             wire.Last = last;
         }
 
+        wire.IncludesSkipped = query.IncludeSkipped;
         wire.ReportsMissed = query is { OnMissed: not null, Stream: null };
         return PagesAsync(wire, cancellationToken).Select(Decode).Where(events => events.Count > 0);
 
@@ -166,10 +208,10 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     /// <inheritdoc/>
     public async Task<StreamSnapshot?> LoadSnapshotAsync(
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default) =>
-        (await LoadSnapshotAndClusterAsync(stream, criteria, cancellationToken).ConfigureAwait(false)).Snapshot;
+        (await LoadSnapshotAndOriginAsync(stream, criteria, cancellationToken).ConfigureAwait(false)).Snapshot;
 
     /// <inheritdoc/>
-    public async Task<(StreamSnapshot? Snapshot, ulong ClusterId)> LoadSnapshotAndClusterAsync(
+    public async Task<(StreamSnapshot? Snapshot, StreamOrigin Origin)> LoadSnapshotAndOriginAsync(
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         StreamQuery query = Query(stream, criteria);
@@ -180,11 +222,11 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         {
             if (await ReadContentAsync(page, cancellationToken).ConfigureAwait(false) is { } content)
             {
-                return (new StreamSnapshot(found.Id.Sequence, found.Id.Timestamp, content), page.ClusterId);
+                return (new StreamSnapshot(found.Id.Sequence, found.Id.Timestamp, content), OriginOf(page));
             }
         }
 
-        return (null, 0);
+        return (null, default);
     }
 
     /// <inheritdoc/>
@@ -231,6 +273,8 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         StreamPage page = await ReadOneAsync(query, cancellationToken).ConfigureAwait(false);
         return [.. page.Journal.Journals.Select(name => name.ToStringUtf8())];
     }
+
+    private static StreamOrigin OriginOf(StreamPage page) => new(page.ClusterId, page.RepairedAt);
 
     private static ExpectedVersion? ToWire(StreamVersion? version) => version switch
     {
@@ -287,7 +331,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     {
         Of = kind,
         Journal = _journal,
-        Name = kind is Kind.AllEvents or Kind.Streams or Kind.Chunks or Kind.Statistics
+        Name = kind is Kind.AllEvents or Kind.Streams or Kind.Chunks or Kind.Statistics or Kind.Repairs
             ? ByteString.Empty
             : StreamEncoding.Name(name!),
         Through = long.MaxValue,

@@ -63,6 +63,11 @@ internal static class StreamEncoding
         for (int i = 0; i < events.Count; i++)
         {
             StoredEvent next = events[i];
+            if (next.IsSkipped)
+            {
+                EventCodec.Write(page, SkipMark.BeforePosition);
+            }
+
             EventCodec.Write(page, next.Position);
             EventCodec.Write(page, i > 0 && events[i - 1].Stream == next.Stream ? [] : Name(next.Stream).Span);
             Write(page, ref tags, next.SequenceNumber, next.Timestamp, next.Tags, next.Data.Span);
@@ -84,12 +89,13 @@ internal static class StreamEncoding
         string stream = "";
         for (ReadOnlySpan<byte> rest = page.Span; !rest.IsEmpty;)
         {
+            bool isSkipped = SkipMark.TryTake(ref rest);
             long position = (long)Varint.Read(ref rest);
             stream = EventCodec.ReadBytes(ref rest) is { IsEmpty: false } name ? Encoding.UTF8.GetString(name) : stream;
             var next = new EventCodec(ref rest);
             ReadOnlyMemory<byte> data = page.Slice(page.Length - rest.Length - next.Data.Length, next.Data.Length);
             IReadOnlyList<string> tags = next.Tags.IsEmpty ? Array.Empty<string>() : DecodeTags(next.Tags);
-            events.Add(new StoredEvent(stream, position, next.Sequence, next.Timestamp, tags, data));
+            events.Add(new(stream, position, next.Sequence, next.Timestamp, tags, data) { IsSkipped = isSkipped });
         }
 
         return events;

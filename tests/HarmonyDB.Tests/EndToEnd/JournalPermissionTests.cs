@@ -67,6 +67,31 @@ public sealed class JournalPermissionTests : IAsyncLifetime
         Assert.Null(await Record.ExceptionAsync(() => catalog.WaitAsync("p", 1).WaitAsync(WaitLimit)));
     }
 
+    [Fact]
+    public async Task Repair_NeedsItsRoleAndTheJournal_AndRecordsTheUser()
+    {
+        await Member.Streams("own").AppendAsync(new("s", [new(1, default)]));
+        var repairs = new JournalRepairs(Member.OnBehalfOf(User), "own");
+        StoredEvent seen = (await repairs.ReadAsync("s", 1))!;
+        var role = new AuthCommand { Action = AuthAction.UserGrantRole, User = "app", Role = "journal-repair" };
+        var journal = new AuthCommand { Action = AuthAction.RoleGrantJournal, Role = "app" };
+        journal.Permission = new() { Key = ByteString.CopyFromUtf8("own"), Kind = KeyPermission.Types.Kind.ReadWrite };
+        await ManageAsync(AuthAction.RoleAdd, role.Role);
+
+        await Member.Auth.WriteAsync(role, null, default);
+        await Assert.ThrowsAsync<AuthException>(() => repairs.SkipAsync(seen, new("no journal")));
+        await Member.Auth.WriteAsync(new(role) { Action = AuthAction.UserRevokeRole }, null, default);
+        await Member.Auth.WriteAsync(journal, null, default);
+        var denial = await Assert.ThrowsAsync<AuthException>(() => repairs.SkipAsync(seen, new("no role")));
+        await Member.Auth.WriteAsync(role, null, default);
+        RepairResult result = await repairs.SkipAsync(seen, new("both"));
+
+        Assert.Contains("harmony user grant-role USER journal-repair", denial.Message, StringComparison.Ordinal);
+        Assert.Equal(RepairOutcome.Done, result.Outcome);
+        Assert.Null(result.PassedProjections);
+        Assert.Equal([("app", "both")], await repairs.ListAsync().Select(r => (r.User, r.Reason)).ToListAsync());
+    }
+
     private static Caller User() => new() { User = "app" };
 
     private async Task ManageAsync(AuthAction action, string name, string key = "", string end = "")

@@ -7,7 +7,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Streams;
 
 /// <summary>Random operations on two journals, compared with lists in memory.</summary>
-public sealed class StreamModelTests
+public sealed partial class StreamModelTests
 {
     private static readonly string[] Names = ["a", "ab", "b", "ü"];
     private static readonly string[] Tags = ["red", "green", "a"];
@@ -19,6 +19,9 @@ public sealed class StreamModelTests
     [InlineData(4, 0, 100)]
     [InlineData(5, 150, 100)]
     [InlineData(6, 150, 2_000)]
+    [InlineData(7, 0, 100)]
+    [InlineData(8, 0, 20_000)]
+    [InlineData(9, 150, 2_000)]
     public async Task RandomOperations_MatchTheModel_AndLeaveNothingAfterAPurge(
         int seed, int upgradesAtStep, int largestEvent)
     {
@@ -44,7 +47,8 @@ public sealed class StreamModelTests
                 fixture.Keyspace.Repack();
 
                 // Version 4 applies the same commands, and splits no value.
-                replica.Keyspace.RaiseClusterVersion(seed % 2 == 0 ? ClusterVersion.V4 : ClusterVersion.Newest);
+                replica.Keyspace.RaiseClusterVersion(seed is 2 or 4 or 6 ? ClusterVersion.V4 : ClusterVersion.Newest);
+                Array.ForEach(journals, journal => journal.Repairs = seed > 6);
             }
 
             await journals[random.Next(2)].ChangeAsync();
@@ -61,7 +65,7 @@ public sealed class StreamModelTests
         await Task.WhenAll(from journal in journals from name in Names select journal.Streams.PurgeAsync(name));
         fixture.Sweep();
         fixture.AssertHashIsOfContent();
-        Assert.Equal([StreamTree.Journals], fixture.UsedTrees());
+        Assert.Equal(seed > 6 ? [StreamTree.Journals, StreamTree.Repairs] : [StreamTree.Journals], fixture.UsedTrees());
         Assert.Equal(
             new JournalStatistics(journals[0].Position, 0, 0, 0, 0, 0, 0), await journals[0].Streams.StatisticsAsync());
         Assert.Equal(KeyspaceLayout.FirstRevision, fixture.Keyspace.StateMachine.Revision);
@@ -76,7 +80,7 @@ public sealed class StreamModelTests
         }
     }
 
-    private sealed class Model(IEventStreams streams, Random random, int largestEvent)
+    private sealed partial class Model(IEventStreams streams, Random random, int largestEvent)
     {
         private readonly List<StoredEvent> _events = [];
         private readonly List<StreamInfo> _streams = [];
@@ -90,6 +94,12 @@ public sealed class StreamModelTests
         {
             string name = Names[random.Next(Names.Length)];
             StreamInfo stream = Find(name);
+            if (Repairs && _events is not [] && random.Next(3) == 0)
+            {
+                await RepairAsync();
+                return;
+            }
+
             switch (random.Next(30))
             {
                 case 0:
@@ -144,8 +154,10 @@ public sealed class StreamModelTests
                 Through = random.Next(2) == 0 ? long.MaxValue : random.NextInt64(-2, end + 2),
                 Last = random.Next(3) == 0 ? random.Next(20) : null,
                 Limit = random.Next(3) == 0 ? random.Next(50) : int.MaxValue,
+                IncludeSkipped = Repairs && random.Next(2) == 0,
             };
             IEnumerable<StoredEvent> expected = _events
+                .Where(e => !e.IsSkipped || query.IncludeSkipped)
                 .Where(e => (query.Stream ?? e.Stream) == e.Stream && (query.Tag is null || e.Tags.Contains(query.Tag)))
                 .Where(e =>
                     (kind == 0 ? e.SequenceNumber : e.Position) is var n && n > query.After && n <= query.Through)
@@ -176,7 +188,7 @@ public sealed class StreamModelTests
 
         private static string Text(StoredEvent e) =>
             $"{e.Stream}@{e.Position} #{e.SequenceNumber} {e.Timestamp} [{string.Join(',', e.Tags)}] "
-            + $"{System.IO.Hashing.XxHash3.HashToUInt64(e.Data.Span)}";
+            + $"{System.IO.Hashing.XxHash3.HashToUInt64(e.Data.Span)} {e.IsSkipped}";
 
         private async Task AppendAsync(StreamInfo stream)
         {
@@ -222,7 +234,10 @@ public sealed class StreamModelTests
                 long sequence = Math.Max(1, highest + (random.Next(20) == 0 ? 0 : random.Next(1, 3)));
                 isValid &= sequence > highest;
                 events.Add(new(
-                    name, position += random.Next(1, 4), sequence, position, random.GetItems(Tags, 1), Event()));
+                    name, position += random.Next(1, 4), sequence, position, random.GetItems(Tags, 1), Event())
+                {
+                    IsSkipped = Repairs && random.Next(4) == 0,
+                });
             }
 
             position += random.Next(2);

@@ -153,7 +153,8 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
 
     private void ExamineStream(StreamCommand command, bool isUnsure)
     {
-        if (command.Stream.IsEmpty && command.Import is null)
+        bool usesPositions = command.Import is not null || command.Repair is not null;
+        if (command.Stream.IsEmpty && !usesPositions)
         {
             doubts.Uploads |= isUnsure && command.Upload != 0;
             return;
@@ -161,12 +162,12 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
 
         byte[] journal = [.. new StreamKey(command.Journal.Span).Span];
         LostRange target =
-            command.Import is null ? RangeSet.Key([.. journal, .. command.Stream]) : RangeSet.Prefix(journal);
+            command.Stream.IsEmpty ? RangeSet.Prefix(journal) : RangeSet.Key([.. journal, .. command.Stream]);
         bool isShifted = doubts.Positions || doubts.ShiftedJournals.Contains(command.Journal);
         isUnsure |= doubts.Streams.Overlaps(target)
             || doubts.UntracedEvents.ContainsKey(command.Journal)
             || (doubts.Uploads && command.Upload != 0)
-            || (isShifted && (command.Import is not null || command.Expected?.Position > 0));
+            || (isShifted && (usesPositions || command.Expected?.Position > 0));
         if (isUnsure)
         {
             // The sequence numbers still fence an old writer.
@@ -174,7 +175,7 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
             doubts.Streams.Add(target);
         }
 
-        if ((isUnsure || isShifted) && (command.Append is not null || command.Import is not null))
+        if ((isUnsure || isShifted) && (command.Append is not null || usesPositions))
         {
             doubts.ShiftedJournals.Add(command.Journal);
         }

@@ -249,13 +249,8 @@ internal sealed class StreamRepair(DraftStore draft, Doubts doubts, int clusterV
         return (StreamRecord.Find(new TreeView(_streams.Writer), journal, number, out var name), [.. name]);
     }
 
-    private void Write(StreamKey journal, StreamRecord stream, byte[] name)
-    {
-        byte[] position = stream.Position == 0 ? [] : Varints(StreamRecord.PositionMark, stream.Position);
-        _streams.Put(
-            journal.With(stream.Number).Span,
-            [.. Varints(stream.Highest, stream.DeletedThrough), .. position, .. name]);
-    }
+    private void Write(StreamKey journal, StreamRecord stream, byte[] name) => _streams.Put(
+        journal.With(stream.Number).Span, [.. Varints(stream.Numbers(new long[StreamRecord.MaxNumbers])), .. name]);
 
     private void Use(StreamKey journal, long number)
     {

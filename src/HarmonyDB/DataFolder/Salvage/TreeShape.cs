@@ -36,6 +36,7 @@ internal sealed record TreeShape(DraftTree Tree, Func<byte[], bool> Key, Func<by
         new(draft[StreamTree.Garbage], Numbers(1), (_, value) => value is []),
         new(draft[StreamTree.Tags], Numbers(2), (_, value) => value is []),
         new(draft[StreamTree.Index], Numbers(2), (_, value) => Varints(value) == 1),
+        new(draft[StreamTree.Repairs], Numbers(1), (_, value) => IsRepair(RepairRecords.Read(value))),
         new(draft[StreamTree.Events], Numbers(1), (_, value) => IsEvent(value)),
         new(draft[StreamTree.Uploads], Numbers(1), (_, value) => Varints(value) == 4)
         {
@@ -103,7 +104,11 @@ internal sealed record TreeShape(DraftTree Tree, Func<byte[], bool> Key, Func<by
         SkipPointers.Read(ref value).OldestAfter(KeyRecord.Read(value).ModifiedAt, revision: 0).Revision > 0;
 
     private static bool IsEvent(ReadOnlySpan<byte> value) =>
-        Varint.Read(ref value) > 0 && !value.IsEmpty && EventCodec.IsValidRun(value, 1, long.MaxValue);
+        Varint.Read(ref value) > 0 && EventCodec.IsValidRun(new EventCodec(ref value).Encoded, 1, long.MaxValue)
+        && (value.IsEmpty || value.SequenceEqual(SkipMark.AfterEvent));
+
+    private static bool IsRepair(Messages.RepairEntry entry) =>
+        entry is { Time: > 0, Events: > 0, Reason.Length: > 0 } && entry.Position <= entry.LastPosition;
 
     private static bool IsSnapshot(ReadOnlySpan<byte> value, bool mayHaveChunks = true) =>
         SnapshotRecord.Read(ref value) is var snapshot

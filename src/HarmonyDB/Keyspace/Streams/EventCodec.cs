@@ -83,12 +83,17 @@ internal readonly ref struct EventCodec
     /// <summary>
     /// Whether a page of events is whole, within the limits, and ascends within a range of positions.
     /// </summary>
-    public static bool IsValidPage(ReadOnlySpan<byte> page, long after, long through)
+    public static bool IsValidPage(ReadOnlySpan<byte> page, long after, long through, bool allowsSkipped = true)
     {
         try
         {
             for (bool isNamed = false; !page.IsEmpty; isNamed = true)
             {
+                if (SkipMark.TryTake(ref page) && !allowsSkipped)
+                {
+                    return false;
+                }
+
                 long position = (long)Varint.Read(ref page);
                 ReadOnlySpan<byte> name = ReadBytes(ref page);
                 var next = new EventCodec(ref page);
@@ -102,6 +107,19 @@ internal readonly ref struct EventCodec
             }
 
             return true;
+        }
+        catch (KeyspaceCorruptException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Whether a run of tags is whole, and within the limits.</summary>
+    public static bool AreValidTags(ReadOnlySpan<byte> tags)
+    {
+        try
+        {
+            return AreValid(tags);
         }
         catch (KeyspaceCorruptException)
         {

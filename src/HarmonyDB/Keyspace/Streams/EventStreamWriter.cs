@@ -50,7 +50,10 @@ internal sealed class EventStreamWriter
     public HashSet<ulong> Topics { get; } = [];
 
     /// <summary>Applies a command that has no <see cref="StreamLayout.Problem(StreamCommand)"/>.</summary>
-    public StreamResult Apply(StreamCommand command, int clusterVersion)
+    /// <param name="command">The command.</param>
+    /// <param name="clusterVersion">The version at its entry.</param>
+    /// <param name="user">Its caller, for the record of a repair.</param>
+    public StreamResult Apply(StreamCommand command, int clusterVersion, string user = "")
     {
         BeginCommand(clusterVersion);
         if (command.ActionCase == Action.Sweep)
@@ -64,21 +67,27 @@ internal sealed class EventStreamWriter
             return new StreamResult { Outcome = Outcome.Malformed };
         }
 
-        bool creates = command.ActionCase is Action.Append or Action.Import or Action.SaveSnapshot or Action.Stage;
+        bool creates = command.ActionCase
+            is Action.Append or Action.Import or Action.SaveSnapshot or Action.Stage or Action.ImportRepair;
         if (_trees.Journal(command.Journal.Span, creates) is not { } counters)
         {
-            Outcome ofNothing = command.Expected?.Highest > 0 ? Outcome.Conflict : Outcome.Done;
-            return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : ofNothing };
+            return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : OutcomeWithoutJournal(command) };
         }
 
         counters.Number = _isVersion3 ? Math.Max(counters.Number, _floor) : counters.Number;
         var journal = new StreamKey(command.Journal.Span);
+        if (command.ActionCase == Action.Repair)
+        {
+            return Repair(journal, counters, command, user);
+        }
+
         StreamRecord stream =
             command.Stream.IsEmpty ? default : _index.Find(command.Journal, counters, command.Stream.Span);
         Outcome outcome = command.ActionCase switch
         {
             Action.Append => Append(journal, counters, ref stream, command),
-            Action.Import => Import(journal, counters, command),
+            Action.Import => Import(journal, counters, command, allowsSkipped: clusterVersion >= ClusterVersion.V8),
+            Action.ImportRepair => ImportRepair(journal, command.ImportRepair, stream),
             Action.SaveSnapshot or Action.DeleteThrough or Action.DeleteSnapshots
                 when command.Expected is { } expected && !Contains(journal, counters, stream, expected) =>
                 TakeEvents(journal, command, isConflict: true, out _),
@@ -148,6 +157,13 @@ internal sealed class EventStreamWriter
     private static bool AreText(ReadOnlySpan<byte> journal, ReadOnlySpan<byte> stream) =>
         Utf8.IsValid(journal) && Utf8.IsValid(stream);
 
+    private static Outcome OutcomeWithoutJournal(StreamCommand command) => command switch
+    {
+        { Repair: not null } => Outcome.EventMissing,
+        { Expected.Highest: > 0 } => Outcome.Conflict,
+        _ => Outcome.Done,
+    };
+
     private void BeginCommand(int clusterVersion)
     {
         _isVersion3 = clusterVersion >= ClusterVersion.V3;
@@ -189,12 +205,7 @@ internal sealed class EventStreamWriter
         long newest = 0;
         if (!run.IsEmpty)
         {
-            if (_isVersion3 && counters.End < _floor)
-            {
-                Skip(journal, counters, _floor);
-            }
-
-            counters.Position = counters.End;
+            MoveToEnd(journal, counters);
             while (!run.IsEmpty)
             {
                 var next = new EventCodec(ref run);
@@ -220,8 +231,51 @@ internal sealed class EventStreamWriter
     // Whether a stream still has the history up to a version. Its writer may have appended more since.
     private bool Contains(in StreamKey journal, JournalRecord counters, StreamRecord stream, ExpectedVersion version) =>
         (stream.Highest > version.Highest || stream.IsAt(version))
+        && (!version.HasPosition || version.Position >= stream.RepairedAt)
         && (version.Position == 0
             || new RestoreMarks(new TreeView(_system)).FindLoss(journal, counters, version.Position) is null);
+
+    // The next position follows those that are reserved, and those of earlier clusters.
+    private void MoveToEnd(in StreamKey journal, JournalRecord counters)
+    {
+        if (_isVersion3 && counters.End < _floor)
+        {
+            Skip(journal, counters, _floor);
+        }
+
+        counters.Position = counters.End;
+    }
+
+    private StreamResult Repair(in StreamKey journal, JournalRecord counters, StreamCommand command, string user)
+    {
+        var repair = new EventRepairWriter(_trees, _index, _sweeper, _reads, command, counters);
+        Outcome outcome = TakeEvents(journal, command, isConflict: false, out ReadOnlySpan<byte> content);
+        outcome = outcome == Outcome.Done ? repair.Check(content) : outcome;
+        if (outcome == Outcome.Done && !command.Repair.IsDryRun)
+        {
+            repair.Apply(command.Repair.KeepsMeaning ? 0 : TakePosition(journal, counters), user);
+        }
+
+        return new StreamResult
+        {
+            Outcome = outcome,
+            Position = counters.Position,
+            RejectedPosition = repair.RejectedPosition,
+            DeletedSnapshots = outcome == Outcome.Done ? repair.DeletedSnapshots : 0,
+        };
+    }
+
+    private long TakePosition(in StreamKey journal, JournalRecord counters)
+    {
+        MoveToEnd(journal, counters);
+        return ++counters.Position;
+    }
+
+    private Outcome ImportRepair(in StreamKey journal, RepairEntry entry, StreamRecord stream)
+    {
+        RepairRecords.Import(_trees, journal, entry, stream.Number);
+        return Outcome.Done;
+    }
 
     private void Skip(in StreamKey journal, JournalRecord counters, long through)
     {
@@ -229,7 +283,7 @@ internal sealed class EventStreamWriter
         counters.Position = through;
     }
 
-    private Outcome Import(in StreamKey journal, JournalRecord counters, StreamCommand command)
+    private Outcome Import(in StreamKey journal, JournalRecord counters, StreamCommand command, bool allowsSkipped)
     {
         bool isConflict = command.Import.After != counters.Position;
         if (TakeEvents(journal, command, isConflict, out ReadOnlySpan<byte> page) is not Outcome.Done and var failure)
@@ -237,7 +291,7 @@ internal sealed class EventStreamWriter
             return failure;
         }
 
-        if (!EventCodec.IsValidPage(page, command.Import.After, command.Import.Through))
+        if (!EventCodec.IsValidPage(page, command.Import.After, command.Import.Through, allowsSkipped))
         {
             return Outcome.Malformed;
         }
@@ -257,10 +311,11 @@ internal sealed class EventStreamWriter
 
         for (long stream = 0; !page.IsEmpty;)
         {
+            bool isSkipped = SkipMark.TryTake(ref page);
             long position = (long)Varint.Read(ref page);
             ReadOnlySpan<byte> name = EventCodec.ReadBytes(ref page);
             stream = name.IsEmpty ? stream : streams[ByteString.CopyFrom(name)].Number;
-            Store(command.Journal, counters, stream, position, new EventCodec(ref page));
+            Store(command.Journal, counters, stream, position, new EventCodec(ref page), isSkipped);
         }
 
         counters.Position = command.Import.Through;
@@ -279,6 +334,7 @@ internal sealed class EventStreamWriter
         streams = [];
         for (ByteString name = ByteString.Empty; !page.IsEmpty;)
         {
+            SkipMark.TryTake(ref page);
             long position = (long)Varint.Read(ref page);
             name = EventCodec.ReadBytes(ref page) is { IsEmpty: false } next ? ByteString.CopyFrom(next) : name;
             StreamRecord stream =
@@ -319,12 +375,14 @@ internal sealed class EventStreamWriter
         return Outcome.Done;
     }
 
-    private void Store(ByteString name, JournalRecord counters, long stream, long position, EventCodec next)
+    private void Store(
+        ByteString name, JournalRecord counters, long stream, long position, EventCodec next, bool isSkipped = false)
     {
         var journal = new StreamKey(name.Span);
         counters.Events++;
         counters.EventBytes += next.Encoded.Length;
-        _trees.Put(StreamTree.Events, journal.With(position).Span, [stream], next.Encoded);
+        ReadOnlySpan<byte> value = isSkipped ? (byte[])[.. next.Encoded, .. SkipMark.AfterEvent] : next.Encoded;
+        _trees.Put(StreamTree.Events, journal.With(position).Span, [stream], value);
         _index.Add(name, counters, stream, new IndexEntry(next.Sequence, position), next.Encoded.Length, _isVersion3);
         _sweepUnits += SweptPerWrittenKey;
         for (ReadOnlySpan<byte> tags = next.Tags; !tags.IsEmpty; _sweepUnits += SweptPerWrittenKey)

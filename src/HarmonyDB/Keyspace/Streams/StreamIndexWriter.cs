@@ -35,10 +35,8 @@ internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index, 
     /// <summary>Stores the record of a stream that has a number.</summary>
     public void Write(in StreamKey journal, StreamRecord stream, ReadOnlySpan<byte> name)
     {
-        ReadOnlySpan<long> numbers =
-            [stream.Highest, stream.DeletedThrough, StreamRecord.PositionMark, stream.Position];
         StreamKey key = journal.With(stream.Number);
-        trees.Put(StreamTree.Streams, key.Span, stream.Position == 0 ? numbers[..2] : numbers, name);
+        trees.Put(StreamTree.Streams, key.Span, stream.Numbers(stackalloc long[StreamRecord.MaxNumbers]), name);
     }
 
     /// <summary>Indexes the journal's newest event.</summary>

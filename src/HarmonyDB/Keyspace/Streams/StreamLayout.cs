@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
@@ -16,6 +17,7 @@ internal enum StreamTree
     Uploads,
     Chunks,
     Garbage,
+    Repairs,
 }
 
 /// <summary>Names and limits of the event streams. They are part of the format, and so not settings.</summary>
@@ -36,6 +38,12 @@ internal static class StreamLayout
     /// <summary>The highest position that an import can set. Appends cannot use up the rest.</summary>
     public const long MaxImportedPosition = 1L << 62;
 
+    // The record of a repair has a reason and three names.
+    private const int MaxRecordBytes = 4096;
+
+    // The end of the year 9999.
+    private const long MaxTicks = 3_155_378_975_999_999_999;
+
     /// <summary>The name of a tree in the store.</summary>
     public static ReadOnlySpan<byte> NameOf(StreamTree tree) => tree switch
     {
@@ -48,6 +56,7 @@ internal static class StreamLayout
         StreamTree.Snapshots => "stream-snapshots"u8,
         StreamTree.Uploads => "stream-uploads"u8,
         StreamTree.Chunks => "stream-chunks"u8,
+        StreamTree.Repairs => "stream-repairs"u8,
         _ => "stream-garbage"u8,
     };
 
@@ -63,7 +72,8 @@ internal static class StreamLayout
     {
         bool namesStream = command.ActionCase is not (StreamCommand.ActionOneofCase.Stage
             or StreamCommand.ActionOneofCase.Abandon or StreamCommand.ActionOneofCase.Sweep
-            or StreamCommand.ActionOneofCase.Import);
+            or StreamCommand.ActionOneofCase.Import or StreamCommand.ActionOneofCase.Repair
+            or StreamCommand.ActionOneofCase.ImportRepair);
         return Problem(command.Journal.Length, command.Stream.Length, namesStream) ?? command switch
         {
             { ActionCase: StreamCommand.ActionOneofCase.None } => "no action",
@@ -72,6 +82,8 @@ internal static class StreamLayout
             { Import: { } range } when range.After < 0 || range.Through < range.After
                 || range.Through > MaxImportedPosition || range.ReservedThrough is < 0 or > MaxImportedPosition =>
                 $"the positions {range.After} to {range.Through}",
+            { Repair: { } terms } when !IsValid(terms) => "invalid terms of a repair",
+            { ImportRepair: { } entry } when !IsValid(entry) => "an invalid record of a repair",
             { SaveSnapshot.Sequence: < 0 } or { DeleteThrough: < 0 } => "a negative sequence number",
             { Upload: < 0 } or { UploadBytes: < 0 } or { Stage: < 0 or > MaxSnapshotBytes } => "an impossible upload",
             _ => null,
@@ -84,7 +96,8 @@ internal static class StreamLayout
         _ when !Enum.IsDefined(query.Of) => "an unknown kind",
 
         // The reader would look for their events, and report the store as corrupt.
-        { HasLast: true, Of: StreamQuery.Types.Kind.Streams or StreamQuery.Types.Kind.Chunks } =>
+        { HasLast: true, Of: StreamQuery.Types.Kind.Repairs }
+            or { HasLast: true, Of: StreamQuery.Types.Kind.Streams or StreamQuery.Types.Kind.Chunks } =>
             "a number of last events, but reads no events",
         _ => Problem(query.Journal.Length, query.Name.Length, needsName: false),
     };
@@ -97,4 +110,20 @@ internal static class StreamLayout
         : nameBytes > MaxNameBytes || (needsName && nameBytes == 0)
             ? $"a stream name or tag of {nameBytes} bytes, where 1 to {MaxNameBytes} are allowed"
             : null;
+
+    private static bool IsValid(RepairTerms terms)
+    {
+        var options = new RepairOptions(terms.Reason)
+        {
+            Snapshots = (RepairSnapshots)terms.Snapshots,
+            KeepsMeaning = terms.KeepsMeaning,
+            Operator = terms.Operator,
+        };
+        return IsTime(terms.Time) && RepairRules.Problem((RepairKind)terms.Kind, options, terms.Rewrite) is null;
+    }
+
+    private static bool IsValid(RepairEntry entry) => entry.Number is > 0 and <= MaxImportedPosition
+        && IsTime(entry.Time) && Enum.IsDefined((RepairKind)entry.Kind) && entry.CalculateSize() <= MaxRecordBytes;
+
+    private static bool IsTime(long ticks) => ticks > 0 && ticks <= MaxTicks;
 }

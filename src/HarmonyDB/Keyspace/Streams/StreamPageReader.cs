@@ -36,6 +36,7 @@ internal sealed class StreamPageReader
     private int _maxBytes = PageBytes;
     private int _bytes;
     private int _examined;
+    private bool _isSkipped;
 
     private StreamPageReader(ReadTransaction snapshot, StreamQuery query)
     {
@@ -61,9 +62,11 @@ internal sealed class StreamPageReader
             _deferred = DeferredIndex.View(deferred, _snapshot, _query.Journal, counters);
         }
 
-        if (_query.Of is Kind.EventsOfStream or Kind.Stream or Kind.Snapshots)
+        if (_query is { Of: Kind.EventsOfStream or Kind.Stream or Kind.Snapshots }
+            or { Of: Kind.Statistics, Name.IsEmpty: false })
         {
             _stream = StreamRecord.Find(Tree(StreamTree.Names), _streams, _journal, _query.Name.Span);
+            _page.RepairedAt = _stream.RepairedAt;
         }
 
         if (_query.ReportsMissed)
@@ -90,6 +93,9 @@ internal sealed class StreamPageReader
                 break;
             case Kind.Chunks:
                 Scan(StreamTree.Chunks, _journal.With(_query.Upload), long.MaxValue);
+                break;
+            case Kind.Repairs:
+                Scan(StreamTree.Repairs, _journal, long.MaxValue);
                 break;
             case Kind.Snapshots:
                 ScanSnapshots();
@@ -118,14 +124,18 @@ internal sealed class StreamPageReader
         TreeView view = Tree(tree);
         (int next, int last) = (deferred.CountThrough(_page.After), deferred.CountThrough(end));
         long storedEnd = next < last ? deferred[next].Sequence - 1 : end;
-        if (_query.HasLast && last - next > Math.Max(0, _query.Last))
+        if (_query.HasLast)
         {
-            next = last - (int)Math.Max(0, _query.Last);
-            _page.After = deferred[next - 1].Sequence;
-        }
-        else if (_query.HasLast && !view.IsEmpty && _page.After < storedEnd)
-        {
-            _page.After = BeforeLast(view, prefix, storedEnd, _query.Last - Math.Max(0, last - next));
+            (int first, long left) = FindLast(deferred, next, last);
+            if (first > next)
+            {
+                next = first;
+                _page.After = deferred[next - 1].Sequence;
+            }
+            else if (!view.IsEmpty && _page.After < storedEnd)
+            {
+                _page.After = BeforeLast(view, prefix, storedEnd, left);
+            }
         }
 
         if (!view.IsEmpty && _page.After < storedEnd && !TryScanStored(view, prefix, storedEnd))
@@ -198,6 +208,22 @@ internal sealed class StreamPageReader
         return true;
     }
 
+    // Where the query's last events begin among some deferred entries, and how many more the tree must give.
+    private (int First, long Left) FindLast(DeferredEntries deferred, int start, int end)
+    {
+        Span<byte> position = stackalloc byte[Varint.BytesMax];
+        long left = _query.Last;
+        for (; end > start && left > 0; end--)
+        {
+            using var scope = new JoinScope();
+            IndexEntry entry = deferred[end - 1];
+            int length = Varint.Write(position, (ulong)entry.Position);
+            left -= TryFindEvent(entry.Sequence, position[..length], out _, out _) ? 1 : 0;
+        }
+
+        return (end, left);
+    }
+
     // The number after which the tree has no more than `left` events of the query.
     private long BeforeLast(TreeView view, in StreamKey prefix, long end, long left)
     {
@@ -229,6 +255,10 @@ internal sealed class StreamPageReader
         {
             _data.Write(value);
         }
+        else if (_query.Of == Kind.Repairs)
+        {
+            AddRepair(number, value);
+        }
         else if (_query.Of == Kind.Streams)
         {
             AddStream(StreamRecord.Find(_streams, _journal, number, out ReadOnlySpan<byte> name), name);
@@ -252,6 +282,11 @@ internal sealed class StreamPageReader
                 _ = _data.GetSpan(Math.Max(0, _maxBytes - _data.WrittenCount) + encoded.Length + MaxHeaderBytes);
             }
 
+            if (_isSkipped)
+            {
+                EventCodec.Write(_data, SkipMark.BeforePosition);
+            }
+
             EventCodec.Write(_data, position);
             EventCodec.Write(_data, name);
             _data.Write(encoded);
@@ -264,7 +299,7 @@ internal sealed class StreamPageReader
         return true;
     }
 
-    // Follows a key of the scanned tree to its event, and makes _stream the event's. False if readers do not see it.
+    // Follows a key of the scanned tree to its event, and sets _stream and _isSkipped. False if the query omits it.
     private bool TryFindEvent(long number, ReadOnlySpan<byte> value, out long position, out ReadOnlySpan<byte> encoded)
     {
         position = PositionOf(number, value);
@@ -279,7 +314,10 @@ internal sealed class StreamPageReader
         _stream = stream == _stream.Number ? _stream : StreamRecord.Find(_streams, _journal, stream, out _);
         ReadOnlySpan<byte> rest = encoded;
         var found = new EventCodec(ref rest);
-        bool isSelected = _query.Of != Kind.EventsWithTag || found.HasTag(_query.Name.Span);
+        encoded = found.Encoded;
+        _isSkipped = SkipMark.IsSet(rest);
+        bool isSelected = (!_isSkipped || _query.IncludesSkipped)
+            && (_query.Of != Kind.EventsWithTag || found.HasTag(_query.Name.Span));
         bool isDeleted = _stream.Number == 0 || found.Sequence <= _stream.DeletedThrough;
         if (isSelected && isDeleted && _query.ReportsMissed && !IsInternal(stream))
         {
@@ -307,6 +345,19 @@ internal sealed class StreamPageReader
             DeletedThrough = stream.DeletedThrough,
             Position = stream.Position,
         });
+    }
+
+    private void AddRepair(long number, ReadOnlySpan<byte> stored)
+    {
+        RepairEntry entry = RepairRecords.Read(stored);
+        if (StreamRecord.Find(_streams, _journal, entry.StreamNumber, out ReadOnlySpan<byte> name).Number != 0)
+        {
+            entry.Stream = ByteString.CopyFrom(name);
+        }
+
+        entry.Number = number;
+        _bytes += entry.CalculateSize();
+        _page.Repairs.Add(entry);
     }
 
     private void ScanSnapshots()

@@ -80,7 +80,7 @@ internal sealed class Deferral
 
 /// <summary>
 /// A stream. Its record has the two sequence numbers as varints, then <see cref="PositionMark"/> and the position if it
-/// has one, and then its name.
+/// has one, then <see cref="RepairMark"/> and its fence if it has one, and then its name.
 /// </summary>
 /// <param name="Number">
 /// Stands for it in keys; 0 for a stream that does not exist. Never used again after a purge.
@@ -92,8 +92,17 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
     /// <summary>As a varint it begins with the byte 0xFF, which no name in UTF-8 does.</summary>
     public const long PositionMark = 0xFF;
 
-    /// <summary>The position of its newest event; 0 if it has had none since cluster version 3.</summary>
+    /// <summary>As a varint it begins with the byte 0xFE, which no name in UTF-8 does.</summary>
+    public const long RepairMark = 0xFE;
+
+    /// <summary>The most numbers in a record.</summary>
+    public const int MaxNumbers = 6;
+
+    /// <summary>The position of its newest event or fence; 0 if it has had none since cluster version 3.</summary>
     public long Position { get; init; }
+
+    /// <summary>The position that its last repair took to fence its writers; 0 for none.</summary>
+    public long RepairedAt { get; init; }
 
     /// <summary>Finds a stream by its name.</summary>
     public static StreamRecord Find(TreeView names, TreeView streams, in StreamKey journal, ReadOnlySpan<byte> name) =>
@@ -118,7 +127,26 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
         }
 
         Varint.Read(ref name);
-        return stream with { Position = (long)Varint.Read(ref name) };
+        stream = stream with { Position = (long)Varint.Read(ref name) };
+        if (name is not [(byte)RepairMark, ..])
+        {
+            return stream;
+        }
+
+        Varint.Read(ref name);
+        return stream with { RepairedAt = (long)Varint.Read(ref name) };
+    }
+
+    /// <summary>The numbers of its record, in a buffer of <see cref="MaxNumbers"/>.</summary>
+    public ReadOnlySpan<long> Numbers(Span<long> buffer)
+    {
+        ((ReadOnlySpan<long>)[Highest, DeletedThrough, PositionMark, Position, RepairMark, RepairedAt]).CopyTo(buffer);
+        if (Position == 0)
+        {
+            return buffer[..2];
+        }
+
+        return RepairedAt == 0 ? buffer[..4] : buffer;
     }
 
     /// <summary>Whether it has the history that a writer has seen. No position is given out twice.</summary>

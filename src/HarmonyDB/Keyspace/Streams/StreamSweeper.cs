@@ -103,7 +103,7 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks, Read
                 tags[count++] = StreamLayout.HashOfTag(EventCodec.ReadBytes(ref rest));
             }
 
-            if (isMarked)
+            if (isMarked && !SkipMark.IsSet(stored))
             {
                 marks.Note(position, tags[..count]);
             }

@@ -6,7 +6,7 @@ namespace HarmonyDB.Keyspace;
 /// <summary>The trees of the streams in a write transaction. Every change goes through here, into the hash.</summary>
 internal sealed class StreamTrees(WriteTransaction transaction, PackingRule packing)
 {
-    private readonly PackingWriter?[] _trees = new PackingWriter?[StreamTree.Garbage - StreamTree.Journals + 1];
+    private readonly PackingWriter?[] _trees = new PackingWriter?[StreamTree.Repairs - StreamTree.Journals + 1];
     private readonly List<(byte[] Name, JournalRecord Record)> _journals = [];
     private StateHash _hash;
 
@@ -86,7 +86,7 @@ internal sealed class StreamTrees(WriteTransaction transaction, PackingRule pack
         rest.CopyTo(buffer.AsSpan(length));
         ReadOnlySpan<byte> value = buffer.AsSpan(0, length + rest.Length);
 
-        // A position is never used twice.
+        // A position is never used twice, and a repair deletes its event first.
         PackingWriter writer = WriterOf(tree);
         if (tree != StreamTree.Events && writer.Tree.TryGetForPut(key, out ReadOnlySpan<byte> before))
         {

@@ -169,7 +169,7 @@ internal sealed class SalvageFixture : IDisposable
         Assert.Equal((1, 1), HistorySize.Count(after));
         Assert.Empty(after.ListTrees().Where(name => !new TreeView(after, name).IsEmpty)
             .Select(System.Text.Encoding.UTF8.GetString)
-            .Except(["alarms", "auth", "history", "latest", "stream-journals", "system"]));
+            .Except(["alarms", "auth", "history", "latest", "stream-journals", "stream-repairs", "system"]));
         Assert.Null(ContentCheck.FindMismatch(store, default));
 
         CommandResult Apply(Command command)

@@ -30,7 +30,7 @@ public sealed class SalvageTests(ITestOutputHelper output)
     {
         using var member = new SalvageFixture(seed);
         Dictionary<long, string> nodes = NodesOf(member);
-        Assert.InRange(nodes.Values.Distinct().Count(), 25, 26);
+        Assert.InRange(nodes.Values.Distinct().Count(), 26, 27);
 
         foreach (long page in WrittenPages(member))
         {

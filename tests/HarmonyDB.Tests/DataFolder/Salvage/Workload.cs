@@ -1,9 +1,12 @@
 using System.Buffers;
 using Google.Protobuf;
+using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Streams;
 using HarmonyDB.Tests.Keyspace;
+using Xunit;
 using Action = HarmonyDB.Messages.AuthCommand.Types.Action;
 
 namespace HarmonyDB.Tests.DataFolder;
@@ -47,6 +50,7 @@ internal sealed class Workload(int seed, Store store, Func<Command, CommandResul
         apply(new() { Put = new() { Key = Text("recent"), Value = Text(new string('r', 7800)) } });
         Stage(upload: 1);
         Take(upload: 1);
+        Skip("s1");
         Stage(upload: 2);
 
         // More than one entry can sweep, so that garbage remains.
@@ -59,6 +63,7 @@ internal sealed class Workload(int seed, Store store, Func<Command, CommandResul
     {
         apply(_retried!);
         Take(upload: 2);
+        Skip("s2");
         var past = new RangeCommand { Key = Text("k"), RangeEnd = Text("l"), Revision = _revision - 20 };
         OperationCommand[] reading = [new() { Range = past }, new() { Put = new() { Key = Text("after-read") } }];
         apply(new() { Txn = new() { Success = { reading } }, Session = NextRequest() });
@@ -147,6 +152,21 @@ internal sealed class Workload(int seed, Store store, Func<Command, CommandResul
         (command.Journal, command.Stream) = (journal, name);
         command.Expected = new() { Highest = state.Highest, Position = state.Position };
         return command;
+    }
+
+    private void Skip(string stream)
+    {
+        using ReadTransaction read = store.BeginRead();
+        var last = new StreamQuery { Name = Text(stream), Through = long.MaxValue, Limit = 1, Last = 1 };
+        StoredEvent seen = StreamEncoding.Decode(StreamPageReader.Read(read, last).Data.Memory).Single();
+        var change = new RepairedEvent { Position = seen.Position, Hash = RepairRules.HashOf(seen) };
+        var command = new StreamCommand
+        {
+            Stream = last.Name,
+            Repair = new() { Time = 1, Reason = "test", Snapshots = (int)RepairSnapshots.Keep },
+            Data = new RepairBatch { Events = { change } }.ToByteString(),
+        };
+        Assert.Equal(StreamResult.Types.Outcome.Done, apply(new() { Stream = command }).Stream.Outcome);
     }
 
     private void Stage(long upload)

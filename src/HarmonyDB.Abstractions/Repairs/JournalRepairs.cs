@@ -1,0 +1,184 @@
+namespace HarmonyDB.Client;
+
+/// <summary>
+/// Skips or replaces stored events while the application runs. An event keeps its sequence number, position and
+/// timestamp, and no reader gets it twice.
+/// </summary>
+/// <remarks>
+/// Thread-safe. A repair is one command in the log, and completes once it is durable on a majority. It changes an event
+/// only if that is still as the caller read it, and fences the stream's running actor, whose next write then fails.
+/// Repairs need cluster version 8. With authentication they need root, or both the role <c>journal-repair</c> and
+/// permission to write the journal. Calls fail as those of <see cref="IEventStreams"/> do; after an
+/// <see cref="OutcomeUnknownException"/> the same call is safe to repeat.
+/// </remarks>
+public sealed class JournalRepairs
+{
+    private readonly IRepairableStreams _streams;
+    private readonly PassedProjections _projections;
+
+    /// <summary>Creates the repairs of one journal. It does no I/O.</summary>
+    /// <param name="database">The database: embedded, behind a connection string, or a network client.</param>
+    /// <param name="journal">The journal; empty for the default one.</param>
+    /// <exception cref="NotSupportedException">The database is not one of HarmonyDB's implementations.</exception>
+    public JournalRepairs(IHarmonyDb database, string journal = "")
+    {
+        ArgumentNullException.ThrowIfNull(database);
+        _streams = database.Streams(journal) as IRepairableStreams
+            ?? throw new NotSupportedException($"The streams of {database.GetType().Name} cannot be repaired.");
+        _projections = new PassedProjections(database, journal);
+        Journal = journal;
+    }
+
+    /// <summary>The journal's name; empty for the default one.</summary>
+    public string Journal { get; }
+
+    /// <summary>Reads one event, also if it is skipped; null if it does not exist or is deleted.</summary>
+    public async Task<StoredEvent?> ReadAsync(
+        string stream, long sequenceNumber, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(sequenceNumber);
+        var query = new EventQuery
+        {
+            Stream = stream,
+            After = sequenceNumber - 1,
+            Through = sequenceNumber,
+            IncludeSkipped = true,
+        };
+        return (await _streams.ReadAsync(query, cancellationToken).FirstOrDefaultAsync(cancellationToken)
+            .ConfigureAwait(false))?[0];
+    }
+
+    /// <summary>Hides an event from recoveries, queries and projections. Its bytes stay.</summary>
+    /// <param name="seen">The event, as it was read.</param>
+    /// <param name="options">The reason, and the choice for snapshots.</param>
+    /// <param name="cancellationToken">Cancels the wait; the repair may still happen.</param>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
+    public Task<RepairResult> SkipAsync(
+        StoredEvent seen, RepairOptions options, CancellationToken cancellationToken = default) =>
+        RepairAsync(RepairKind.Skip, seen, null, options, cancellationToken);
+
+    /// <summary>Shows a skipped event again. Readers that have passed its position do not get it.</summary>
+    /// <inheritdoc cref="SkipAsync"/>
+    public Task<RepairResult> UnskipAsync(
+        StoredEvent seen, RepairOptions options, CancellationToken cancellationToken = default) =>
+        RepairAsync(RepairKind.Unskip, seen, null, options, cancellationToken);
+
+    /// <summary>
+    /// Sets an event's content. The old bytes leave as those of a deleted event do, so keep <paramref name="seen"/> if
+    /// you may want to undo it. A skipped event stays skipped.
+    /// </summary>
+    /// <param name="seen">The event, as it was read.</param>
+    /// <param name="replacement">Its new content, within the limits of an append.</param>
+    /// <param name="options">The reason, and the choice for snapshots.</param>
+    /// <param name="cancellationToken">Cancels the wait; the repair may still happen.</param>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
+    public Task<RepairResult> ReplaceAsync(
+        StoredEvent seen,
+        EventReplacement replacement,
+        RepairOptions options,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(replacement);
+        return RepairAsync(RepairKind.Replace, seen, replacement, options, cancellationToken);
+    }
+
+    /// <summary>
+    /// Passes the events that exist now through a function, skipped ones too, and stores its replacements. It works in
+    /// atomic steps of at most 1,024 events, and pauses between them while others write. It saves no old bytes.
+    /// </summary>
+    /// <param name="name">
+    /// Identifies the rewrite, in at most 256 bytes. A call continues after the last recorded step with its name, so no
+    /// event is rewritten twice, even by two calls at once.
+    /// </param>
+    /// <param name="tag">Selects the events with a tag; null for all.</param>
+    /// <param name="rewrite">
+    /// Returns an event's replacement, or null to leave it. It may get an event again if a step is repeated. Its
+    /// exception ends the call.
+    /// </param>
+    /// <param name="options">The reason, and the choice for snapshots.</param>
+    /// <param name="progress">Gets the result so far after each step.</param>
+    /// <param name="cancellationToken">Ends it. Finished steps stay.</param>
+    /// <returns>The totals. A rejected step ends the rewrite with its outcome.</returns>
+    /// <exception cref="ArgumentException">The name or the options are invalid.</exception>
+    public Task<RepairResult> RewriteAsync(
+        string name,
+        string? tag,
+        Func<StoredEvent, EventReplacement?> rewrite,
+        RepairOptions options,
+        IProgress<RepairResult>? progress = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(rewrite);
+        Check(RepairKind.Replace, options, name);
+        return new JournalRewrite(_streams, _projections, name, options, rewrite)
+            .RunAsync(tag, progress, cancellationToken);
+    }
+
+    /// <summary>Lists the journal's records, oldest first. It keeps the newest 10,000.</summary>
+    public IAsyncEnumerable<RepairRecord> ListAsync(CancellationToken cancellationToken = default) =>
+        _streams.ListRepairsAsync(0, cancellationToken);
+
+    /// <summary>Whether a replacement would leave an event as it is.</summary>
+    internal static bool IsSame(StoredEvent seen, EventReplacement replacement) =>
+        seen.Data.Span.SequenceEqual(replacement.Data.Span) && (replacement.Tags ?? seen.Tags).SequenceEqual(seen.Tags);
+
+    private static void Check(RepairKind kind, RepairOptions options, string rewrite)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        if (RepairRules.Problem(kind, options, rewrite) is { } problem)
+        {
+            throw new ArgumentException(problem, nameof(options));
+        }
+    }
+
+    private async Task<RepairResult> RepairAsync(
+        RepairKind kind,
+        StoredEvent seen,
+        EventReplacement? replacement,
+        RepairOptions options,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(seen);
+        Check(kind, options, rewrite: "");
+        bool isAsRequested =
+            replacement is null ? seen.IsSkipped == (kind == RepairKind.Skip) : IsSame(seen, replacement);
+        if (isAsRequested)
+        {
+            return await ConfirmAsync(seen, cancellationToken).ConfigureAwait(false);
+        }
+
+        var change = new EventChange(seen.Position, RepairRules.HashOf(seen), replacement);
+        RepairStepResult result = await _streams
+            .RepairAsync(new RepairStep(kind, [change], options) { Stream = seen.Stream }, cancellationToken)
+            .ConfigureAwait(false);
+        if (result.Outcome != RepairOutcome.Done)
+        {
+            return new RepairResult(result.Outcome) { RejectedEvent = seen };
+        }
+
+        var changed = new ChangedPositions();
+        changed.Add(seen, replacement);
+        return new RepairResult(RepairOutcome.Done)
+        {
+            Events = 1,
+            DeletedSnapshots = result.DeletedSnapshots,
+            PassedProjections = await _projections.FindAsync(changed, cancellationToken).ConfigureAwait(false),
+        };
+    }
+
+    // An event that was read before another repair must not be reported as being as requested.
+    private async Task<RepairResult> ConfirmAsync(StoredEvent seen, CancellationToken cancellationToken)
+    {
+        StoredEvent? now = await ReadAsync(seen.Stream, seen.SequenceNumber, cancellationToken).ConfigureAwait(false);
+        if (now is null)
+        {
+            return new RepairResult(RepairOutcome.EventMissing) { RejectedEvent = seen };
+        }
+
+        return RepairRules.HashOf(now) == RepairRules.HashOf(seen)
+            ? new RepairResult(RepairOutcome.NothingToDo)
+            : new RepairResult(RepairOutcome.EventChanged) { RejectedEvent = seen };
+    }
+}

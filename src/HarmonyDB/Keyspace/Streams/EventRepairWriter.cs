@@ -1,0 +1,263 @@
+using System.Buffers;
+using System.Text;
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+using HarmonyDB.Storage.Tree;
+using static HarmonyDB.Messages.StreamResult.Types;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>Checks and applies one command that skips, unskips or replaces events: all of it or nothing.</summary>
+internal sealed class EventRepairWriter(
+    StreamTrees trees,
+    StreamIndexWriter index,
+    StreamSweeper sweeper,
+    ReadBudget reads,
+    StreamCommand command,
+    JournalRecord counters)
+{
+    private const int MaxDeletedSnapshots = 4096;
+
+    private readonly StreamKey _journal = new(command.Journal.Span);
+    private readonly RepairTerms _terms = command.Repair;
+
+    // By their numbers, in the order of their first changed events.
+    private readonly OrderedDictionary<long, RepairedStream> _streams = [];
+    private readonly List<(long Stream, long Sequence)> _snapshots = [];
+    private RepairBatch _batch = new();
+
+    /// <summary>The event that the command was rejected for.</summary>
+    public long RejectedPosition { get; private set; }
+
+    /// <summary>How many snapshots it deletes.</summary>
+    public int DeletedSnapshots => _snapshots.Count;
+
+    /// <summary>Decides the command's outcome, and changes nothing.</summary>
+    /// <param name="content">An encoded <see cref="RepairBatch"/>.</param>
+    public Outcome Check(ReadOnlySpan<byte> content)
+    {
+        if (!TryParse(content))
+        {
+            return Outcome.Malformed;
+        }
+
+        foreach (RepairedEvent change in _batch.Events)
+        {
+            RejectedPosition = change.Position;
+            if (CheckEvent(change) is not Outcome.Done and var rejection)
+            {
+                return rejection;
+            }
+        }
+
+        foreach (RepairedStream stream in _streams.Values)
+        {
+            RejectedPosition = stream.Position;
+            if (CheckSnapshots(stream) is not Outcome.Done and var rejection)
+            {
+                return rejection;
+            }
+        }
+
+        RejectedPosition = 0;
+        return Outcome.Done;
+    }
+
+    /// <summary>Applies a command that has passed <see cref="Check"/>.</summary>
+    /// <param name="fence">A position that no event has, above every version of the streams; 0 for no fence.</param>
+    /// <param name="user">The caller, for the record.</param>
+    public void Apply(long fence, string user)
+    {
+        var output = new ArrayBufferWriter<byte>();
+        foreach (RepairedEvent change in _batch.Events)
+        {
+            output.ResetWrittenCount();
+            Rewrite(change, output);
+        }
+
+        foreach ((long stream, long sequence) in _snapshots)
+        {
+            using var scope = new JoinScope();
+            StreamKey key = _journal.With(stream).With(sequence);
+            trees[StreamTree.Snapshots].TryGet(key.Span, out ReadOnlySpan<byte> stored);
+            sweeper.DeleteSnapshot(_journal, counters, stream, sequence, SnapshotRecord.Read(ref stored));
+        }
+
+        foreach (RepairedStream stream in _streams.Values.Where(_ => fence != 0))
+        {
+            index.Write(_journal, stream.Record with { Position = fence, RepairedAt = fence }, stream.Name);
+        }
+
+        RepairedStream first = _streams.GetAt(0).Value;
+        RepairRecords.Add(trees, _journal, new RepairEntry
+        {
+            Time = _terms.Time,
+            Kind = _terms.Kind,
+            Reason = _terms.Reason,
+            Operator = _terms.Operator,
+            Rewrite = _terms.Rewrite,
+            User = user,
+            StreamNumber = first.Record.Number,
+            Sequence = first.Sequence,
+            Position = first.Position,
+            LastPosition = _batch.Events[^1].Position,
+            Events = _batch.Events.Count,
+            DeletedSnapshots = _snapshots.Count,
+        });
+    }
+
+    private static string HashOf(long position, bool isSkipped, EventCodec stored)
+    {
+        List<string> tags = [];
+        for (ReadOnlySpan<byte> rest = stored.Tags; !rest.IsEmpty;)
+        {
+            tags.Add(Encoding.UTF8.GetString(EventCodec.ReadBytes(ref rest)));
+        }
+
+        return RepairRules.HashOf(position, isSkipped, tags, stored.Data);
+    }
+
+    private bool TryParse(ReadOnlySpan<byte> content)
+    {
+        try
+        {
+            _batch = RepairBatch.Parser.ParseFrom(content);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
+
+        long before = 0;
+        foreach (RepairedEvent change in _batch.Events)
+        {
+            if (change.Position <= before || !EventCodec.AreValidTags(change.Tags.Span))
+            {
+                return false;
+            }
+
+            before = change.Position;
+        }
+
+        return _batch.Events.Count is > 0 and <= RepairRules.MaxEventsPerStep;
+    }
+
+    private Outcome CheckEvent(RepairedEvent change)
+    {
+        using var scope = new JoinScope();
+        StreamKey key = _journal.With(change.Position);
+        if (!trees[StreamTree.Events].TryGet(key.Span, out ReadOnlySpan<byte> stored))
+        {
+            return Outcome.EventMissing;
+        }
+
+        reads.Count(stored.Length);
+        long number = (long)Varint.Read(ref stored);
+        var found = new EventCodec(ref stored);
+        if (!_streams.TryGetValue(number, out RepairedStream? stream))
+        {
+            if (StreamRecord.Find(trees[StreamTree.Streams], _journal, number, out var name).Number == 0)
+            {
+                return Outcome.EventMissing;
+            }
+
+            stream = new RepairedStream(
+                [.. name], index.Find(command.Journal, counters, name), found.Sequence, change.Position);
+            _streams.Add(number, stream);
+        }
+
+        if (found.Sequence <= stream.Record.DeletedThrough)
+        {
+            return Outcome.EventMissing;
+        }
+
+        bool isSame = HashOf(change.Position, SkipMark.IsSet(stored), found) == change.Hash;
+        return isSame ? Outcome.Done : Outcome.EventChanged;
+    }
+
+    private Outcome CheckSnapshots(RepairedStream stream)
+    {
+        if (_terms.KeepsMeaning || _terms.Snapshots == (int)RepairSnapshots.Keep)
+        {
+            return Outcome.Done;
+        }
+
+        StreamKey prefix = _journal.With(stream.Record.Number);
+        using Cursor cursor = trees[StreamTree.Snapshots].OpenCursor();
+        int before = _snapshots.Count;
+        long remaining = 0;
+        for (bool found = cursor.SeekFloor(prefix.With(long.MaxValue).Span);
+            found && prefix.TryReadNext(cursor.Key, out long sequence);
+            found = cursor.Previous())
+        {
+            if (sequence < stream.Sequence)
+            {
+                remaining = sequence;
+                break;
+            }
+
+            if (_terms.Snapshots != (int)RepairSnapshots.Delete)
+            {
+                return Outcome.SnapshotsNeedChoice;
+            }
+
+            if (_snapshots.Count == MaxDeletedSnapshots)
+            {
+                return Outcome.TooManySnapshots;
+            }
+
+            _snapshots.Add((stream.Record.Number, sequence));
+        }
+
+        // A recovery then needs every event after the newest snapshot that remains.
+        bool lacksEvents = _snapshots.Count > before && stream.Record.DeletedThrough > remaining;
+        return lacksEvents ? Outcome.EarlierEventsDeleted : Outcome.Done;
+    }
+
+    private void Rewrite(RepairedEvent change, ArrayBufferWriter<byte> output)
+    {
+        using var scope = new JoinScope();
+        StreamKey key = _journal.With(change.Position);
+        trees[StreamTree.Events].TryGet(key.Span, out ReadOnlySpan<byte> stored);
+        long stream = (long)Varint.Read(ref stored);
+        var old = new EventCodec(ref stored);
+        bool replaces = _terms.Kind == (int)RepairKind.Replace;
+        bool setsTags = replaces && change.HasTags;
+        EventCodec.Write(output, old.Sequence);
+        EventCodec.Write(output, old.Timestamp);
+        EventCodec.Write(output, setsTags ? change.Tags.Span : old.Tags);
+        EventCodec.Write(output, replaces ? change.Data.Span : old.Data);
+        counters.EventBytes += output.WrittenCount - old.Encoded.Length;
+        if (replaces ? SkipMark.IsSet(stored) : _terms.Kind == (int)RepairKind.Skip)
+        {
+            output.Write(SkipMark.AfterEvent);
+        }
+
+        if (setsTags)
+        {
+            ReplaceTags(change.Position, old.Tags.ToArray(), change.Tags.Span);
+        }
+
+        trees.Delete(StreamTree.Events, key.Span);
+        trees.Put(StreamTree.Events, key.Span, [stream], output.WrittenSpan);
+    }
+
+    private void ReplaceTags(long position, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    {
+        while (!before.IsEmpty)
+        {
+            long tag = StreamLayout.HashOfTag(EventCodec.ReadBytes(ref before));
+            trees.Delete(StreamTree.Tags, _journal.With(tag).With(position).Span);
+        }
+
+        while (!after.IsEmpty)
+        {
+            long tag = StreamLayout.HashOfTag(EventCodec.ReadBytes(ref after));
+            trees.Put(StreamTree.Tags, _journal.With(tag).With(position).Span, []);
+        }
+    }
+
+    /// <summary>A stream, with the sequence number and the position of its first changed event.</summary>
+    private sealed record RepairedStream(byte[] Name, StreamRecord Record, long Sequence, long Position);
+}

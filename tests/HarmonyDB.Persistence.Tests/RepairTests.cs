@@ -1,0 +1,205 @@
+using System.Text;
+using Akka.Actor;
+using Akka.Persistence;
+using HarmonyDB.Client;
+using Xunit;
+using static HarmonyDB.Persistence.Tests.ProjectionCalls;
+
+namespace HarmonyDB.Persistence.Tests;
+
+/// <summary>Repairs beside running actors, queries and projections.</summary>
+[Trait("Speed", "Slow")]
+public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
+{
+    private static readonly RepairOptions Why = new("test");
+
+    private readonly Plugins _plugins = Plugins.Add(host.System);
+
+    private JournalRepairs Repairs => RepairsOf(_plugins);
+
+    [Fact]
+    public async Task UnreadableEvent_IsSkipped_AndItsActorAndAStuckProjectionGoOn()
+    {
+        var projections = new HarmonyProjections(host.System);
+        await _plugins.WriteAsync("a", 1, "first");
+        await _plugins.Streams.AppendAsync(new("a", [new(2, new byte[] { 255 })]));
+        await _plugins.WriteAsync("a", 3, "last");
+        projections.Start(new Chain(_plugins.Identifier) { JournalPluginId = _plugins.JournalId });
+        await projections.UntilAsync(_plugins.Identifier, status => status.Failure is not null);
+        var failure = await Assert.ThrowsAsync<UnreadableEventException>(() => _plugins.ReplayAsync("a"));
+        Assert.Contains($"harmony journal skip a 2 --journal {Repairs.Journal} --reason", failure.Message);
+
+        RepairResult skipped = await Repairs.SkipAsync(await ReadAsync("a", 2), Why);
+
+        Assert.Equal((RepairOutcome.Done, 1), (skipped.Outcome, skipped.Events));
+        IActorRef actor = _plugins.Start("a");
+        Assert.Equal(["first", "last"], await actor.StateAsync());
+        Assert.Equal(4, await actor.PersistAsync("next"));
+        Assert.Equal(Link.Of("first", "last", "next"), await projections.LinkAsync(_plugins.Identifier));
+        Assert.Null((await projections.StatusAsync(_plugins.Identifier)).MissedPosition);
+        Assert.Equal(3, (await _plugins.AllAsync(_plugins.Queries.CurrentAllEvents())).Count);
+
+        RepairResult shown = await Repairs.UnskipAsync(await ReadAsync("a", 2), Why);
+        Assert.Equal([_plugins.Identifier], shown.PassedProjections!.Select(projection => projection.Name));
+        await Assert.ThrowsAsync<UnreadableEventException>(() => _plugins.ReplayAsync("a"));
+    }
+
+    [Fact]
+    public async Task Replacement_FencesTheActor_AndDeletesItsSnapshots()
+    {
+        IActorRef actor = _plugins.Start("a");
+        await actor.PersistAsync("card 4111");
+        await actor.SnapshotAsync();
+        StoredEvent seen = await ReadAsync("a", 1);
+        StoredPayload masked = Replace(StoredPayload.Decode(seen.Data), "4111", "****");
+        RepairOptions deleting = Why with { Snapshots = RepairSnapshots.Delete };
+
+        Assert.Equal(RepairOutcome.SnapshotsNeedChoice, (await Repairs.ReplacePayloadAsync(seen, masked, Why)).Outcome);
+        Assert.Equal(1, (await Repairs.ReplacePayloadAsync(seen, masked, deleting)).DeletedSnapshots);
+        Assert.Equal(RepairOutcome.EventChanged, (await Repairs.ReplacePayloadAsync(seen, masked, deleting)).Outcome);
+        Assert.Equal(RepairOutcome.EventChanged, (await Repairs.UnskipAsync(seen, Why)).Outcome);
+
+        Assert.IsType<WriterConflictException>(
+            (await actor.Ask<SaveSnapshotFailure>(new Recorder.TakeSnapshot(), Plugins.Timeout)).Cause);
+        await Assert.ThrowsAsync<WriterConflictException>(() => actor.PersistAsync("on the old state"));
+        Assert.Equal(["card ****"], await _plugins.Start("a").StateAsync());
+        StoredEvent now = await ReadAsync("a", 1);
+        Assert.Equal((seen.Position, seen.Timestamp), (now.Position, now.Timestamp));
+        Assert.Equal(1, await Repairs.ListAsync().CountAsync());
+    }
+
+    [Fact]
+    public async Task Replacement_ThatKeepsTheMeaning_LeavesTheActorAndItsSnapshots()
+    {
+        IActorRef actor = _plugins.Start("a");
+        await actor.PersistAsync("one");
+        await actor.SnapshotAsync();
+        StoredEvent seen = await ReadAsync("a", 1);
+
+        RepairResult result = await Repairs.ReplacePayloadAsync(
+            seen, StoredPayload.Decode(seen.Data) with { Manifest = "v2" }, Why with { KeepsMeaning = true });
+
+        Assert.Equal(RepairOutcome.Done, result.Outcome);
+        Assert.Equal(2, await actor.PersistAsync("two"));
+        Assert.NotNull(await _plugins.LoadAsync("a"));
+        Assert.Equal("v2", (await _plugins.ReplayAsync("a")).Events[0].Manifest);
+    }
+
+    [Fact]
+    public async Task SnapshotInAnotherJournal_IsFencedToo()
+    {
+        Plugins other = Plugins.Add(host.System);
+        IActorRef actor =
+            host.System.ActorOf(Props.Create(() => new Recorder("a", _plugins.JournalId, other.SnapshotStoreId)));
+        await actor.PersistAsync("one");
+        await actor.SnapshotAsync();
+
+        await Repairs.SkipAsync(await ReadAsync("a", 1), Why);
+
+        Assert.IsType<WriterConflictException>(
+            (await actor.Ask<SaveSnapshotFailure>(new Recorder.TakeSnapshot(), Plugins.Timeout)).Cause);
+    }
+
+    [Fact]
+    public async Task Recovery_WhoseSnapshotWasLoadedBeforeARepair_Fails()
+    {
+        await _plugins.WriteAsync("a", 1, "one");
+        await _plugins.SaveAsync("a", 1, "state");
+        IActorRef actor = _plugins.Start("other");
+        var store = new PluginStore(host.System, PluginSettings.From(host.System, _plugins.JournalId));
+        StreamOrigin loaded = (await store.Streams.LoadSnapshotAndOriginAsync("a", new(), default)).Origin;
+        await Repairs.SkipAsync(await ReadAsync("a", 1), Why with { Snapshots = RepairSnapshots.Delete });
+        await actor.StateAsync();
+        RecoveredWriter.Loaded(actor, store, "a", loaded);
+        RecoveredWriter.Recover(actor, store, "a");
+
+        (StreamVersion version, StreamOrigin origin) = await store.Streams.GetVersionAndOriginAsync("a", default);
+
+        Assert.Throws<WriterConflictException>(() => RecoveredWriter.Of(actor)!.Recovers(version, origin));
+    }
+
+    [Fact]
+    public async Task Rewrite_ThatIsInterruptedOrRunsTwice_ChangesEachEventOnce()
+    {
+        await _plugins.WriteAsync("a", 1, Texts(0, 3000).Select(object (text) => Plugins.Tag(text, "old")));
+        await _plugins.WriteAsync("b", 1, "e-other");
+        int calls = 0;
+        Task<RepairResult> RewriteAsync(int failsAt) => Repairs.RewritePayloadsAsync(
+            "longer",
+            manifest: null,
+            tag: "old",
+            payload => Interlocked.Increment(ref calls) == failsAt
+                ? throw new FormatException()
+                : Replace(payload, "e", "ee"),
+            Why);
+
+        await Assert.ThrowsAsync<FormatException>(() => RewriteAsync(failsAt: 1500));
+        Assert.Equal(1024, await Repairs.ListAsync().Select(record => record.Events).SumAsync());
+        RepairResult[] results = await Task.WhenAll(Task.Run(() => RewriteAsync(0)), Task.Run(() => RewriteAsync(0)));
+
+        Assert.Equal(3000 - 1024, results.Sum(result => result.Events));
+        Assert.Equal(Texts(0, 3000).Select(text => $"e{text}"), await _plugins.PayloadsAsync("a"));
+        Assert.Equal(["e-other"], await _plugins.PayloadsAsync("b"));
+        Assert.Equal(0, (await RewriteAsync(0)).Events);
+    }
+
+    [Fact]
+    public async Task Rewrite_OfAManifest_KeepsCompression_AndStopsAtSnapshots()
+    {
+        Plugins plugins = Plugins.Add(host.System, "compress = on");
+        var payload = new StoredPayload(7, "old", Encoding.UTF8.GetBytes(new string('x', 4000)));
+        byte[] other = (payload with { SerializerManifest = "" }).Encode();
+        await plugins.Streams.AppendAsync(new("a", [new(1, payload.Compress()), new(2, other)]));
+        await plugins.Streams.SaveSnapshotAsync("a", new(2, 0, default));
+        Task<RepairResult> RenameAsync(RepairOptions options) => RepairsOf(plugins)
+            .RewritePayloadsAsync("rename", "old", null, old => old with { SerializerManifest = "new" }, options);
+
+        RepairResult rejected = await RenameAsync(Why);
+        RepairResult tried = await RenameAsync(Why with { KeepsMeaning = true, IsDryRun = true });
+        RepairResult done = await RenameAsync(Why with { KeepsMeaning = true });
+
+        Assert.Equal(RepairOutcome.SnapshotsNeedChoice, rejected.Outcome);
+        Assert.Equal(1, rejected.RejectedEvent?.SequenceNumber);
+        Assert.Equal((1, 1), (tried.Events, done.Events));
+        IReadOnlyList<StoredEvent> stored = await plugins.Streams.ReadAsync(new()).SingleAsync();
+        Assert.Equal(["new", ""], stored.Select(e => StoredPayload.Decode(e.Data).SerializerManifest));
+        Assert.Equal(4000u, StoredPayload.InflatedLength(stored[0].Data.Span));
+    }
+
+    [Fact]
+    public async Task Copy_HasNoSkippedEvent_AndKeepsTheHighestNumber()
+    {
+        Plugins target = Plugins.Add(host.System);
+        await _plugins.WriteAsync("a", 1, "one", "two", "three", "four");
+        await Repairs.SkipAsync(await ReadAsync("a", 2), Why);
+        await Repairs.SkipAsync(await ReadAsync("a", 4), Why);
+
+        var options = new JournalCopyOptions(_plugins.Queries, _plugins.JournalId)
+        {
+            TargetJournalPluginId = target.JournalId,
+            TargetSnapshotPluginId = target.SnapshotStoreId,
+        };
+        await new JournalCopy(host.System, options).RunAsync();
+
+        (List<IPersistentRepresentation> events, long highest) = await target.ReplayAsync("a");
+        Assert.Equal(["one", "three"], events.Select(e => e.Payload));
+        Assert.Equal(4, highest);
+    }
+
+    private static StoredPayload Replace(StoredPayload payload, string old, string text) => payload with
+    {
+        Bytes = Encoding.UTF8.GetBytes(
+            Encoding.UTF8.GetString(payload.Bytes.Span).Replace(old, text, StringComparison.Ordinal)),
+    };
+
+    private JournalRepairs RepairsOf(Plugins plugins) => HarmonyPersistence.Get(host.System).Repairs(plugins.JournalId);
+
+    private async Task<StoredEvent> ReadAsync(string id, long number) => (await Repairs.ReadAsync(id, number))!;
+
+    /// <summary>The same through a connection string, as an application that may repair.</summary>
+    public sealed class Connected : RepairTests, IClassFixture<ConnectedHost>
+    {
+        public Connected(ConnectedHost host)
+            : base(host) => host.System.Settings.Setup.Get<LoginSetup>().Value.AllowRepairs();
+    }
+}
