@@ -87,6 +87,11 @@ internal sealed class HarmonyCommandLine
         Add(journal, new JournalStatsCommand(host, _globals));
         Add(journal, new JournalExportCommand(host, _globals));
         Add(journal, new JournalImportCommand(host, _globals));
+        Add(journal, new JournalPayloadCommand(host, _globals));
+        Add(journal, new JournalSkipCommand(host, _globals));
+        Add(journal, new JournalUnskipCommand(host, _globals));
+        Add(journal, new JournalReplaceCommand(host, _globals));
+        Add(journal, new JournalRepairsCommand(host, _globals));
         Add(journal, new JournalDeleteSnapshotsCommand(host, _globals));
         Add(journal, new JournalPurgeCommand(host, _globals));
         AddGroup(new Command("projections", "Inspect and control projections."), ProjectionCommand.All(host, _globals));

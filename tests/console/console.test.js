@@ -626,6 +626,49 @@ describe('web console', () => {
     assert.equal(await page.getByLabel('Value').textContent(), stored);
   });
 
+  test('an event is skipped, shown again and replaced, and each repair is listed', async () => {
+    const data = Buffer.from([1, 1, ...Array(9).fill(0), ...Buffer.from('{"Card":"4111"}')]).toString('base64');
+    const events = [1, 2].map(number => ({ sequence_number: number, data }));
+    await node.call('journal/write', { stream: 'repaired', append: { events } });
+    await node.call('journal/write', { stream: 'repaired', save_snapshot: { sequence_number: 2 } });
+    await open('journal?id=repaired&at=2');
+
+    await press('Skip');
+    await page.getByLabel('Reason').fill(MARKUP);
+    await confirm('Skip');
+    await see('Snapshots include this event');
+    await page.getByLabel('Snapshots that include it').selectOption('Delete them');
+    await confirm('Skip');
+    await see('Deleted snapshots: 1.');
+    await see('This id has no snapshots.');
+    await page.getByText('Skipped', { exact: true }).waitFor();
+    await row(MARKUP).getByText('repaired #2').waitFor();
+    assert.equal(await page.locator('main img, main b').count(), 0);
+    await picture('journal-repair');
+
+    await press('Unskip');
+    await page.getByLabel('Reason').fill('a mistake');
+    await confirm('Unskip');
+    await row('a mistake').waitFor();
+
+    await press('Replace');
+    await page.getByLabel('Payload').fill('{"Card":"****"}');
+    await page.getByLabel('Reason').fill('mask a card');
+    const [download] = await Promise.all([page.waitForEvent('download'), confirm('Replace')]);
+    await row('mask a card').waitFor();
+    await see('"****"');
+
+    // The page still shows the event as it was before the command line undid the change.
+    const undo = ['journal', 'replace', 'repaired', '2', '--undo', await download.path(), '--no-undo-file', '--yes'];
+    await promisify(execFile)('dotnet', [HARMONY, ...undo, '--endpoints', node.url]);
+    await press('Skip');
+    await page.getByLabel('Reason').fill('too late');
+    await confirm('Skip');
+    await see('The event has changed since you opened it.');
+    await open('journal?id=repaired&at=2');
+    await see('"4111"');
+  });
+
   test('Protobuf is shown by field number, as text, and within limits', async () => {
     const varint = n => (n < 128 ? [n] : [n % 128 + 128, ...varint(n >> 7)]);
     const field = (number, bytes) => Buffer.concat([Buffer.from([8 * number + 2, ...varint(bytes.length)]), bytes]);

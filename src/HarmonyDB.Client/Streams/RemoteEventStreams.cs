@@ -7,7 +7,7 @@ using static HarmonyDB.Server.Client.JournalConversions;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>A journal's event streams over the service <c>harmonydb.Journal</c>.</summary>
-internal sealed class RemoteEventStreams(JournalCaller caller, string journal) : IEventStreams
+internal sealed class RemoteEventStreams(JournalCaller caller, string journal) : IRepairableStreams
 {
     private readonly string _journal = Checked(journal);
 
@@ -58,9 +58,34 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             write.Import.LastPosition = last;
         }
 
-        WriteResponse response = await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
+        if (request.Events.Any(e => e.IsSkipped))
+        {
+            write.ImportSkipped = write.Import;
+        }
+
+        WriteResponse response = await WriteNewActionAsync(write, cancellationToken).ConfigureAwait(false);
         return new EventImportResult(response.Succeeded, response.Position);
     }
+
+    /// <inheritdoc/>
+    public async Task<RepairStepResult> RepairAsync(RepairStep step, CancellationToken cancellationToken)
+    {
+        CheckSize(step.Changes.Sum(change => (long)(change.Replacement?.Data.Length ?? 0)));
+        var write = new WriteRequest(Write(step.Stream)) { Repair = RepairConversions.ToMessage(step) };
+        WriteResponse response = await WriteNewActionAsync(write, cancellationToken).ConfigureAwait(false);
+        RepairReport report = response.Repair;
+        return new((RepairOutcome)report.Outcome, report.DeletedSnapshots, report.RejectedPosition, response.Position);
+    }
+
+    /// <inheritdoc/>
+    public Task ImportRepairAsync(RepairRecord record, CancellationToken cancellationToken) => WriteNewActionAsync(
+        new WriteRequest(Write("")) { ImportRepair = RepairConversions.ToMessage(record) }, cancellationToken);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<RepairRecord> ListRepairsAsync(long after, CancellationToken cancellationToken) =>
+        OlderMembers.ListAsync(
+            ReadAsync(new ListRepairsRequest { Journal = _journal, After = after }, cancellationToken),
+            failure => failure.InnerException is EtcdException { IsUnknownMethod: true });
 
     /// <inheritdoc/>
     public Task DeleteAsync(string stream, long through, CancellationToken cancellationToken = default) =>
@@ -109,6 +134,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             Through = query.Through,
             Limit = query.Limit,
             Follow = query.Follow,
+            IncludeSkipped = query.IncludeSkipped,
         };
         switch (query)
         {
@@ -261,6 +287,22 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             }
         }
     }
+
+    private async IAsyncEnumerable<RepairRecord> ReadAsync(
+        ListRepairsRequest query, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        ListRepairsRequest request = query.Clone();
+        await foreach (Repair repair in caller
+            .ReadAsync(JournalMethods.ListRepairs, request, ListRepairsResponse.Parser, false, cancellationToken)
+            .SelectMany(page => page.Repairs).ConfigureAwait(false))
+        {
+            request.After = repair.Number;
+            yield return RepairConversions.ToRecord(repair);
+        }
+    }
+
+    private Task<WriteResponse> WriteNewActionAsync(WriteRequest write, CancellationToken cancellationToken) =>
+        OlderMembers.WriteAsync(caller.WriteAsync(write, cancellationToken));
 
     private WriteRequest Write(string stream) => new() { Journal = _journal, Stream = Checked(stream) };
 

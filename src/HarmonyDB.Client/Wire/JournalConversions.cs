@@ -44,6 +44,7 @@ internal static class JournalConversions
         Timestamp = e.Timestamp,
         Tags = { e.Tags.Select(Checked) },
         Data = UnsafeByteOperations.UnsafeWrap(e.Data),
+        Skipped = e.IsSkipped,
     };
 
     public static StreamState ToMessage(StreamInfo stream) => new()
@@ -69,7 +70,7 @@ internal static class JournalConversions
         new(e.SequenceNumber, e.Data.Memory) { Timestamp = e.Timestamp, Tags = e.Tags };
 
     public static StoredEvent ToStoredEvent(Event e) =>
-        new(e.Stream, e.Position, e.SequenceNumber, e.Timestamp, e.Tags, e.Data.Memory);
+        new(e.Stream, e.Position, e.SequenceNumber, e.Timestamp, e.Tags, e.Data.Memory) { IsSkipped = e.Skipped };
 
     public static StreamInfo ToInfo(StreamState stream) =>
         new(stream.Name, stream.HighestSequenceNumber, stream.DeletedThrough);

@@ -17,4 +17,5 @@ internal static class JournalMethods
     public const string List = "/harmonydb.Journal/List";
     public const string ListSnapshots = "/harmonydb.Journal/ListSnapshots";
     public const string LoadSnapshot = "/harmonydb.Journal/LoadSnapshot";
+    public const string ListRepairs = "/harmonydb.Journal/ListRepairs";
 }

@@ -80,6 +80,7 @@ internal static class JsonRoute
         ["/journal/ids"] = JournalMethods.List,
         ["/journal/snapshots"] = JournalMethods.ListSnapshots,
         ["/journal/snapshot"] = JournalMethods.LoadSnapshot,
+        ["/journal/repairs"] = JournalMethods.ListRepairs,
         ["/maintenance/downgrade"] = "/etcdserverpb.Maintenance/Downgrade",
     };
 

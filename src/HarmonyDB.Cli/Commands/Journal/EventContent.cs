@@ -15,6 +15,10 @@ internal static class EventContent
         {
             return Payload(e.Data);
         }
+        catch (InvalidDataException) when (e.IsSkipped)
+        {
+            return new(0, "", e.Data);
+        }
         catch (InvalidDataException damage)
         {
             throw new CommandException(

@@ -30,6 +30,9 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
 
     protected CommandHost Host => host;
 
+    /// <summary>The repairs of the chosen journal, while the command runs.</summary>
+    protected JournalRepairs Repairs { get; private set; } = null!;
+
     /// <summary>Whether an empty journal may be the wrong one.</summary>
     protected virtual bool ReadsJournal => true;
 
@@ -50,6 +53,7 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
         using HarmonyDbClient client = globals.Connect(arguments);
         string name = arguments.GetValue(_journal) ?? "";
         IEventStreams streams = client.Streams(name);
+        Repairs = new JournalRepairs(client, name);
         if (!AcceptsNewJournal(arguments))
         {
             await ThrowIfUnknownAsync(streams, name, cancellationToken);

@@ -47,6 +47,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     public override string Notes =>
         "Each line has the offset, id, sequence number, time, tags, serializer's manifest and payload, separated "
         + "by tabs. With -w json, a payload that is JSON is also given decoded, as \"value\".\n"
+        + "A skipped event has SKIPPED before its manifest, or \"skipped\":true.\n"
         + "--since and --until examine each event's time, so in a large journal add an ID, --tag or --after.";
 
     /// <inheritdoc/>
@@ -87,6 +88,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
             Last = arguments.GetResult(_last) is null ? null : arguments.GetValue(_last),
             Limit = arguments.GetValue(_limit) is > 0 and var limit ? limit : long.MaxValue,
             Follow = arguments.GetValue(_follow),
+            IncludeSkipped = true,
         };
         if (query is { Stream: { } id, Follow: false }
             && (await streams.GetAsync(id, cancellationToken)).HighestSequenceNumber == 0)
@@ -143,9 +145,13 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         string? fields = showsFields ? ProtobufText.Of(payload.Bytes) : null;
         return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{Timestamps.ForLine(e.Timestamp)}\t"
             + $"{ByteText.ForLine(string.Join(',', e.Tags))}"
-            + $"\t{ByteText.ForLine(payload.SerializerManifest)}"
+            + $"\t{ManifestOf(e, payload)}"
             + $"\t{fields ?? ByteText.ForLine(payload.Bytes.Span)}";
     }
+
+    private static string ManifestOf(StoredEvent e, StoredPayload payload) => e.IsSkipped
+        ? $"SKIPPED {ByteText.ForLine(payload.SerializerManifest)}".TrimEnd()
+        : ByteText.ForLine(payload.SerializerManifest);
 
     private static void Write(Utf8JsonWriter json, StoredEvent e)
     {
@@ -160,6 +166,11 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         }
 
         json.WriteEndArray();
+        if (e.IsSkipped)
+        {
+            json.WriteBoolean("skipped", true);
+        }
+
         StoredPayload payload = e.Payload();
         json.WriteNumber("serializer_id", payload.SerializerId);
         json.WriteString("serializer_manifest", payload.SerializerManifest);

@@ -82,6 +82,11 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
                 $"warning: the events after offset {start.Position} came during the export, and are not in it");
         }
 
+        if (exporter.WasRepaired)
+        {
+            Host.Terminal.WriteRemark("warning: events were repaired during the export; export again to include that");
+        }
+
         return totals;
     }
 }

@@ -7,7 +7,7 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Cli.Commands.Journal;
 
 /// <summary>
-/// Writes a journal as JSON Lines: its events up to a position, then its streams with their snapshots.
+/// Writes a journal as JSON Lines: its events up to a position, its streams with their snapshots, and its repairs.
 /// </summary>
 internal sealed class JournalExporter(IEventStreams streams, JournalStatistics start, Stream output)
 {
@@ -26,24 +26,23 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
     /// <summary>Whether those got events during the export. They are not in it.</summary>
     public bool HasChanged { get; private set; }
 
+    /// <summary>Whether the journal was repaired during the export, which may lack that.</summary>
+    public bool WasRepaired { get; private set; }
+
     /// <summary>Writes everything.</summary>
     /// <returns>The last record, which has the totals.</returns>
     public async Task<JournalRecord> RunAsync(Action<TransferProgress> report, CancellationToken cancellationToken)
     {
-        Write(new() { Type = RecordType.Journal, Format = JournalRecord.CurrentFormat, Position = start.Position });
-        await foreach (IReadOnlyList<StoredEvent> page in Selected.ReadAsync(start.Position, cancellationToken))
+        // Without repairs it has the format of earlier releases. That must omit an event that is skipped meanwhile.
+        List<RepairRecord> repairs = await RepairsAsync(0, cancellationToken).ToListAsync(cancellationToken);
+        int format = repairs is [] ? JournalRecord.PlainFormat : JournalRecord.RepairedFormat;
+        Write(new() { Type = RecordType.Journal, Format = format, Position = start.Position });
+        var events = new EventQuery { Through = start.Position, IncludeSkipped = repairs is not [] };
+        await foreach (IReadOnlyList<StoredEvent> page in Selected.ReadAsync(events, cancellationToken))
         {
             foreach (StoredEvent e in page)
             {
-                Write(e.Data, new()
-                {
-                    Type = RecordType.Event,
-                    Stream = e.Stream,
-                    Position = e.Position,
-                    SequenceNumber = e.SequenceNumber,
-                    Timestamp = e.Timestamp,
-                    Tags = e.Tags.Count > 0 ? e.Tags : null,
-                });
+                Write(e.Data, JournalRecord.Of(e));
             }
 
             _events += page.Count;
@@ -64,12 +63,22 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
             report(new TransferProgress(_events + _streams + _snapshots, _events + _streams + _snapshots));
         }
 
+        foreach (RepairRecord repair in repairs.Where(repair => Selected.Contains(repair.Stream)))
+        {
+            Write(new() { Type = RecordType.Repair, Repair = ExportedRepair.Of(repair) });
+        }
+
+        WasRepaired =
+            await RepairsAsync(repairs.LastOrDefault()?.Number ?? 0, cancellationToken).AnyAsync(cancellationToken);
         var end =
             new JournalRecord { Type = RecordType.End, Events = _events, Streams = _streams, Snapshots = _snapshots };
         Write(end);
         output.Write(_lines.WrittenSpan);
         return end;
     }
+
+    private IAsyncEnumerable<RepairRecord> RepairsAsync(long after, CancellationToken cancellationToken) =>
+        ((IRepairableStreams)streams).ListRepairsAsync(after, cancellationToken);
 
     private async Task<IAsyncEnumerable<(StreamInfo, StreamSnapshot?)>> LoadAsync(CancellationToken cancellationToken)
     {
@@ -100,7 +109,7 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
     // The highest number must not cover events that came too late for the export: it would hide their loss.
     private async Task<StreamInfo> WithoutLateEventsAsync(StreamInfo stream, CancellationToken cancellationToken)
     {
-        if (!await streams.ReadAsync(new() { Stream = stream.Name, Last = 1 }, cancellationToken)
+        if (!await streams.ReadAsync(new() { Stream = stream.Name, Last = 1, IncludeSkipped = true }, cancellationToken)
             .AnyAsync(page => page[^1].Position > start.Position, cancellationToken))
         {
             return stream;

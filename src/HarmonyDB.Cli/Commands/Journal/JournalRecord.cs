@@ -1,12 +1,16 @@
 using System.Text.Json.Serialization;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Journal;
 
 /// <summary>One line of a journal's export. docs/internals/format.md says which type has which fields.</summary>
 internal sealed record JournalRecord
 {
-    /// <summary>The version of the format.</summary>
-    public const int CurrentFormat = 1;
+    /// <summary>The format of a journal that has no repairs, which every release reads.</summary>
+    public const int PlainFormat = 1;
+
+    /// <summary>The format with skipped events and the records of repairs.</summary>
+    public const int RepairedFormat = 2;
 
     /// <summary>The most content in one line. The rest follows in lines of the type <c>data</c>.</summary>
     public const int MaxDataBytes = 768 << 10;
@@ -26,6 +30,11 @@ internal sealed record JournalRecord
 
     public IReadOnlyList<string>? Tags { get; init; }
 
+    /// <summary>True for a skipped event, and otherwise absent.</summary>
+    public bool? Skipped { get; init; }
+
+    public ExportedRepair? Repair { get; init; }
+
     public long? HighestSequenceNumber { get; init; }
 
     public long? DeletedThrough { get; init; }
@@ -40,6 +49,18 @@ internal sealed record JournalRecord
     public long? Streams { get; init; }
 
     public long? Snapshots { get; init; }
+
+    /// <summary>The line of an event, without its data.</summary>
+    public static JournalRecord Of(StoredEvent e) => new()
+    {
+        Type = RecordType.Event,
+        Stream = e.Stream,
+        Position = e.Position,
+        SequenceNumber = e.SequenceNumber,
+        Timestamp = e.Timestamp,
+        Tags = e.Tags.Count > 0 ? e.Tags : null,
+        Skipped = e.IsSkipped ? true : null,
+    };
 }
 
 /// <summary>The values of <see cref="JournalRecord.Type"/>.</summary>
@@ -49,6 +70,7 @@ internal static class RecordType
     public const string Event = "event";
     public const string Stream = "stream";
     public const string Snapshot = "snapshot";
+    public const string Repair = "repair";
     public const string Data = "data";
     public const string End = "end";
 }

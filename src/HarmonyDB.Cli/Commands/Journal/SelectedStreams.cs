@@ -15,43 +15,47 @@ internal sealed class SelectedStreams(IEventStreams streams, IReadOnlyList<strin
 
     public bool IsAll => names.Count == 0;
 
+    public bool Contains(string name) => IsAll || names.Contains(name);
+
     /// <summary>The streams, in the order of their names' list, or else of their creation.</summary>
     public IAsyncEnumerable<StreamInfo> ListAsync(CancellationToken cancellationToken) => IsAll
         ? streams.ListAsync(follow: false, cancellationToken)
         : ReadAhead.SelectAsync(names.ToAsyncEnumerable(), _ => 0, streams.GetAsync, cancellationToken);
 
     /// <summary>Their events up to a position, by ascending position.</summary>
-    public IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(long through, CancellationToken cancellationToken)
+    /// <param name="all">The query for all streams, with its end.</param>
+    /// <param name="cancellationToken">Ends it.</param>
+    public IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(EventQuery all, CancellationToken cancellationToken)
     {
         if (IsAll)
         {
-            return streams.ReadAsync(new() { Through = through }, cancellationToken);
+            return streams.ReadAsync(all, cancellationToken);
         }
 
         if (names.Count <= MaxMerged)
         {
-            return MergeAsync(through, cancellationToken);
+            return MergeAsync(all, cancellationToken);
         }
 
         HashSet<string> wanted = [.. names];
-        return streams.ReadAsync(new() { Through = through }, cancellationToken)
+        return streams.ReadAsync(all, cancellationToken)
             .Select(IReadOnlyList<StoredEvent> (page) => [.. page.Where(e => wanted.Contains(e.Stream))]);
     }
 
     private async IAsyncEnumerable<IReadOnlyList<StoredEvent>> MergeAsync(
-        long through, [EnumeratorCancellation] CancellationToken cancellationToken)
+        EventQuery all, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var pages = new PriorityQueue<Queue<StoredEvent>, long>();
         foreach (string name in names)
         {
-            Add(await ReadPageAsync(name, after: 0, cancellationToken));
+            Add(await ReadPageAsync(name, after: 0));
         }
 
-        while (pages.TryDequeue(out Queue<StoredEvent>? page, out long position) && position <= through)
+        while (pages.TryDequeue(out Queue<StoredEvent>? page, out long position) && position <= all.Through)
         {
             StoredEvent next = page.Dequeue();
             yield return [next];
-            Add(page.Count > 0 ? page : await ReadPageAsync(next.Stream, next.SequenceNumber, cancellationToken));
+            Add(page.Count > 0 ? page : await ReadPageAsync(next.Stream, next.SequenceNumber));
         }
 
         void Add(Queue<StoredEvent> page)
@@ -61,10 +65,12 @@ internal sealed class SelectedStreams(IEventStreams streams, IReadOnlyList<strin
                 pages.Enqueue(page, first.Position);
             }
         }
-    }
 
-    // The query ends after one page: an open one would hold a node's memory while the other streams are read.
-    private async Task<Queue<StoredEvent>> ReadPageAsync(string name, long after, CancellationToken token) => new(
-        await streams.ReadAsync(new() { Stream = name, After = after, Limit = EventsPerRead }, token)
-            .FirstOrDefaultAsync(token) ?? []);
+        // The query ends after one page: an open one would hold a node's memory while the other streams are read.
+        async Task<Queue<StoredEvent>> ReadPageAsync(string name, long after)
+        {
+            var query = all with { Stream = name, After = after, Through = long.MaxValue, Limit = EventsPerRead };
+            return new(await streams.ReadAsync(query, cancellationToken).FirstOrDefaultAsync(cancellationToken) ?? []);
+        }
+    }
 }

@@ -32,11 +32,25 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
         yield return header;
 
         (long position, long events, long streams, long snapshots) = (0, 0, 0, 0);
+        bool hasRepairs = false;
         JournalRecord record;
         while ((record = ReadWhole()).Type != RecordType.End)
         {
+            if (record is { Type: RecordType.Repair } or { Skipped: true })
+            {
+                CheckRepair(header, record);
+            }
+
+            if (record.Type == RecordType.Repair)
+            {
+                hasRepairs = true;
+                yield return record;
+                continue;
+            }
+
             string? problem = NameProblem(record.Stream, "stream") ?? record switch
             {
+                _ when hasRepairs => "the repairs must come last",
                 { Type: RecordType.Event } when streams + snapshots > 0 => "an event follows on the streams",
                 { Type: RecordType.Event } when !(record.Position > position && record.Position <= header.Position) =>
                     $"the event's position must be above {position}, and at most the journal's {header.Position}",
@@ -85,10 +99,23 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
         ExitCode.Usage, "the input is not the export of a journal",
         "harmony journal export makes one; harmony import reads keys");
 
+    private void CheckRepair(JournalRecord header, JournalRecord record)
+    {
+        if (header.Format != JournalRecord.RepairedFormat)
+        {
+            throw Invalid($"skipped events and repairs need format {JournalRecord.RepairedFormat}");
+        }
+
+        if (record is { Type: RecordType.Repair, Repair: not { IsValid: true } })
+        {
+            throw Invalid("a repair needs a number, a kind, a reason and a count of events");
+        }
+    }
+
     private JournalRecord ReadHeader() => ReadLine() switch
     {
         not { Type: RecordType.Journal } => throw NotAnExport(),
-        { Format: not JournalRecord.CurrentFormat } other =>
+        { Format: not (JournalRecord.PlainFormat or JournalRecord.RepairedFormat) } other =>
             throw Invalid(
                 $"this version of harmony does not read format {other.Format}", "the harmony that exported it"),
         { Position: >= 0 and <= MaxPosition } header => header,
@@ -99,7 +126,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
     private JournalRecord ReadWhole()
     {
         JournalRecord record = ReadRequired();
-        if (record.Type is not (RecordType.Event or RecordType.Stream or RecordType.Snapshot or RecordType.End))
+        if (record.Type is not
+            (RecordType.Event or RecordType.Stream or RecordType.Snapshot or RecordType.Repair or RecordType.End))
         {
             throw Invalid($"a line of the type {ByteText.Excerpt(record.Type ?? "null")} is not expected here");
         }

@@ -50,7 +50,7 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
             source = TextInput.OpenFile(file);
         }
 
-        var importer = new JournalImporter(streams, Host.Time, cancellationToken);
+        var importer = new JournalImporter((IRepairableStreams)streams, Host.Time, cancellationToken);
         JournalRecord totals = await ReadAsync(source, "importing", size, importer.RunAsync, cancellationToken);
         Print(arguments, totals, importer.Skipped > 0
             ? $"imported; the journal had {ByteText.Count(importer.Skipped, "event")} of them already"

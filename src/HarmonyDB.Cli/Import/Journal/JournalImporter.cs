@@ -8,7 +8,8 @@ namespace HarmonyDB.Cli.Import.Journal;
 /// Stores an export in a journal that is empty or has a part of it. The journal's position is the only checkpoint:
 /// events up to it are compared, and the others are stored. Every write is safe to repeat.
 /// </summary>
-internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, CancellationToken cancellationToken)
+internal sealed class JournalImporter(
+    IRepairableStreams streams, TimeProvider time, CancellationToken cancellationToken)
 {
     private const int BatchBytes = 1 << 20;
     private const int BatchEvents = 2048;
@@ -44,7 +45,7 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
 
         JournalRecord record = Next();
         await using (IAsyncEnumerator<StoredEvent> stored = streams.ReadAsync(
-            new() { Through = _position }, cancellationToken)
+            new() { Through = _position, IncludeSkipped = true }, cancellationToken)
             .SelectMany(page => page).GetAsyncEnumerator(cancellationToken))
         {
             bool hasStored = await stored.MoveNextAsync();
@@ -79,7 +80,7 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
         }
 
         await StoreBatchAsync(end);
-        for (; record.Type != RecordType.End; record = Next())
+        for (; record.Type is RecordType.Stream or RecordType.Snapshot; record = Next())
         {
             _writes.Add(StoreAsync(record));
             _bytes += record.Data?.Length ?? 0;
@@ -92,6 +93,13 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
         }
 
         await Task.WhenAll(_writes);
+
+        // One at a time, since a record is stored only if its number is the highest so far.
+        for (; record.Repair?.ToRecord() is { } repair && record.Type == RecordType.Repair; record = Next())
+        {
+            await _retry.IdempotentAsync(() => streams.ImportRepairAsync(repair, cancellationToken), cancellationToken);
+        }
+
         return record;
 
         JournalRecord Next()
@@ -103,10 +111,14 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
     }
 
     private static StoredEvent ToEvent(JournalRecord r) =>
-        new(r.Stream!, r.Position!.Value, r.SequenceNumber!.Value, r.Timestamp ?? 0, r.Tags ?? [], r.Data!.Value);
+        new(r.Stream!, r.Position!.Value, r.SequenceNumber!.Value, r.Timestamp ?? 0, r.Tags ?? [], r.Data!.Value)
+        {
+            IsSkipped = r.Skipped == true,
+        };
 
     private static bool IsSame(StoredEvent a, StoredEvent b) =>
         (a.Stream, a.Position, a.SequenceNumber, a.Timestamp) == (b.Stream, b.Position, b.SequenceNumber, b.Timestamp)
+        && a.IsSkipped == b.IsSkipped
         && a.Tags.SequenceEqual(b.Tags)
         && EventContent.Plain(a.Data).Span.SequenceEqual(EventContent.Plain(b.Data).Span);
 

@@ -18,6 +18,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     // What Kestrel takes of a stream before a write waits.
     private const int StreamBufferBytes = 64 << 10;
 
+    private readonly RepairService _repairs = new(database);
+
     /// <summary>Bounds the large content in memory.</summary>
     public Transfers Transfers { get; init; } = new(Math.Min(Budgets.TransferBytes, Budgets.Process.MaxBytes / 6));
 
@@ -38,6 +40,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             JournalMethods.ListSnapshots, SnapshotsRequest.Parser, ListSnapshotsAsync),
         new ServerStreamingMethod<SnapshotsRequest, LoadSnapshotResponse>(
             JournalMethods.LoadSnapshot, SnapshotsRequest.Parser, LoadSnapshotAsync),
+        new ServerStreamingMethod<ListRepairsRequest, ListRepairsResponse>(
+            JournalMethods.ListRepairs, ListRepairsRequest.Parser, _repairs.ListAsync),
     ];
 
     private static GrpcStatusException Invalid(string problem) =>
@@ -50,6 +54,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         { HasExpectedPosition: true } => throw Invalid("expected_position needs expected_sequence_number"),
         _ => null,
     };
+
+    private static Event WithHash(StoredEvent e) => new(ToMessage(e)) { Hash = RepairRules.HashOf(e) };
 
     private static long Number(EventQuery query, StoredEvent e) => query.Stream is null ? e.Position : e.SequenceNumber;
 
@@ -108,7 +114,9 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                     HighestSequenceNumber = appended.HighestSequenceNumber,
                     Position = appended.Position,
                 };
-            case { Import: { } import }:
+            case { Repair: not null } or { ImportRepair: not null }:
+                return await _repairs.WriteAsync(request, cancellationToken);
+            case var _ when (request.Import ?? request.ImportSkipped) is { } import:
                 EventImportResult imported = await streams.ImportAsync(
                     new EventImport(import.ExpectedPosition, [.. import.Events.Select(ToStoredEvent)])
                     {
@@ -221,6 +229,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                 Last = request.HasLast ? request.Last : null,
                 Limit = request.HasLimit ? request.Limit : long.MaxValue,
                 Follow = request.Follow,
+                IncludeSkipped = request.IncludeSkipped,
             };
         query = await PinAsync(streams, query, call.Cancellation);
 
@@ -256,7 +265,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                     isLarge || hasRoom ? new SendTimeout(sendTimeout, call.Abort, bytes) : null;
                 await SendAsync(call, caller, new ReadResponse
                 {
-                    Events = { page.Select(ToMessage) },
+                    Events = { request.WithHashes ? page.Select(WithHash) : page.Select(ToMessage) },
                     After = last,
                     Through = query.Through,
                 });

@@ -3,6 +3,7 @@ import { call, collect, stream } from './api.js';
 import { address, badge, button, card, delay, el, fill, form, reveal, table } from './dom.js';
 import { count, fromBase64, ticks, visible } from './format.js';
 import { unwrap } from './journal-payload.js';
+import { repairButtons } from './journal-repair.js';
 import { TYPE_SEARCH_BYTES, messageView, shortType } from './message.js';
 
 const PAGE_EVENTS = 20;
@@ -10,9 +11,10 @@ const PAGE_EVENTS = 20;
 /**
  * @param at The number of the event to begin with: a sequence number for an id, otherwise an offset. Default: the newest.
  * @param onNews Called when the live tail has shown new events.
+ * @param onRepair Called after an event was skipped, unskipped or replaced.
  */
-export async function eventList({ journal, id, tag }, at, onNews, signal) {
-  const source = { journal, stream: id, tag };
+export async function eventList({ journal, id, tag }, at, onNews, onRepair, signal) {
+  const source = { journal, stream: id, tag, include_skipped: true, with_hashes: true };
   const numberOf = event => BigInt(id ? event.sequence_number : event.position);
   const read = async bounds => {
     const responses = await collect(stream('journal/events', { ...source, ...bounds }, signal));
@@ -23,7 +25,7 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
     return { events, end: responses[0].through ?? '0' };
   };
   const messageOf = async event => event && { event, ...await unwrap(fromBase64(event.data)) };
-  const [list, controls, moves] = [el('div'), el('div.row'), el('div.row')];
+  const [list, controls, moves, notices] = [el('div'), el('div.row'), el('div.row'), el('div')];
   let page;
   let opened;
   let tail = new AbortController();
@@ -81,12 +83,19 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
     reveal(list.querySelector('.details'));
   }
 
+  async function repaired(event, shown) {
+    fill(notices, shown);
+    await Promise.all([go(numberOf(event), true), onRepair()]);
+  }
+
   const idLink = ({ stream: name, sequence_number: number }) =>
     el('a', { href: address('journal', { journal, id: name, at: number }) }, `${visible(name)} #${count(number)}`);
   const tagLink = name => [el('a', { href: address('journal', { journal, tag: name }) }, badge(visible(name))), ' '];
+  const typeOf = event => [event.skipped && [badge('Skipped', 'warn'), ' '], event.type || '–'];
   const details = event => event === opened?.event && [
     el('p.muted', {}, `Offset ${count(event.position)}, ${ticks(event.timestamp)} UTC `, (event.tags ?? []).map(tagLink)),
     messageView(opened),
+    repairButtons(journal, opened, shown => repaired(event, shown)),
   ];
 
   function draw() {
@@ -96,7 +105,7 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
       [id ? '#.number' : 'Offset.number']: event => count(numberOf(event)),
       ...!id && { 'Persistence id.mono': idLink },
       'Time (UTC).number.minor': event => ticks(event.timestamp),
-      [id ? 'Type.mono' : 'Type.mono.minor']: event => event.type || '–',
+      [id ? 'Type.mono' : 'Type.mono.minor']: typeOf,
       'Tags.minor': event => (event.tags ?? []).map(tagLink),
       '.number': event => button(event === opened?.event ? 'Hide' : 'View', () => toggle(event), {
         'aria-label': `View event ${numberOf(event)}`,
@@ -120,6 +129,7 @@ export async function eventList({ journal, id, tag }, at, onNews, signal) {
   const title = id ? el('span.mono', {}, visible(id)) : tag ? ['Tag ', el('span.mono', {}, visible(tag))] : 'All events';
   return card([el('span', {}, title), controls],
     el('div.row', {}, form('row.grow', jump, number, el('button', {}, 'Go')), moves),
+    notices,
     list,
     state?.deleted_through && el('p.muted', {}, `The events through ${count(state.deleted_through)} are deleted.`));
 }

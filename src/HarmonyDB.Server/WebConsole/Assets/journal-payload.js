@@ -1,5 +1,5 @@
 // The envelope that HarmonyDB.Persistence puts around an event or a snapshot (docs/internals/format.md).
-import { toText } from './format.js';
+import { toText, utf8 } from './format.js';
 
 const MAX_INFLATED_BYTES = 128 << 20;
 
@@ -8,9 +8,7 @@ const MAX_INFLATED_BYTES = 128 << 20;
  * @param wanted How many of the bytes are enough, if they are compressed.
  */
 export async function unwrap(data, wanted = Infinity) {
-  const end = start => start + 2 + (data[start] ?? data.length) + 256 * (data[start + 1] ?? 0);
-  const writer = end(end(5));
-  const start = [1, 3].includes(data[0]) ? end(writer) : [2, 4].includes(data[0]) ? writer + 16 : Infinity;
+  const start = payloadStart(data);
   const isCompressed = data[0] > 2;
   if (start > data.length || (isCompressed && data[start + 4] !== 0x78)) {
     return { manifest: '', payload: data };
@@ -18,12 +16,38 @@ export async function unwrap(data, wanted = Infinity) {
   const numbers = new DataView(data.buffer, data.byteOffset);
   const message = {
     serializer: numbers.getInt32(1, true),
-    manifest: toText(data.subarray(7, end(5))) ?? '',
+    manifest: toText(data.subarray(7, textEnd(data, 5))) ?? '',
     payload: data.subarray(start),
   };
   return !isCompressed ? message : inflate(data.subarray(start + 4), numbers.getUint32(start, true), wanted).then(
     payload => ({ ...message, payload }),
     () => ({ ...message, error: 'The compressed payload is damaged or too large. These are its stored bytes.' }));
+}
+
+/** The data of an envelope with another manifest and payload. It is not compressed. */
+export function rewrap(data, manifest, payload) {
+  const text = utf8(manifest);
+  if (text.length > 0xffff) {
+    throw new Error('The manifest is too long.');
+  }
+  const head = [
+    data[0] > 2 ? data[0] - 2 : data[0], ...data.subarray(1, 5), text.length & 0xff, text.length >> 8, ...text,
+    ...data.subarray(textEnd(data, 5), payloadStart(data)),
+  ];
+  const whole = new Uint8Array(head.length + payload.length);
+  whole.set(head);
+  whole.set(payload, head.length);
+  return whole;
+}
+
+const textEnd = (data, start) => start + 2 + (data[start] ?? data.length) + 256 * (data[start + 1] ?? 0);
+
+function payloadStart(data) {
+  const writer = textEnd(data, textEnd(data, 5));
+  if ([1, 3].includes(data[0])) {
+    return textEnd(data, writer);
+  }
+  return [2, 4].includes(data[0]) ? writer + 16 : Infinity;
 }
 
 async function inflate(stored, length, wanted) {

@@ -3,6 +3,7 @@ import { call, stream } from './api.js';
 import { address, card, el, fill, form, link, pager, reveal, table, tile } from './dom.js';
 import { count, size, visible } from './format.js';
 import { eventList } from './journal-events.js';
+import { repairList } from './journal-repair.js';
 import { snapshotList } from './journal-snapshots.js';
 
 const PAGE_IDS = 20;
@@ -13,7 +14,7 @@ const journalLink = name => el('div', {},
 
 export default async function journalPage(signal, query) {
   const journal = query.get('journal') || undefined;
-  const [tiles, events] = [el('div.tiles'), el('div.stack')];
+  const [tiles, events, repairs] = [el('div.tiles'), el('div.stack'), el('div')];
   let selection = new AbortController();
   let selectedId;
 
@@ -27,17 +28,24 @@ export default async function journalPage(signal, query) {
       others.length > 0
         && tile('Other journals', count(others.length), others.slice(0, MAX_JOURNALS).map(journalLink)));
   };
+
+  // A member of an older release may serve the query, and cannot list any.
+  const showRepairs = async () => {
+    fill(repairs, await repairList(journal, signal).catch(() => false));
+    repairs.hidden = repairs.childElementCount === 0;
+  };
   const show = async ({ id, tag, at }) => {
     selection.abort();
     selection = new AbortController();
     selectedId = id;
     const shown = AbortSignal.any([signal, selection.signal]);
-    const content = await Promise.all([
-      eventList({ journal, id, tag }, at, () => Promise.all([showTotals(), ids.refresh()]), shown),
-      id && snapshotList(journal, id, shown),
-    ]);
+    const snapshots = el('div');
+    const showSnapshots = async () => fill(snapshots, id && await snapshotList(journal, id, shown));
+    const onNews = () => Promise.all([showTotals(), ids.refresh()]);
+    const onRepair = () => Promise.all([showTotals(), showSnapshots(), showRepairs()]);
+    const [list] = await Promise.all([eventList({ journal, id, tag }, at, onNews, onRepair, shown), showSnapshots()]);
     shown.throwIfAborted();
-    fill(events, content);
+    fill(events, list, id && snapshots);
   };
   const idLink = id => link(visible(id), address('journal', { journal, id }), async () => {
     await show({ id });
@@ -47,7 +55,7 @@ export default async function journalPage(signal, query) {
   const ids = idList(journal, idLink, signal);
 
   const [id, tag, at] = ['id', 'tag', 'at'].map(name => query.get(name) || undefined);
-  await Promise.all([showTotals(), show({ id, tag: id ? undefined : tag, at }), ids.reload()]);
+  await Promise.all([showTotals(), show({ id, tag: id ? undefined : tag, at }), ids.reload(), showRepairs()]);
 
   const input = (label, value) => el('input.grow.mono', { placeholder: label, 'aria-label': label, value });
   const [tagInput, journalInput] = [input('Tag', tag), input('Journal, if not the default', journal)];
@@ -59,6 +67,7 @@ export default async function journalPage(signal, query) {
       tagInput, journalInput, el('button', {}, 'Open'),
       el('a.button', { href: address('journal', { journal }) }, 'All events')),
     el('div.browser', {}, ids.element, events),
+    repairs,
   ];
 }
 

@@ -38,7 +38,8 @@ async function swap(kv, operation, conflict = 'The key has changed since you ope
   }
 }
 
-function valueEditor(bytes) {
+/** Edits bytes as text or as hex. `read()` returns them in base64. */
+export function valueEditor(bytes, label = 'Value') {
   // A text area changes carriage returns, so a value that has any is edited as hex.
   const asText = value => (value.includes(13) ? null : toText(value));
   let isHex = asText(bytes) === null;
@@ -56,5 +57,5 @@ function valueEditor(bytes) {
     encoding.value = isHex ? 'Hex' : 'Text';
   };
   const encoding = el('select', { change }, el('option', {}, 'Text'), el('option', { selected: isHex }, 'Hex'));
-  return { fields: [field('Value', input), field('Encoding', encoding)], read: () => toBase64(read()) };
+  return { fields: [field(label, input), field('Encoding', encoding)], read: () => toBase64(read()) };
 }

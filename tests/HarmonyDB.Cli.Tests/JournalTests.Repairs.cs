@@ -1,0 +1,139 @@
+using System.Text;
+using System.Text.Json;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Client;
+using HarmonyDB.Persistence;
+using HarmonyDB.Testing;
+using Xunit;
+
+namespace HarmonyDB.Cli.Tests;
+
+/// <summary>Skips, replacements and their records.</summary>
+public sealed partial class JournalTests
+{
+    private const string Card = """{"Card":"4111"}""";
+    private const string Masked = "{\"Card\":\"\u2022\"}";
+
+    [Fact]
+    public async Task Skip_AsksFirst_AndIsShownRecordedAndUndone()
+    {
+        IEventStreams streams = await WithSnapshotsAsync("skip");
+        string[] skip = ["journal", "skip", "a", "7", "--journal", "skip", "--reason", "bad\u001b build"];
+
+        Assert.Contains("--reason", (await RunAsync("skip", "skip a 7 --yes")).Error, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.NotFound, (await RunAsync("skip", "skip a 10 --reason x --yes")).ExitCode);
+        Assert.Contains("--snapshots delete", (await AnswerAsync("y\n", skip)).Error, StringComparison.Ordinal);
+        skip = [.. skip, "--snapshots", "delete"];
+        Assert.Equal(ExitCode.Usage, (await cluster.RunAsync(skip)).ExitCode);
+        Assert.Equal(ExitCode.Failed, (await AnswerAsync("n\n", skip)).ExitCode);
+        Assert.Equal(ExitCode.Failed, (await cluster.RunAsync([.. skip, "--yes", "--if-hash", "0"])).ExitCode);
+        JsonElement tried = JsonElement.Parse((await cluster.RunAsync([.. skip, "--dry-run", "-w", "json"])).Output);
+        Assert.Equal(9, (await streams.ReadAsync(new()).SingleAsync()).Count);
+
+        CommandRun done = await AnswerAsync("y\n", [.. skip, "--if-hash", tried.GetProperty("hash").GetString()!]);
+
+        Assert.Contains("skip event 7 of a (offset 7), and delete 1 snapshot.", done.Error, StringComparison.Ordinal);
+        Assert.StartsWith("skipped event 7 of a (offset 7), and deleted 1", done.Output, StringComparison.Ordinal);
+        Assert.Equal(8, (await streams.ReadAsync(new()).SingleAsync()).Count);
+        Assert.StartsWith("nothing to do", (await cluster.RunAsync(skip)).Output, StringComparison.Ordinal);
+        Assert.Contains("\tSKIPPED\t", await OutputAsync("skip", "events a --after 6"), StringComparison.Ordinal);
+        Assert.Equal(2, (await OutputAsync("skip", "events -w json")).Split("\"skipped\":true").Length);
+
+        await OutputAsync("skip", "unskip a 7 --yes");
+        Assert.Equal(9, (await streams.ReadAsync(new()).SingleAsync()).Count);
+        string records = await OutputAsync("skip", "repairs");
+        Assert.Matches(@"(?s) skip +a +7 +7 .* build.*deleted 1 snapshot.* unskip +a +7 +7 .*undo a skip", records);
+        Assert.DoesNotContain('\u001b', records);
+    }
+
+    [Theory]
+    [InlineData("utf-8", false)]
+    [InlineData("utf-8", true)]
+    [InlineData("utf-16", true)]
+    [InlineData("utf-16BE", false)]
+    public async Task Replace_TakesJsonAsEditorsSaveIt_AndItsUndoFileRestoresTheEvent(string name, bool hasMark)
+    {
+        using var folder = new TemporaryFolder();
+        (string journal, string file, string undo) = ($"replace-{name}-{hasMark}", folder.File("f"), folder.File("u"));
+        IEventStreams streams = await WithCardAsync(journal);
+        List<string> before = await EventsAsync(streams, new());
+        Encoding encoding = Encoding.GetEncoding(name);
+        await File.WriteAllBytesAsync(file, [.. hasMark ? encoding.GetPreamble() : [], .. encoding.GetBytes(Masked)]);
+        string[] replace = ["journal", "replace", "a", "1", "--journal", journal, "--yes"];
+
+        CommandRun run = await cluster.RunAsync(
+            [.. replace, "--file", file, "--undo-file", undo, "--manifest", "v2", "--tag", "new", "--reason", "mask"]);
+
+        Assert.Contains(undo, run.Output, StringComparison.Ordinal);
+        Assert.Equal(Masked, Encoding.UTF8.GetString((await RunAsync(journal, "payload a 1")).Bytes.ToArray()));
+        var stored = StoredPayload.Decode((await streams.ReadAsync(new() { Tag = "new" }).SingleAsync())[0].Data);
+        Assert.Equal(new StoredPayload(1, "v2", stored.Bytes, "adapter", "w"), stored);
+        Assert.Equal("", (await cluster.RunAsync([.. replace, "--undo", undo, "--no-undo-file"])).Error);
+        Assert.Equal(before, await EventsAsync(streams, new()));
+        replace[3] = "2";
+        Assert.Contains("another event", (await cluster.RunAsync([.. replace, "--undo", undo])).Error);
+    }
+
+    [Theory]
+    [InlineData("--file - --no-undo-file", "is not valid JSON at line 1")]
+    [InlineData("--no-undo-file", "nothing to replace")]
+    [InlineData("--tag a --no-tags", "exclude each other")]
+    [InlineData("--manifest m --keeps-meaning --snapshots delete", "cannot delete")]
+    [InlineData("--manifest m --undo-file missing/folder/file", "does not exist")]
+    public async Task Replace_WithBadInput_ChangesNothing(string options, string problem)
+    {
+        string journal = $"bad-replace-{problem.Length}-{options.Length}";
+        IEventStreams streams = await WithCardAsync(journal);
+        List<string> before = await EventsAsync(streams, new());
+
+        CommandRun run = await AnswerAsync(
+            Card[..^1], $"journal replace a 1 --journal {journal} --yes --reason r {options}".Split(' '));
+
+        Assert.Contains(problem, run.Error, StringComparison.Ordinal);
+        Assert.Equal(before, await EventsAsync(streams, new()));
+    }
+
+    [Fact]
+    public async Task Replace_LargerThanARequest_IsUploaded()
+    {
+        await WithCardAsync("large-replace");
+        var repairs = new JournalRepairs(_client, "large-replace");
+        byte[] data = Bytes(3 << 20);
+
+        await repairs.ReplaceAsync((await repairs.ReadAsync("a", 1))!, new(data), new("large"));
+
+        Assert.Equal(Hash(data), Hash((await repairs.ReadAsync("a", 1))!.Data));
+    }
+
+    [Fact]
+    public async Task Export_OfARepairedJournal_HasFormat2_AndItsImportKeepsTheRepairs()
+    {
+        await WithCardAsync("repaired");
+        Assert.Contains("\"format\":1", (await ExportAsync("repaired"))[0], StringComparison.Ordinal);
+        await OutputAsync("repaired", "skip a 1 --reason first --yes");
+        await OutputAsync("repaired", "replace a 2 --no-tags --reason second --yes --no-undo-file");
+        string[] export = await ExportAsync("repaired");
+        string[] import = ["journal", "import", "-", "--journal", "repaired-copy"];
+
+        Assert.Contains("need format 2", (await AnswerAsync(Text(export, format: 1), import)).Error);
+        Assert.Equal(ExitCode.Usage, (await AnswerAsync(Text(export[..^2], format: 2), import)).ExitCode);
+        Assert.Equal(ExitCode.Success, (await AnswerAsync(Text(export, format: 2), import)).ExitCode);
+
+        Assert.Equal(export, await ExportAsync("repaired-copy"));
+        Assert.Equal(await OutputAsync("repaired", "repairs"), await OutputAsync("repaired-copy", "repairs"));
+        IEventStreams copy = cluster.Database.Streams("repaired-copy");
+        Assert.Equal(2, (await copy.ReadAsync(new()).SingleAsync()).Single().Position);
+
+        static string Text(string[] lines, int format) =>
+            string.Join('\n', lines).Replace("\"format\":2", $"\"format\":{format}", StringComparison.Ordinal) + "\n";
+    }
+
+    private async Task<IEventStreams> WithCardAsync(string journal)
+    {
+        IEventStreams streams = cluster.Database.Streams(journal);
+        byte[] data = new StoredPayload(1, "", Encoding.UTF8.GetBytes(Card), "adapter", "w").Encode();
+        StreamEvent first = new(1, data) { Tags = ["old"], Timestamp = 1 };
+        await streams.AppendAsync(new("a", [first, first with { SequenceNumber = 2 }]));
+        return streams;
+    }
+}
