@@ -91,7 +91,8 @@ const string Usage = """
                 --only sql-rate,sql-memory,cache  --dir DIR (temporary)  --check
       journal   persistent actors on HarmonyDB against Akka.Persistence.Sql on PostgreSQL (Debian's postgresql)
                 --seconds N (3) per measurement  --rounds N (9)  --events N (100000) for recovery and bytes
-                --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
+                --scale-events N (10000000)  --rewrite-events N (1000000)
+                --only FIGURE,... such as replicated,recovery,1n,rewrite,scale
                 --peer postgres|none (postgres)  --warm-up N (180) seconds at most  --dir DIR (temporary)  --check
       connected an application with a connection string and three servers, against the same peer with two standbys
                 --seconds N (3)  --rounds N (9), and as many kills  --events N (100000) for recovery
@@ -148,7 +149,8 @@ try
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib",
         "--entries", "--peer", "--log-percent", "--round-trip-ms", "--flush-ms", "--rate",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
-        "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon");
+        "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon",
+        "--rewrite-events");
     using var network = new Network(arguments);
     string[] only = arguments.Text("--only", "")
         .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

@@ -9,6 +9,7 @@ internal sealed class JournalBenchmark(
 {
     private const string Verb = "journal";
     private const string Tag = "bench";
+    private const int RewriteWarmUpMilliseconds = 40_000;
 
     private static readonly ClusterFigure[] All =
     [
@@ -23,6 +24,8 @@ internal sealed class JournalBenchmark(
         new("journal-1n-100", Verb, "the same for 100 actors", 4),
         new("journal-1n-1000", Verb, "the same for 1,000 actors", 3.5),
         new("journal-bytes", Verb, "bytes in the store for each tagged event", 400, IsCeiling: true),
+        new("journal-rewrite-rate", Verb, "events/s that are rewritten beside 100 writing actors", 10_000),
+        new("journal-rewrite-others", Verb, "those actors' rate, over their rate without it", 0.7),
         new("journal-scale-first-event", Verb, "time to the first event after an offset, with ten times the events", 2,
             IsCeiling: true),
         new("journal-scale-memory", Verb, "private memory, with ten times the events", 2, IsCeiling: true),
@@ -32,6 +35,7 @@ internal sealed class JournalBenchmark(
     private readonly RateComparison _comparison = new(arguments, "events/s", defaultWarmUp: 180);
     private readonly int _events = arguments.Number("--events", 100_000, 100, 100_000_000);
     private readonly int _scaleEvents = arguments.Number("--scale-events", 10_000_000, 10_000, 1_000_000_000);
+    private readonly int _rewrittenEvents = arguments.Number("--rewrite-events", 1_000_000, 10_000, 1_000_000_000);
     private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
     private readonly Figures _figures = new();
 
@@ -46,6 +50,7 @@ internal sealed class JournalBenchmark(
             await MeasureOneNodeAsync(lone);
         }
 
+        await MeasureRewriteAsync();
         await MeasureScaleAsync();
         _figures.Print(Console.Out);
         ClusterFigure[] missed =
@@ -159,6 +164,38 @@ internal sealed class JournalBenchmark(
                 rounds.Add(await received);
             }
         }
+    }
+
+    // The rewrite runs on the first node, and the actors on the second.
+    private async Task MeasureRewriteAsync()
+    {
+        if (!Wants("journal-rewrite"))
+        {
+            return;
+        }
+
+        using var cluster = new JournalCluster(_directory, network, cancellationToken);
+        await cluster.StartAsync(3);
+        await cluster.Hosts[0]($"fill 100 {_rewrittenEvents / 100} 100 {Tag}");
+        await ActorsRateAsync(RewriteWarmUpMilliseconds);
+        double before = await ActorsRateAsync(5 * _milliseconds);
+        List<double> memory = [Mebibytes()];
+        List<double> rates = [];
+        Task<double[]> rewrite = cluster.Hosts[0]($"rewrite {Tag}");
+        while (await ActorsRateAsync(_milliseconds) is var rate && (!rewrite.IsCompleted || rates is []))
+        {
+            rates.Add(rate);
+            memory.Add(Mebibytes());
+        }
+
+        double after = await ActorsRateAsync(5 * _milliseconds);
+        _figures.Add("journal-rewrite-rate", (await rewrite)[0], "events/s");
+        _figures.Add("journal-rewrite-others", rates.Average() / ((before + after) / 2), "x");
+        _figures.Add("journal-rewrite-memory-growth-mib", memory.Max() - memory[0], "MiB");
+
+        async Task<double> ActorsRateAsync(int milliseconds) => (await cluster.Hosts[1]($"rate 100 {milliseconds}"))[0];
+
+        double Mebibytes() => ProcessTimes.PrivateBytes(cluster.Nodes[0].Id) / (double)(1 << 20);
     }
 
     private async Task MeasureScaleAsync()

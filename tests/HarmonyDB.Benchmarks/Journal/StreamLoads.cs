@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using HarmonyDB.Archive;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Persistence;
 
 namespace HarmonyDB.Benchmarks.Journal;
 
@@ -35,6 +36,7 @@ internal sealed class StreamLoads(IHarmonyDb database)
         ["read", var streams, var count] => await ReadAsync(Number(streams), Number(count)),
         ["orders", var streams, var first, var last, var atOnce] =>
             [await AppendOrdersAsync(Number(streams), Number(first), Number(last), Number(atOnce))],
+        ["rewrite", var tag] => [await RewriteRateAsync(tag)],
         ["events"] => [(await _streams.StatisticsAsync()).Events],
         ["last-event-ticks"] => [(await _streams.ReadAsync(new EventQuery { Last = 1 }).LastAsync())[^1].Timestamp],
         ["mark"] => [await database.MarkArchiveAsync("benchmark")],
@@ -127,6 +129,18 @@ internal sealed class StreamLoads(IHarmonyDb database)
         }
 
         return [Quantile.Median(times), events / (double)count];
+    }
+
+    // Gives each event with the tag another manifest, and fences its actor.
+    private async Task<double> RewriteRateAsync(string tag)
+    {
+        long started = Stopwatch.GetTimestamp();
+        string name = $"{started}";
+        RepairResult result = await new JournalRepairs(database)
+            .RewritePayloadsAsync(name, null, tag, payload => payload with { Manifest = name }, new("benchmark"));
+        return result.Outcome == RepairOutcome.Done
+            ? result.Events / Stopwatch.GetElapsedTime(started).TotalSeconds
+            : throw new InvalidOperationException($"The rewrite has ended with {result.Outcome}.");
     }
 
     private async Task<double> BackUpAsync(string path)

@@ -66,6 +66,7 @@ internal sealed class JournalHistory
                where final[0] != last
                select "After WaitAsync the projection differed from the journal.",
             .. OutboxViolations(tag),
+            .. RepairViolations(),
         ];
     }
 
@@ -99,6 +100,24 @@ internal sealed class JournalHistory
         return from outbox in Of("outbox")
                where outbox[1] != HashChain.FoldSorted(expected)
                select $"The outbox's {outbox[0]} items are not one for each of the last {expected.Length} events.";
+    }
+
+    private IEnumerable<string> RepairViolations()
+    {
+        string[][] records = Of("record");
+        HashSet<string> reasons = [.. records.Select(record => record[0])];
+        return
+        [
+            .. from repair in Of("repaired")
+               where !reasons.Contains(repair[0])
+               select $"The repair {repair[0]} was acknowledged, and has no record.",
+            .. from repair in Of("not-repaired")
+               where reasons.Contains(repair[0])
+               select $"The repair {repair[0]} was rejected, and has a record.",
+            .. from twice in records.CountBy(record => record[1] == "Skip" ? $"of offset {record[2]}" : record[0])
+               where twice.Value > 1
+               select $"The repair {twice.Key} was applied {twice.Value} times.",
+        ];
     }
 
     private static long Number(string text) => long.Parse(text, provider: null);

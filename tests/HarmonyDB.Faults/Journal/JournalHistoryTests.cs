@@ -22,6 +22,10 @@ public sealed class JournalHistoryTests
     [InlineData("|chain 3 -", "checkpoint 3")]
     [InlineData("|outbox 0 -", "The outbox")]
     [InlineData("|final-chain -", "After WaitAsync")]
+    [InlineData("|repaired r|record r Skip 4", null)]
+    [InlineData("|repaired r", "has no record")]
+    [InlineData("|not-repaired r|record r Skip 4", "was rejected")]
+    [InlineData("|record r Skip 4|record s Skip 4", "2 times")]
     [InlineData("|error it broke", "it broke")]
     public void Violations_NameWhatIsLostRepeatedOrOutOfOrder(string more, string? expected)
     {

@@ -123,8 +123,15 @@ internal static class JournalNode
     private static void Obey(
         string command, ActorSystem system, IActorRef region, HarmonyReadJournal queries, int index, int seed)
     {
+        var repairs = new RepairLoad(HarmonyDb.Connect(system), Tag, seed);
+        if (command == RepairLoad.Command)
+        {
+            ReportFailures(system, [repairs.RunAsync()]);
+            return;
+        }
+
         IEnumerable<Task> started = command == Dump
-            ? [DumpAsync(system, region, queries)]
+            ? [DumpAsync(system, region, queries, repairs)]
             : [ReadAsync(system, queries, new Random(seed)), ReportVersionAsync(HarmonyDb.Connect(system)),
                 HashChain.SampleAsync(HarmonyDb.Connect(system)),
                 .. Enumerable.Range(0, Writers).Select(i => WriteAsync(region, index, seed, i))];
@@ -168,6 +175,22 @@ internal static class JournalNode
 
     public static async Task ReadAsync(ActorSystem system, HarmonyReadJournal queries, Random random)
     {
+        while (true)
+        {
+            try
+            {
+                await ReadUntilFailureAsync(system, queries, random);
+            }
+            catch (UnreadableEventException e) when (RepairLoad.IsBad(e.PersistenceId))
+            {
+                // It is about to be skipped.
+                await Task.Delay(50);
+            }
+        }
+    }
+
+    private static async Task ReadUntilFailureAsync(ActorSystem system, HarmonyReadJournal queries, Random random)
+    {
         // From the end first, which also is a random offset.
         EventEnvelope newest =
             await queries.EventsByTag(Tag, new FromEnd(1)).RunWith(Sink.First<EventEnvelope>(), system);
@@ -200,8 +223,10 @@ internal static class JournalNode
         }
     }
 
-    private static async Task DumpAsync(ActorSystem system, IActorRef region, HarmonyReadJournal queries)
+    private static async Task DumpAsync(
+        ActorSystem system, IActorRef region, HarmonyReadJournal queries, RepairLoad repairs)
     {
+        await repairs.DumpAsync();
         await DumpEntitiesAsync(region, Entities);
         await DumpTagAsync(system, queries);
         await HashChain.ReportFinalAsync(new HarmonyProjections(system), HarmonyDb.Connect(system));

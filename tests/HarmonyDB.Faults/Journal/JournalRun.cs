@@ -6,7 +6,7 @@ namespace HarmonyDB.Faults.Journal;
 
 /// <summary>
 /// <c>journal</c>: 1,000 sharded, remembered persistent actors on three members and a node without data, under kills,
-/// pauses and partitions. At the end all nodes are killed, and the entities must come back without a message.
+/// pauses, partitions and repairs. At the end all nodes are killed, and the entities must come back without a message.
 /// </summary>
 internal sealed class JournalRun(NetworkNamespaces? network, int seed, CancellationToken stopping) : IDisposable
 {
@@ -28,6 +28,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
     private JournalProcess? _founder;
     private int _starts;
     private bool _isWriting = true;
+    private bool _isRepairing;
 
     public static async Task<int> RunAsync(int rounds, int seed, CancellationToken cancellationToken)
     {
@@ -113,6 +114,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
 
     private async Task InjectAsync(int rounds)
     {
+        _isRepairing = true;
         await EveryEntityWritesAsync();
         for (int round = 0; round < rounds; round++)
         {
@@ -180,7 +182,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         {
             if (asked != _nodes[^1])
             {
-                _history.Forget("state", "event", "final-chain", "outbox");
+                _history.Forget("state", "event", "final-chain", "outbox", "record");
                 (asked = _nodes[^1]!).Send(JournalNode.Dump);
             }
 
@@ -194,6 +196,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         figures.Add("projection-samples", _history.Of("chain").Length, "samples");
         figures.Add("outbox-items", int.Parse(_history.Of("outbox")[0][0], provider: null), "items");
         figures.Add("writers-fenced", _history.Of("fenced").Length, "actors");
+        figures.Add("repairs", _history.Of("record").Length, "repairs");
         figures.Add("node-starts", _starts, "starts");
         figures.Print(Console.Out);
         string[] violations = [.. _history.Violations().Take(20)];
@@ -268,6 +271,11 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         if (_isWriting)
         {
             started.Send("write");
+        }
+
+        if (_isWriting && _isRepairing)
+        {
+            started.Send(RepairLoad.Command);
         }
 
         return started;
