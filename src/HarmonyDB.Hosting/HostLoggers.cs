@@ -29,9 +29,13 @@ internal sealed class HostLoggers(ILoggerFactory host, Func<ActorSystem?> system
     {
         // Now, since the services may be disposed when a handler that outlives its host fails.
         ActorSystem? system = DatabaseServices.HostSystem(services) ?? services.GetService<HarmonyDbHost>()?.OwnSystem;
-        return Of(services.GetService, () => system) is HostLoggers loggers
+        ILogger<T> registered = services.GetRequiredService<ILogger<T>>();
+
+        // The application may have registered a logger of its own, which needs no provider.
+        bool isSilent = registered is Logger<T> && !registered.IsEnabled(LogLevel.Critical);
+        return isSilent && Of(services.GetService, () => system) is HostLoggers loggers
             ? new Logger<T>(loggers)
-            : services.GetRequiredService<ILogger<T>>();
+            : registered;
     }
 
     public ILogger CreateLogger(string categoryName) =>

@@ -200,8 +200,13 @@ internal sealed class HostedDatabases : Setup, IExtension
             }
 
             _isPrepared = true;
-            return HostLoggers.Of(type => ServiceOf(system, type), () => system) as HostLoggers
-                ?? SetupOf<LoggerFactorySetup>(system)?.LoggerFactory;
+            ILoggerFactory? given = SetupOf<LoggerFactorySetup>(system)?.LoggerFactory;
+            if (given is not null && given != ServiceOf(system, typeof(ILoggerFactory)))
+            {
+                return given;
+            }
+
+            return HostLoggers.Of(type => ServiceOf(system, type), () => system) as HostLoggers ?? given;
         }
     }
 
