@@ -59,6 +59,12 @@ internal sealed class StoredCollection(
     /// <summary>Counts the keys under <see cref="CollectionKeys.Entries"/>, and checks the descriptor.</summary>
     public async ValueTask<long> CountAsync(Transaction transaction, CancellationToken token)
     {
+        // A count that the descriptor rejects must leave no guards, since the body may catch that and commit.
+        if (transaction.Mode == TransactionMode.Guarded)
+        {
+            await OpenAsync(transaction, null, token).ConfigureAwait(false);
+        }
+
         long count =
             await transaction.CountAsync(KeyRange.Of(keys.Entries), token, keys.Definition).ConfigureAwait(false);
         await OpenAsync(transaction, null, token).ConfigureAwait(false);

@@ -16,6 +16,9 @@ internal sealed class PointReader<TResult>(
 {
     private const int MaxStackBytes = 512;
 
+    // A transaction checks its size before it is sent, and a single read does not.
+    private const int MaxRemoteKeyBytes = 32 << 10;
+
     // The database has once ignored the other keys of a read, so a transaction needs fewer round trips there.
     private bool _lacksReadAhead;
 
@@ -26,6 +29,7 @@ internal sealed class PointReader<TResult>(
         if (scope is not StandaloneScope { InPlace: { } database } standalone)
         {
             return scope is StandaloneScope { Remote: not null } remote && !_lacksReadAhead
+                && key.Length <= MaxRemoteKeyBytes
                 ? ReadRemotelyAsync(remote, key, token)
                 : ReadInTransactionAsync(key, token);
         }

@@ -37,6 +37,32 @@ public sealed class ReadAheadTests(ApplicationFailoverTests.Members members)
         }
     }
 
+    [Fact]
+    public async Task Get_OfAnOversizedKey_IsAnInvalidRequest()
+    {
+        await using var app = new ConnectedApplication(Leader.Url, "root");
+        var texts = new HarmonyCollections(app.Database).Open(new DictionaryDefinition<string, int>("oversized"));
+
+        await Assert.ThrowsAsync<InvalidRequestException>(() => texts.TryGetAsync(new string('k', 5 << 20)).AsTask());
+    }
+
+    [Fact]
+    public async Task Count_OfAnotherKind_LeavesItsTransactionAbleToCommit()
+    {
+        var collections = new HarmonyCollections(Leader.Database);
+        var numbers = new DictionaryDefinition<int, int>("counted");
+        await collections.Open(numbers).LoadAsync(Enumerable.Range(0, 6000).Select(n => KeyValuePair.Create(n, n)));
+
+        await collections.TransactAsync(async tx =>
+        {
+            await Assert.ThrowsAsync<CollectionDefinitionException>(
+                () => tx.Open(new SetDefinition<int>("counted")).CountAsync().AsTask());
+            await tx.Open(numbers).SetAsync(-1, 1);
+        });
+
+        Assert.Equal(6001, await collections.Open(numbers).CountAsync());
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
