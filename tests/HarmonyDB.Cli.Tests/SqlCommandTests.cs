@@ -268,6 +268,20 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
         }
     }
 
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Save_WithoutAStatement_LeavesSnapshotsOut()
+    {
+        string file = Path.Combine(cluster.Root.FullName, "all.db");
+        await RunAsync(ExitCode.Success, "--save", file);
+
+        using var saved = new SqliteConnection($"Data Source={file};Pooling=false");
+        saved.Open();
+        using var names = new SqliteCommand(
+            "SELECT group_concat(name) FROM sqlite_master WHERE name IN ('events', 'snapshots')", saved);
+        Assert.Equal("events", names.ExecuteScalar());
+    }
+
     public static TheoryData<string> Releases => new(Release.All.Select(release => release.Name));
 
     [Theory]

@@ -22,7 +22,7 @@ internal sealed class SqlCommand(CommandHost host, GlobalOptions globals) : ICom
 
     private readonly Option<string?> _snapshot = NameOption("--snapshot", "FILE", "Read a backup, not a cluster.");
     private readonly Option<string?> _save = NameOption(
-        "--save", "FILE", "Keep the statement's tables in a new SQLite file; all tables without a statement.");
+        "--save", "FILE", "Keep the statement's tables in a new SQLite file; without one, all but snapshots.");
 
     private readonly Option<string?> _prefix = NameOption("--prefix", "KEY", "In keys, only those with this prefix.");
     private readonly Option<string?> _journal = NameOption(
