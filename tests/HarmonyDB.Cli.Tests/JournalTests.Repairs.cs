@@ -93,6 +93,23 @@ public sealed partial class JournalTests
         Assert.Equal(before, await EventsAsync(streams, new()));
     }
 
+    [Theory]
+    [InlineData("""{"$type":"Paid","Amount":2}""", ExitCode.Success)]
+    [InlineData("""{ "$id": "1", "$type": "Paid" }""", ExitCode.Success)]
+    [InlineData("""{"Amount":2,"$type":"Paid"}""", ExitCode.Usage)]
+    [InlineData("""{"$id":"1"}""", ExitCode.Usage)]
+    public async Task Replace_OfTypedJson_NeedsTheTypeFirst(string json, int exitCode)
+    {
+        string journal = $"typed-{json.Length}-{exitCode}";
+        byte[] old = new StoredPayload(1, "", """{"$id":"1","$type":"Paid"}"""u8.ToArray()).Encode();
+        await cluster.Database.Streams(journal).AppendAsync(new("a", [new(1, old)]));
+
+        CommandRun run = await AnswerAsync(
+            json, $"journal replace a 1 --journal {journal} --yes --reason r --file - --no-undo-file".Split(' '));
+
+        Assert.Equal(exitCode, run.ExitCode);
+    }
+
     [Fact]
     public async Task Replace_LargerThanARequest_IsUploaded()
     {

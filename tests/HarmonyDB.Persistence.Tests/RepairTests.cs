@@ -140,7 +140,40 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         Assert.Equal(3000 - 1024, results.Sum(result => result.Events));
         Assert.Equal(Texts(0, 3000).Select(text => $"e{text}"), await _plugins.PayloadsAsync("a"));
         Assert.Equal(["e-other"], await _plugins.PayloadsAsync("b"));
+        await _plugins.WriteAsync("b", 2, Plugins.Tag("e-new", "old"));
         Assert.Equal(0, (await RewriteAsync(0)).Events);
+    }
+
+    [Fact]
+    public async Task Rewrite_ThatFoundNothing_LeavesLaterEventsAlone()
+    {
+        Task<RepairResult> RewriteAsync() =>
+            Repairs.RewritePayloadsAsync("longer", null, null, payload => Replace(payload, "e", "ee"), Why);
+        await RewriteAsync();
+        await _plugins.WriteAsync("a", 1, "e");
+
+        Assert.Equal(0, (await RewriteAsync()).Events);
+        Assert.Equal(["e"], await _plugins.PayloadsAsync("a"));
+    }
+
+    [Fact]
+    public async Task Projection_ThatIsHandlingTheEvent_DoesNotCommitIt()
+    {
+        var projections = new HarmonyProjections(host.System);
+        (TaskCompletionSource reached, TaskCompletionSource opened) = (new(), new());
+        await _plugins.WriteAsync("a", 1, "first", "bad", "last");
+        projections.Start(new Chain(_plugins.Identifier)
+        {
+            JournalPluginId = _plugins.JournalId,
+            Then = (e, _, _) => e is "bad" && reached.TrySetResult() ? opened.Task : Task.CompletedTask,
+        });
+        await reached.Task.WaitAsync(Plugins.Timeout);
+
+        RepairResult result = await Repairs.SkipAsync(await ReadAsync("a", 2), Why);
+        opened.SetResult();
+
+        Assert.Empty(result.PassedProjections!);
+        Assert.Equal(Link.Of("first", "last"), await projections.LinkAsync(_plugins.Identifier));
     }
 
     [Fact]

@@ -139,6 +139,10 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         return true;
     }
 
+    /// <summary>Makes a projection read its events again from its checkpoint. No earlier batch commits.</summary>
+    internal Task RestartAsync(ProjectionKeys keys, CancellationToken cancellationToken) =>
+        InterruptAsync(keys, new DeleteRangeRequest(keys.Deferred), cancellationToken);
+
     /// <summary>A status for periodic callers, which writes nothing. Lag that a deferral explains is zero.</summary>
     internal async Task<ProjectionStatus> SampleAsync(ProjectionKeys keys, CancellationToken cancellationToken)
     {

@@ -12,6 +12,9 @@ namespace HarmonyDB.Client;
 /// <param name="Indexes">Describes a read model's indexes.</param>
 internal sealed record ProjectionDefinition(string Kind, string Journal, string? Tag = null, string? Indexes = null)
 {
+    /// <summary>The <see cref="Kind"/> of a projection whose target is outside the database.</summary>
+    public const string External = "external";
+
     /// <summary>Two or more tags in ordinal order, in place of <see cref="Tag"/>.</summary>
     public IReadOnlyList<string>? Tags { get; init; }
 

@@ -15,7 +15,7 @@ internal interface IRepairableStreams : IEventStreams
 
 /// <summary>One command of a repair.</summary>
 /// <param name="Kind">What it does.</param>
-/// <param name="Changes">Its events, in ascending order.</param>
+/// <param name="Changes">Its events, in ascending order. Only a rewrite may have none.</param>
 /// <param name="Options">Its terms.</param>
 internal sealed record RepairStep(RepairKind Kind, IReadOnlyList<EventChange> Changes, RepairOptions Options)
 {
@@ -24,6 +24,9 @@ internal sealed record RepairStep(RepairKind Kind, IReadOnlyList<EventChange> Ch
 
     /// <inheritdoc cref="RepairRecord.Rewrite"/>
     public string Rewrite { get; init; } = "";
+
+    /// <inheritdoc cref="RepairRecord.RewriteThrough"/>
+    public long RewriteThrough { get; init; }
 }
 
 /// <summary>An event as its operator saw it.</summary>

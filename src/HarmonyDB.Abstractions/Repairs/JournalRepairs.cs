@@ -84,12 +84,12 @@ public sealed class JournalRepairs
     }
 
     /// <summary>
-    /// Passes the events that exist now through a function, skipped ones too, and stores its replacements. It works in
-    /// atomic steps of at most 1,024 events, and pauses between them while others write. It saves no old bytes.
+    /// Passes events through a function, skipped ones too, and stores its replacements. It works in atomic steps of at
+    /// most 1,024 events, and pauses between them while others write. It saves no old bytes.
     /// </summary>
     /// <param name="name">
-    /// Identifies the rewrite, in at most 256 bytes. A call continues after the last recorded step with its name, so no
-    /// event is rewritten twice, even by two calls at once.
+    /// Identifies the rewrite, in at most 256 bytes. It covers the events that existed at its first call. A call
+    /// continues after the last recorded step, so no event is rewritten twice, even by two calls at once.
     /// </param>
     /// <param name="tag">Selects the events with a tag; null for all.</param>
     /// <param name="rewrite">
@@ -164,7 +164,7 @@ public sealed class JournalRepairs
         {
             Events = 1,
             DeletedSnapshots = result.DeletedSnapshots,
-            PassedProjections = await _projections.FindAsync(changed, cancellationToken).ConfigureAwait(false),
+            PassedProjections = await _projections.FindAsync(changed, options, cancellationToken).ConfigureAwait(false),
         };
     }
 

@@ -4,63 +4,83 @@ namespace HarmonyDB.Client;
 
 /// <summary>One call of <see cref="JournalRepairs.RewriteAsync"/>. Its steps' records are its checkpoint.</summary>
 internal sealed class JournalRewrite(
-    IRepairableStreams streams,
+    IRepairableStreams source,
     PassedProjections projections,
     string name,
     RepairOptions options,
     Func<StoredEvent, EventReplacement?> rewrite)
 {
     // A step of this size needs no upload.
-    private const int MaxStepBytes = 192 << 10;
+    private const int MaxStepBytes = 240 << 10;
     private const int BytesPerChange = 48;
 
     // Bounds a step's work, and the time between two reports, if the function leaves most events alone.
     private const int MaxExaminedEvents = 16 * RepairRules.MaxEventsPerStep;
 
-    // While others write, the pause after a step is this many times as long as the step.
-    private const int PauseFactor = 3;
+    // While others write, the pause after a step is this many times as long as its commit.
+    private const int PauseFactor = 2;
 
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
 
     // After an unknown outcome, the records and the hashes show whether the step was applied.
     private static readonly RetryLoop Retries = new() { MaxTime = TimeSpan.FromMinutes(1) };
 
+    // A step that was read from an old state fails its hashes, so only the first read must be linearizable.
+    private readonly IRepairableStreams _streams = (IRepairableStreams)new SharedBarrier().Share(source);
     private readonly ChangedPositions _changed = new();
     private RepairResult _result = new(RepairOutcome.Done);
     private long _lastRecord;
+    private long? _end;
     private long _journalPosition;
-    private bool _isJournalBusy;
+    private TimeSpan _pause;
 
     public async Task<RepairResult> RunAsync(string? tag, IProgress<RepairResult>? progress, CancellationToken token)
     {
-        long end = _journalPosition = (await streams.StatisticsAsync(token).ConfigureAwait(false)).Position;
+        long end = await Retries.IdempotentAsync(() => BeginAsync(token), token).ConfigureAwait(false);
         var events = new EventQuery { Tag = tag, Through = end, IncludeSkipped = true };
         while (_result.Outcome == RepairOutcome.Done && _result.Position < end)
         {
-            long started = Stopwatch.GetTimestamp();
-            _isJournalBusy = false;
+            _pause = TimeSpan.Zero;
             _result = await Retries.IdempotentAsync(() => StepAsync(events, token), token).ConfigureAwait(false);
             progress?.Report(_result);
-            if (_isJournalBusy)
-            {
-                TimeSpan pause = PauseFactor * Stopwatch.GetElapsedTime(started);
-                await Task.Delay(pause < MaxPause ? pause : MaxPause, token).ConfigureAwait(false);
-            }
+            await Task.Delay(_pause < MaxPause ? _pause : MaxPause, token).ConfigureAwait(false);
         }
 
-        return _result with { PassedProjections = await projections.FindAsync(_changed, token).ConfigureAwait(false) };
+        return _result with
+        {
+            PassedProjections = await projections.FindAsync(_changed, options, token).ConfigureAwait(false),
+        };
     }
+
+    // The first record fixes the end, so that no later call rewrites events that were written in the new form.
+    private async Task<long> BeginAsync(CancellationToken token)
+    {
+        _journalPosition = (await _streams.StatisticsAsync(token).ConfigureAwait(false)).Position;
+        await TakeRecordsAsync(_streams, token).ConfigureAwait(false);
+        if (_end is null && !options.IsDryRun)
+        {
+            await CommitAsync([], _journalPosition, token).ConfigureAwait(false);
+
+            // Another call may have begun at the same time.
+            await TakeRecordsAsync(source, token).ConfigureAwait(false);
+        }
+
+        return _end ?? _journalPosition;
+    }
+
+    private Task<RepairStepResult> CommitAsync(EventChange[] changes, long end, CancellationToken token) => source
+        .RepairAsync(new(RepairKind.Replace, changes, options) { Rewrite = name, RewriteThrough = end }, token);
 
     // Returns the result so far. It is the same as before if the step must be read again.
     private async Task<RepairResult> StepAsync(EventQuery events, CancellationToken token)
     {
-        await TakeRecordsAsync(token).ConfigureAwait(false);
+        await TakeRecordsAsync(_streams, token).ConfigureAwait(false);
         long after = _result.Position;
         (List<(StoredEvent Seen, EventReplacement Replacement)> found, long through) =
             await ReadStepAsync(events with { After = after }, token).ConfigureAwait(false);
 
         // Another call may have rewritten these events before they were read. If it does so later, the hashes differ.
-        await TakeRecordsAsync(token).ConfigureAwait(false);
+        await TakeRecordsAsync(_streams, token).ConfigureAwait(false);
         if (_result.Position != after)
         {
             return _result;
@@ -73,12 +93,12 @@ internal sealed class JournalRewrite(
 
         EventChange[] changes =
             [.. found.Select(e => new EventChange(e.Seen.Position, RepairRules.HashOf(e.Seen), e.Replacement))];
-        RepairStepResult step = await streams
-            .RepairAsync(new RepairStep(RepairKind.Replace, changes, options) { Rewrite = name }, token)
-            .ConfigureAwait(false);
+        long started = Stopwatch.GetTimestamp();
+        RepairStepResult step = await CommitAsync(changes, events.Through, token).ConfigureAwait(false);
 
         // The step's own fence takes one position.
-        _isJournalBusy = step.JournalPosition > _journalPosition + 1;
+        bool isJournalBusy = step.JournalPosition > _journalPosition + 1;
+        _pause = isJournalBusy ? PauseFactor * Stopwatch.GetElapsedTime(started) : TimeSpan.Zero;
         _journalPosition = step.JournalPosition;
         switch (step.Outcome)
         {
@@ -105,7 +125,7 @@ internal sealed class JournalRewrite(
         List<(StoredEvent, EventReplacement)> found = [];
         long bytes = 0;
         int examined = 0;
-        await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(events, token).ConfigureAwait(false))
+        await foreach (IReadOnlyList<StoredEvent> page in _streams.ReadAsync(events, token).ConfigureAwait(false))
         {
             foreach (StoredEvent seen in page)
             {
@@ -128,14 +148,15 @@ internal sealed class JournalRewrite(
     }
 
     // Moves past the steps that this call or another one with its name has committed.
-    private async Task TakeRecordsAsync(CancellationToken token)
+    private async Task TakeRecordsAsync(IRepairableStreams streams, CancellationToken token)
     {
         await foreach (RepairRecord record in streams.ListRepairsAsync(_lastRecord, token).ConfigureAwait(false))
         {
             _lastRecord = record.Number;
-            if (record.Rewrite == name && record.LastPosition > _result.Position)
+            if (record.Rewrite == name)
             {
-                _result = _result with { Position = record.LastPosition };
+                _end ??= record.RewriteThrough;
+                _result = _result with { Position = Math.Max(_result.Position, record.LastPosition) };
             }
         }
     }

@@ -18,6 +18,11 @@ internal static class OlderMembers
         {
             throw TooOld();
         }
+        catch (ClusterVersionException e)
+        {
+            // Such a member takes its own version for the newest, and says that all members support it.
+            throw new ClusterVersionException($"Repairs need release 0.9.0 or later on all members. {e.Message}");
+        }
     }
 
     /// <summary>Lists records, and none if the member does not know the query.</summary>

@@ -1,31 +1,27 @@
 namespace HarmonyDB.Client;
 
-/// <summary>Finds the projections of a journal that have handled an event before it was repaired.</summary>
+/// <summary>
+/// Finds the projections of a journal that have handled an event before it was repaired. It restarts those that have
+/// not, since they may have read the event already.
+/// </summary>
 internal sealed class PassedProjections(IHarmonyDb database, string journal)
 {
+    private readonly ProjectionCatalog _catalog = new(database);
+
     /// <summary>Null if they cannot be read: the repair has happened, so that is not its failure.</summary>
-    public async Task<IReadOnlyList<ProjectionStatus>?> FindAsync(ChangedPositions changed, CancellationToken token)
+    public async Task<IReadOnlyList<ProjectionStatus>?> FindAsync(
+        ChangedPositions changed, RepairOptions options, CancellationToken token)
     {
-        List<ProjectionStatus> passed = [];
-        if (changed.IsEmpty)
+        if (changed.IsEmpty || options.KeepsMeaning)
         {
-            return passed;
+            return [];
         }
 
         try
         {
-            await foreach (ProjectionStatus status in
-                new ProjectionCatalog(database).ListAsync(token).ConfigureAwait(false))
-            {
-                StoredProjection stored = await StoredProjection
-                    .ReadAsync(database, new ProjectionKeys(status.Name, status.Version), token).ConfigureAwait(false);
-                if (stored.Checkpoint is { } value && HasPassed(ProjectionJson.DecodeCheckpoint(value), changed))
-                {
-                    passed.Add(status);
-                }
-            }
-
-            return passed;
+            return await _catalog.ListAsync(token)
+                .Where((status, _) => HasPassedAsync(status, changed, options.IsDryRun, token))
+                .ToListAsync(token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is HarmonyException or InvalidDataException)
         {
@@ -33,12 +29,38 @@ internal sealed class PassedProjections(IHarmonyDb database, string journal)
         }
     }
 
-    private bool HasPassed(ProjectionCheckpoint checkpoint, ChangedPositions changed)
+    private async ValueTask<bool> HasPassedAsync(
+        ProjectionStatus status, ChangedPositions changed, bool isDryRun, CancellationToken token)
+    {
+        var keys = new ProjectionKeys(status.Name, status.Version);
+        ProjectionCheckpoint? checkpoint = await ReadAsync(keys, token).ConfigureAwait(false);
+        if (checkpoint is not null && !isDryRun && Selects(checkpoint, changed, checkpoint.Position, long.MaxValue))
+        {
+            await _catalog.RestartAsync(keys, token).ConfigureAwait(false);
+
+            // The restart rejects a commit, but does not undo what an external handler has done.
+            if (checkpoint.Definition.Kind == ProjectionDefinition.External
+                && status.State is ProjectionState.Running or ProjectionState.CatchingUp)
+            {
+                return true;
+            }
+
+            checkpoint = await ReadAsync(keys, token).ConfigureAwait(false);
+        }
+
+        return checkpoint is not null && Selects(checkpoint, changed, checkpoint.Start, checkpoint.Position);
+    }
+
+    private async Task<ProjectionCheckpoint?> ReadAsync(ProjectionKeys keys, CancellationToken token) =>
+        (await StoredProjection.ReadAsync(database, keys, token).ConfigureAwait(false)).Checkpoint is { } stored
+            ? ProjectionJson.DecodeCheckpoint(stored)
+            : null;
+
+    private bool Selects(ProjectionCheckpoint checkpoint, ChangedPositions changed, long after, long through)
     {
         ProjectionDefinition definition = checkpoint.Definition;
         IReadOnlyList<string?> tags = definition.Tags ?? (IReadOnlyList<string?>)[definition.Tag];
-        return definition.Journal == journal
-            && tags.Any(tag => changed.MayHave(tag, checkpoint.Start, checkpoint.Position));
+        return definition.Journal == journal && tags.Any(tag => changed.MayHave(tag, after, through));
     }
 }
 

@@ -100,7 +100,8 @@ public sealed record RepairResult(RepairOutcome Outcome)
     public long Position { get; init; }
 
     /// <summary>
-    /// The projections that had passed a changed event, and so keep its old effect. To rebuild one, raise its version.
+    /// The projections that had passed a changed event, and so keep its old effect, and external ones that may have
+    /// been handling it. To rebuild one, raise its version. Empty with <see cref="RepairOptions.KeepsMeaning"/>.
     /// Null if they could not be read, as by a user without permission for their keys.
     /// </summary>
     public IReadOnlyList<ProjectionStatus>? PassedProjections { get; init; } = [];
@@ -139,4 +140,7 @@ public sealed record RepairRecord(long Number, DateTimeOffset Time, RepairKind K
 
     /// <summary>The name of the rewrite that it is a step of; empty for a single repair.</summary>
     public string Rewrite { get; init; } = "";
+
+    /// <summary>The last position that its rewrite covers. The first record, without events, sets it.</summary>
+    public long RewriteThrough { get; init; }
 }

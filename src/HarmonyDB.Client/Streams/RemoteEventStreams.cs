@@ -216,6 +216,27 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         return snapshot;
     }
 
+    /// <summary>Loads all snapshots of up to <see cref="JournalMethods.MaxSnapshotStreams"/> streams.</summary>
+    /// <returns>For each its snapshots, newest first; null if they are too large, or the node is too old.</returns>
+    public async Task<StreamSnapshot[]?[]> LoadSmallSnapshotsAsync(string[] streams, CancellationToken token)
+    {
+        var request = new SmallSnapshotsRequest { Journal = _journal, Streams = { streams.Select(Checked) } };
+        try
+        {
+            SmallSnapshotsResponse response = await caller
+                .ReadOneAsync(JournalMethods.LoadSmallSnapshots, request, SmallSnapshotsResponse.Parser, token)
+                .ConfigureAwait(false);
+            return [.. response.Streams.Select(found => found.Complete ? ToSnapshots(found.Snapshots) : null)];
+        }
+        catch (HarmonyException e) when (e.InnerException is EtcdException { IsUnknownMethod: true })
+        {
+            return new StreamSnapshot[]?[streams.Length];
+        }
+
+        static StreamSnapshot[] ToSnapshots(IEnumerable<Snapshot> snapshots) =>
+            [.. snapshots.Select(s => new StreamSnapshot(s.SequenceNumber, s.Timestamp, s.Data.Memory))];
+    }
+
     /// <inheritdoc/>
     public async IAsyncEnumerable<SnapshotInfo> ListSnapshotsAsync(
         string stream, SnapshotCriteria criteria,

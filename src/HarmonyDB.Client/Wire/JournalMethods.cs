@@ -9,6 +9,12 @@ internal static class JournalMethods
     /// <summary>The size limit of an upload: the largest snapshot, and room for its names.</summary>
     public const int MaxUploadBytes = (1 << 30) + 4096;
 
+    /// <summary>The most streams in a request of <see cref="LoadSmallSnapshots"/>.</summary>
+    public const int MaxSnapshotStreams = 64;
+
+    /// <summary>The most content in its response.</summary>
+    public const int MaxSmallSnapshotBytes = 1 << 20;
+
     public const string Write = "/harmonydb.Journal/Write";
     public const string Upload = "/harmonydb.Journal/Upload";
     public const string Get = "/harmonydb.Journal/Get";
@@ -17,5 +23,6 @@ internal static class JournalMethods
     public const string List = "/harmonydb.Journal/List";
     public const string ListSnapshots = "/harmonydb.Journal/ListSnapshots";
     public const string LoadSnapshot = "/harmonydb.Journal/LoadSnapshot";
+    public const string LoadSmallSnapshots = "/harmonydb.Journal/LoadSmallSnapshots";
     public const string ListRepairs = "/harmonydb.Journal/ListRepairs";
 }

@@ -17,6 +17,7 @@ internal static class RepairConversions
         KeepsMeaning = step.Options.KeepsMeaning,
         DryRun = step.Options.IsDryRun,
         Rewrite = step.Rewrite,
+        RewriteThrough = step.RewriteThrough,
     };
 
     public static RepairStep ToStep(RepairAction action, string stream)
@@ -31,7 +32,12 @@ internal static class RepairConversions
         };
         IEnumerable<EventChange> changes = action.Changes.Select(change => new EventChange(
             change.Position, change.Hash, kind == RepairKind.Replace ? ToReplacement(change) : null));
-        return new RepairStep(kind, [.. changes], options) { Stream = stream, Rewrite = action.Rewrite };
+        return new RepairStep(kind, [.. changes], options)
+        {
+            Stream = stream,
+            Rewrite = action.Rewrite,
+            RewriteThrough = action.RewriteThrough,
+        };
     }
 
     public static Repair ToMessage(RepairRecord record) => new()
@@ -49,6 +55,7 @@ internal static class RepairConversions
         Events = record.Events,
         DeletedSnapshots = record.DeletedSnapshots,
         Rewrite = record.Rewrite,
+        RewriteThrough = record.RewriteThrough,
     };
 
     public static RepairRecord ToRecord(Repair repair)
@@ -65,6 +72,7 @@ internal static class RepairConversions
             Events = repair.Events,
             DeletedSnapshots = repair.DeletedSnapshots,
             Rewrite = repair.Rewrite,
+            RewriteThrough = repair.RewriteThrough,
         };
     }
 

@@ -50,7 +50,8 @@ public abstract class ExternalProjection(string name, int version = 1) : Project
     /// <param name="cancellationToken">As for <see cref="HandleAsync"/>.</param>
     public virtual Task OnRestoredAsync(long position, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    internal override ProjectionDefinition Define(string journal) => Define("external", journal, null);
+    internal override ProjectionDefinition Define(string journal) =>
+        Define(ProjectionDefinition.External, journal, null);
 
     internal override IProjectionSink CreateSink(ProjectionTerm term) => new ExternalSink(this, term);
 }

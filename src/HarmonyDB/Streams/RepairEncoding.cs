@@ -25,6 +25,7 @@ internal static class RepairEncoding
                 Reason = step.Options.Reason,
                 Operator = step.Options.Operator,
                 Rewrite = step.Rewrite,
+                RewriteThrough = step.RewriteThrough,
             };
 
     /// <summary>The content of a step's command.</summary>
@@ -65,6 +66,7 @@ internal static class RepairEncoding
         Reason = record.Reason,
         Operator = record.Operator,
         Rewrite = record.Rewrite,
+        RewriteThrough = record.RewriteThrough,
         User = record.User,
         Sequence = record.SequenceNumber,
         Position = record.Position,
@@ -79,6 +81,7 @@ internal static class RepairEncoding
         {
             Operator = entry.Operator,
             Rewrite = entry.Rewrite,
+            RewriteThrough = entry.RewriteThrough,
             User = entry.User,
             Stream = entry.Stream.ToStringUtf8(),
             SequenceNumber = entry.Sequence,

@@ -9,7 +9,7 @@ internal sealed class JournalBenchmark(
 {
     private const string Verb = "journal";
     private const string Tag = "bench";
-    private const int RewriteWarmUpMilliseconds = 40_000;
+    private const int RewriteWarmUpMilliseconds = 20_000;
 
     private static readonly ClusterFigure[] All =
     [
@@ -186,6 +186,7 @@ internal sealed class JournalBenchmark(
         {
             rates.Add(rate);
             memory.Add(Mebibytes());
+            Console.WriteLine($"journal-rewrite: the actors persist {rate:N0} events/s; before it, {before:N0}.");
         }
 
         double after = await ActorsRateAsync(5 * _milliseconds);

@@ -20,6 +20,8 @@ internal sealed record ExportedRepair
 
     public string? Rewrite { get; init; }
 
+    public long RewriteThrough { get; init; }
+
     public string? Stream { get; init; }
 
     public long SequenceNumber { get; init; }
@@ -34,7 +36,7 @@ internal sealed record ExportedRepair
 
     /// <summary>Whether <see cref="ToRecord"/> can convert it.</summary>
     [JsonIgnore]
-    public bool IsValid => Number > 0 && Events > 0 && Reason is { Length: > 0 } && KindOf(Kind) is not null;
+    public bool IsValid => Number > 0 && Reason is { Length: > 0 } && KindOf(Kind) is not null;
 
     public static ExportedRepair Of(RepairRecord record) => new()
     {
@@ -45,6 +47,7 @@ internal sealed record ExportedRepair
         User = record.User,
         Operator = record.Operator,
         Rewrite = record.Rewrite,
+        RewriteThrough = record.RewriteThrough,
         Stream = record.Stream,
         SequenceNumber = record.SequenceNumber,
         Position = record.Position,
@@ -58,6 +61,7 @@ internal sealed record ExportedRepair
         User = User ?? "",
         Operator = Operator ?? "",
         Rewrite = Rewrite ?? "",
+        RewriteThrough = RewriteThrough,
         Stream = Stream ?? "",
         SequenceNumber = SequenceNumber,
         Position = Position,

@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Journal;
 
-/// <summary>Loads the snapshots of many streams, several at once.</summary>
+/// <summary>Loads the snapshots of many streams, several at once, and small ones in few calls.</summary>
 internal sealed class SnapshotLoader(IEventStreams streams)
 {
     private const int SnapshotsPerListing = 1024;
@@ -22,13 +23,19 @@ internal sealed class SnapshotLoader(IEventStreams streams)
     private async IAsyncEnumerable<Item> ListAsync(
         IAsyncEnumerable<StreamInfo> wanted, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach ((StreamInfo stream, List<SnapshotInfo> first) in ReadAhead.SelectAsync(
-            wanted,
-            _ => 0,
-            async (stream, token) => (stream, await ListAsync(stream, long.MaxValue, token)),
+        await foreach (var ((stream, small), first) in ReadAhead.SelectAsync(
+            LoadSmallAsync(wanted, cancellationToken),
+            each => each.Small?.Sum(snapshot => snapshot.Data.Length) ?? 0,
+            async (each, token) => (each, each.Small is null ? await ListAsync(each.Stream, long.MaxValue, token) : []),
             cancellationToken))
         {
             yield return new Item(stream, Snapshot: null, IsNewest: false);
+            foreach (StreamSnapshot loaded in small ?? [])
+            {
+                var snapshot = new SnapshotInfo(loaded.SequenceNumber, loaded.Timestamp, loaded.Data.Length);
+                yield return new Item(stream, snapshot, IsNewest: false) { Loaded = loaded };
+            }
+
             for (List<SnapshotInfo> page = first; page.Count > 0;)
             {
                 foreach (SnapshotInfo snapshot in page)
@@ -43,15 +50,28 @@ internal sealed class SnapshotLoader(IEventStreams streams)
         }
     }
 
+    // Each stream with all its snapshots, or with null if they must be loaded one by one.
+    private IAsyncEnumerable<(StreamInfo Stream, StreamSnapshot[]? Small)> LoadSmallAsync(
+        IAsyncEnumerable<StreamInfo> wanted, CancellationToken cancellationToken) =>
+        streams is RemoteEventStreams remote
+        ? ReadAhead.SelectAsync(
+                wanted.Chunk(JournalMethods.MaxSnapshotStreams),
+                _ => JournalMethods.MaxSmallSnapshotBytes,
+                async (some, token) =>
+                    some.Zip(await remote.LoadSmallSnapshotsAsync([.. some.Select(stream => stream.Name)], token)),
+                cancellationToken)
+            .SelectMany(some => some)
+        : wanted.Select(stream => (stream, (StreamSnapshot[]?)null));
+
     private ValueTask<List<SnapshotInfo>> ListAsync(StreamInfo stream, long through, CancellationToken token) =>
         streams.ListSnapshotsAsync(stream.Name, new() { MaxSequenceNumber = through }, token)
             .Take(SnapshotsPerListing).ToListAsync(token);
 
     private async Task<StreamSnapshot?> LoadAsync(Item item, CancellationToken token)
     {
-        if (item.Snapshot is not { SequenceNumber: long number })
+        if (item is not { Loaded: null, Snapshot.SequenceNumber: long number })
         {
-            return null;
+            return item.Loaded;
         }
 
         var orNewer = new SnapshotCriteria { MinSequenceNumber = number };
@@ -64,5 +84,8 @@ internal sealed class SnapshotLoader(IEventStreams streams)
             : loaded;
     }
 
-    private sealed record Item(StreamInfo Stream, SnapshotInfo? Snapshot, bool IsNewest);
+    private sealed record Item(StreamInfo Stream, SnapshotInfo? Snapshot, bool IsNewest)
+    {
+        public StreamSnapshot? Loaded { get; init; }
+    }
 }

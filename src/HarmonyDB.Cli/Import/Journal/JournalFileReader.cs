@@ -108,7 +108,7 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
 
         if (record is { Type: RecordType.Repair, Repair: not { IsValid: true } })
         {
-            throw Invalid("a repair needs a number, a kind, a reason and a count of events");
+            throw Invalid("a repair needs a number, a kind and a reason");
         }
     }
 

@@ -36,7 +36,15 @@ internal sealed class JournalImporter(
     {
         using IEnumerator<JournalRecord> records = file.GetEnumerator();
         long count = 0;
-        long end = Next().Position!.Value;
+        JournalRecord header = Next();
+        if (header.Format == JournalRecord.RepairedFormat)
+        {
+            // An empty dry run finds a missing role or an old cluster before anything is written.
+            RepairStep probe = new(RepairKind.Replace, [], new("import") { IsDryRun = true }) { Rewrite = "import" };
+            await RepairReport.WithRoleAdviceAsync(RetryAsync(() => streams.RepairAsync(probe, cancellationToken)));
+        }
+
+        long end = header.Position!.Value;
         _position = (await streams.StatisticsAsync(cancellationToken)).Position;
         if (_position > end)
         {

@@ -115,6 +115,7 @@ internal static class MethodAccess
         [JournalMethods.List] = Access.Journal,
         [JournalMethods.ListSnapshots] = Access.Journal,
         [JournalMethods.LoadSnapshot] = Access.Journal,
+        [JournalMethods.LoadSmallSnapshots] = Access.Journal,
         [JournalMethods.ListRepairs] = Access.Journal,
 
         [MemberAdd] = Access.ConfirmedRoot,

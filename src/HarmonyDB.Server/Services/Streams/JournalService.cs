@@ -40,6 +40,10 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             JournalMethods.ListSnapshots, SnapshotsRequest.Parser, ListSnapshotsAsync),
         new ServerStreamingMethod<SnapshotsRequest, LoadSnapshotResponse>(
             JournalMethods.LoadSnapshot, SnapshotsRequest.Parser, LoadSnapshotAsync),
+        new UnaryMethod<SmallSnapshotsRequest, SmallSnapshotsResponse>(
+            JournalMethods.LoadSmallSnapshots,
+            SmallSnapshotsRequest.Parser,
+            (request, token) => SmallSnapshots.LoadAsync(database.Streams(request.Journal), request.Streams, token)),
         new ServerStreamingMethod<ListRepairsRequest, ListRepairsResponse>(
             JournalMethods.ListRepairs, ListRepairsRequest.Parser, _repairs.ListAsync),
     ];

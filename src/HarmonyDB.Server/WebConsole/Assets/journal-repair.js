@@ -46,7 +46,7 @@ export async function repairList(journal, signal) {
   return records.length > 0 && card('Repairs', table({
     'Time (UTC).number.minor': record => ticks(record.time),
     'Repair': ({ kind = 'SKIP', events }) => kind.toLowerCase() + (events > 1 ? ` ${count(events)} events` : ''),
-    'Event.mono': eventLink,
+    'Event.mono': record => (record.events ? eventLink(record) : `${visible(record.rewrite ?? '')} begins`),
     'By.minor': record => visible(record.user || record.operator || ''),
     'Reason': record => visible(record.reason),
   }, records));

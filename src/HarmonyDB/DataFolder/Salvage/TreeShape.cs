@@ -108,7 +108,7 @@ internal sealed record TreeShape(DraftTree Tree, Func<byte[], bool> Key, Func<by
         && (value.IsEmpty || value.SequenceEqual(SkipMark.AfterEvent));
 
     private static bool IsRepair(Messages.RepairEntry entry) =>
-        entry is { Time: > 0, Events: > 0, Reason.Length: > 0 } && entry.Position <= entry.LastPosition;
+        entry is { Time: > 0, Reason.Length: > 0 } && entry.Position <= entry.LastPosition;
 
     private static bool IsSnapshot(ReadOnlySpan<byte> value, bool mayHaveChunks = true) =>
         SnapshotRecord.Read(ref value) is var snapshot

@@ -30,6 +30,9 @@ internal sealed class EventRepairWriter(
     /// <summary>The event that the command was rejected for.</summary>
     public long RejectedPosition { get; private set; }
 
+    /// <summary>Whether it changes what an event means, so that its writer must be fenced.</summary>
+    public bool NeedsFence => !_terms.KeepsMeaning && _streams.Count > 0;
+
     /// <summary>How many snapshots it deletes.</summary>
     public int DeletedSnapshots => _snapshots.Count;
 
@@ -89,7 +92,7 @@ internal sealed class EventRepairWriter(
             index.Write(_journal, stream.Record with { Position = fence, RepairedAt = fence }, stream.Name);
         }
 
-        RepairedStream first = _streams.GetAt(0).Value;
+        RepairedStream first = _streams.Values.FirstOrDefault() ?? new([], default, 0, 0);
         RepairRecords.Add(trees, _journal, new RepairEntry
         {
             Time = _terms.Time,
@@ -97,11 +100,12 @@ internal sealed class EventRepairWriter(
             Reason = _terms.Reason,
             Operator = _terms.Operator,
             Rewrite = _terms.Rewrite,
+            RewriteThrough = _terms.RewriteThrough,
             User = user,
             StreamNumber = first.Record.Number,
             Sequence = first.Sequence,
             Position = first.Position,
-            LastPosition = _batch.Events[^1].Position,
+            LastPosition = _batch.Events.LastOrDefault()?.Position ?? 0,
             Events = _batch.Events.Count,
             DeletedSnapshots = _snapshots.Count,
         });
@@ -140,7 +144,8 @@ internal sealed class EventRepairWriter(
             before = change.Position;
         }
 
-        return _batch.Events.Count is > 0 and <= RepairRules.MaxEventsPerStep;
+        return _batch.Events.Count <= RepairRules.MaxEventsPerStep
+            && (_batch.Events.Count > 0 || _terms.Rewrite.Length > 0);
     }
 
     private Outcome CheckEvent(RepairedEvent change)
@@ -239,8 +244,7 @@ internal sealed class EventRepairWriter(
             ReplaceTags(change.Position, old.Tags.ToArray(), change.Tags.Span);
         }
 
-        trees.Delete(StreamTree.Events, key.Span);
-        trees.Put(StreamTree.Events, key.Span, [stream], output.WrittenSpan);
+        trees.Put(StreamTree.Events, key.Span, [stream], output.WrittenSpan, isRepair: true);
     }
 
     private void ReplaceTags(long position, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)

@@ -68,7 +68,8 @@ internal sealed class EventStreamWriter
         }
 
         bool creates = command.ActionCase
-            is Action.Append or Action.Import or Action.SaveSnapshot or Action.Stage or Action.ImportRepair;
+            is Action.Append or Action.Import or Action.SaveSnapshot or Action.Stage or Action.ImportRepair
+            || command.Repair is { Rewrite.Length: > 0, IsDryRun: false };
         if (_trees.Journal(command.Journal.Span, creates) is not { } counters)
         {
             return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : OutcomeWithoutJournal(command) };
@@ -253,7 +254,7 @@ internal sealed class EventStreamWriter
         outcome = outcome == Outcome.Done ? repair.Check(content) : outcome;
         if (outcome == Outcome.Done && !command.Repair.IsDryRun)
         {
-            repair.Apply(command.Repair.KeepsMeaning ? 0 : TakePosition(journal, counters), user);
+            repair.Apply(repair.NeedsFence ? TakePosition(journal, counters) : 0, user);
         }
 
         return new StreamResult

@@ -74,7 +74,11 @@ internal sealed class StreamTrees(WriteTransaction transaction, PackingRule pack
 
     /// <summary>Stores numbers as varints, followed by bytes.</summary>
     public void Put(
-        StreamTree tree, ReadOnlySpan<byte> key, ReadOnlySpan<long> numbers, ReadOnlySpan<byte> rest = default)
+        StreamTree tree,
+        ReadOnlySpan<byte> key,
+        ReadOnlySpan<long> numbers,
+        ReadOnlySpan<byte> rest = default,
+        bool isRepair = false)
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent((numbers.Length * Varint.BytesMax) + rest.Length);
         int length = 0;
@@ -86,9 +90,9 @@ internal sealed class StreamTrees(WriteTransaction transaction, PackingRule pack
         rest.CopyTo(buffer.AsSpan(length));
         ReadOnlySpan<byte> value = buffer.AsSpan(0, length + rest.Length);
 
-        // A position is never used twice, and a repair deletes its event first.
+        // Only a repair writes a position twice.
         PackingWriter writer = WriterOf(tree);
-        if (tree != StreamTree.Events && writer.Tree.TryGetForPut(key, out ReadOnlySpan<byte> before))
+        if ((isRepair || tree != StreamTree.Events) && writer.Tree.TryGetForPut(key, out ReadOnlySpan<byte> before))
         {
             _hash.Remove(key, writer.Take(before), (ulong)tree);
         }

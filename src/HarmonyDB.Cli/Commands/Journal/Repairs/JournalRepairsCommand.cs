@@ -58,7 +58,7 @@ internal sealed class JournalRepairsCommand(CommandHost host, GlobalOptions glob
     [
         Timestamps.ForLine(record.Time.UtcTicks),
         RepairReport.NameOf(record.Kind),
-        record.Stream.Length > 0 ? record.Stream : "(purged)",
+        record.Stream.Length > 0 || record.Events == 0 ? record.Stream : "(purged)",
         $"{record.SequenceNumber}",
         $"{record.Position}",
         record.User.Length > 0 ? $"{record.User} ({record.Operator})" : record.Operator,
@@ -68,7 +68,11 @@ internal sealed class JournalRepairsCommand(CommandHost host, GlobalOptions glob
 
     private static IEnumerable<string> DetailsOf(RepairRecord record)
     {
-        if (record.Rewrite.Length > 0)
+        if (record.Events == 0)
+        {
+            yield return $"{record.Rewrite} begins, for the events to offset {record.RewriteThrough}";
+        }
+        else if (record.Rewrite.Length > 0)
         {
             yield return $"{record.Rewrite}: {ByteText.Count(record.Events, "event")} to offset {record.LastPosition}";
         }
@@ -94,5 +98,6 @@ internal sealed class JournalRepairsCommand(CommandHost host, GlobalOptions glob
         json.WriteString("operator", record.Operator);
         json.WriteString("reason", record.Reason);
         json.WriteString("rewrite", record.Rewrite);
+        JsonReport.Number(json, "rewrite_through", record.RewriteThrough);
     }
 }

@@ -9,6 +9,8 @@ namespace HarmonyDB.Cli.Commands.Journal;
 /// <summary><c>harmony journal replace</c>: sets an event's payload, manifest, serializer id or tags.</summary>
 internal sealed class JournalReplaceCommand(CommandHost host, GlobalOptions globals) : RepairCommand(host, globals)
 {
+    private const int JsonSerializerId = 1;
+
     private readonly Option<string?> _file =
         NameOption("--file", "FILE", "The new payload, as its serializer reads it; - for standard input.");
 
@@ -46,7 +48,7 @@ internal sealed class JournalReplaceCommand(CommandHost host, GlobalOptions glob
     public override string[] Examples =>
     [
         "harmony journal replace order-17 42 --file fixed.json --reason \"mask a card\"",
-        "harmony journal replace order-17 42 --manifest v2 --keeps-meaning --reason v2",
+        "harmony journal replace order-17 42 --tag paid --reason \"a missing tag\"",
         "harmony journal replace order-17 42 --undo order-17-42.undo.jsonl",
     ];
 
@@ -133,7 +135,20 @@ internal sealed class JournalReplaceCommand(CommandHost host, GlobalOptions glob
         if (file is not null)
         {
             bool isJson = !arguments.GetValue(_raw) && PayloadFile.IsJson(bytes.Span);
-            bytes = PayloadFile.Read(Host, file, isJson, token);
+            byte[] read = PayloadFile.Read(Host, file, isJson, token);
+            if (isJson && serializer is null)
+            {
+                PayloadFile.ThrowIfTypeIsLost(bytes.Span, read, file);
+            }
+
+            bytes = read;
+        }
+
+        if (manifest is [_, ..] && serializer is null && old is { SerializerId: JsonSerializerId })
+        {
+            Host.Terminal.WriteRemark(
+                "warning: Akka.NET's JSON serializer takes a manifest for a .NET type, and fails on any other; "
+                + "to rename its type, change \"$type\" with --file");
         }
 
         if (old is null && serializer is null)

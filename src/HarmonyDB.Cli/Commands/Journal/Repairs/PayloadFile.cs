@@ -39,6 +39,29 @@ internal static class PayloadFile
             : bytes;
     }
 
+    /// <summary>Rejects JSON that has lost the type which Akka.NET's serializer needs at its start.</summary>
+    public static void ThrowIfTypeIsLost(ReadOnlySpan<byte> old, ReadOnlySpan<byte> json, string file)
+    {
+        if (BeginsWithType(old) && !BeginsWithType(json))
+        {
+            throw new CommandException(
+                ExitCode.Usage, $"{file} must begin with \"$type\", as the event's payload does", RawRemedy);
+        }
+    }
+
+    // The serializer puts "$id" before it.
+    private static bool BeginsWithType(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxJsonDepth });
+        reader.Read();
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals("$id"u8))
+        {
+            reader.Skip();
+        }
+
+        return reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals("$type"u8);
+    }
+
     private static byte[] ReadAll(Stream input, string file)
     {
         using var bytes = new MemoryStream();

@@ -85,7 +85,8 @@ internal abstract class RepairCommand(CommandHost host, GlobalOptions globals) :
 
         async Task<RepairResult> AttemptAsync(string title, RepairOptions terms)
         {
-            RepairResult attempt = await ProgressDisplay.SpinAsync(Host.Terminal, title, () => repair.RunAsync(terms));
+            RepairResult attempt = await RepairReport.WithRoleAdviceAsync(
+                ProgressDisplay.SpinAsync(Host.Terminal, title, () => repair.RunAsync(terms)));
             return attempt.Outcome is RepairOutcome.Done or RepairOutcome.NothingToDo
                 ? attempt
                 : throw RepairReport.Rejection(attempt.Outcome, seen);

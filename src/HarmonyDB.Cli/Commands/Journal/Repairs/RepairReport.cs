@@ -48,6 +48,23 @@ internal sealed record RepairReport(RepairKind Kind, StoredEvent Seen, RepairOpt
         };
     }
 
+    /// <summary>Awaits a repair, and names the role if it is denied.</summary>
+    public static async Task<T> WithRoleAdviceAsync<T>(Task<T> repair)
+    {
+        try
+        {
+            return await repair;
+        }
+        catch (AuthException e) when (e.Reason == AuthRefusal.PermissionDenied)
+        {
+            throw new CommandException(
+                ExitCode.Failed,
+                $"permission denied: repairs need the role {RepairRules.Role}, and permission to write the journal",
+                $"as root: harmony role add {RepairRules.Role}; harmony user grant-role USER {RepairRules.Role}",
+                e);
+        }
+    }
+
     /// <summary>What follows "this will".</summary>
     public string Plan(RepairResult result) => $"{NameOf(Kind)} {Describe(Seen)}{Snapshots(result, "delete")}";
 
@@ -112,6 +129,12 @@ internal sealed record RepairReport(RepairKind Kind, StoredEvent Seen, RepairOpt
         if (!IsDryRun && !Options.KeepsMeaning)
         {
             yield return "if its actor runs, restart it: it has its old state, and its next write fails";
+        }
+
+        if (Kind == RepairKind.Replace && Seen.IsSkipped)
+        {
+            yield return "it is still skipped; to show it: "
+                + $"harmony journal unskip {RepairAdvice.Word(Seen.Stream, "ID")} {Seen.SequenceNumber}";
         }
 
         if (UndoFile is not null)
