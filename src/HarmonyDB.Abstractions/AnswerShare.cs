@@ -60,7 +60,8 @@ public sealed class AnswerShare : IDisposable
                     + "together. Retry later, or read fewer keys at a time.");
         }
 
-        (Bytes, _heldBytes) = (total, Math.Max(_heldBytes, total));
+        Bytes = total;
+        _heldBytes = Math.Max(_heldBytes, total);
     }
 
     /// <summary>Gives back what it has taken.</summary>
@@ -68,7 +69,9 @@ public sealed class AnswerShare : IDisposable
     {
         DeferredRanges?.Clear();
         Snapshot?.Dispose();
-        (Snapshot, Bytes, WantedBytes) = (null, 0, 0);
+        Snapshot = null;
+        Bytes = 0;
+        WantedBytes = 0;
         ReturnUnused();
     }
 

@@ -52,7 +52,9 @@ public sealed record TxnCompare
 {
     private TxnCompare(ReadOnlyMemory<byte> key, TxnCompareTarget target, TxnCompareResult result)
     {
-        (Key, Target, Result) = (key, target, result);
+        Key = key;
+        Target = target;
+        Result = result;
     }
 
     /// <summary>The key, or the first key of the range.</summary>

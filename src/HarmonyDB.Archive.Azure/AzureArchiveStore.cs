@@ -36,7 +36,8 @@ public sealed class AzureArchiveStore : IArchiveStore
     public AzureArchiveStore(Uri url)
     {
         var parts = new StoreUrl(url, "azblob", "endpoint");
-        (_container, _root) = (Connect(parts.Endpoint).GetBlobContainerClient(parts.Bucket), parts.Root);
+        _container = Connect(parts.Endpoint).GetBlobContainerClient(parts.Bucket);
+        _root = parts.Root;
     }
 
     /// <summary>Uses the application's client. It makes no request.</summary>
@@ -46,7 +47,8 @@ public sealed class AzureArchiveStore : IArchiveStore
     public AzureArchiveStore(BlobContainerClient container, string prefix = "")
     {
         ArgumentNullException.ThrowIfNull(container);
-        (_container, _root) = (container, StoreUrl.RootOf(prefix));
+        _container = container;
+        _root = StoreUrl.RootOf(prefix);
     }
 
     /// <inheritdoc/>

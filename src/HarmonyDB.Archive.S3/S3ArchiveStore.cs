@@ -23,7 +23,8 @@ public sealed class S3ArchiveStore : IArchiveStore
     public S3ArchiveStore(Uri url)
     {
         var parts = new StoreUrl(url, "s3", "endpoint", "region");
-        (_bucket, _root) = (parts.Bucket, parts.Root);
+        _bucket = parts.Bucket;
+        _root = parts.Root;
 
         // The SDK may ask the instance metadata service for the region. A failure of that must not be cached.
         _client = new(() => Connect(parts), LazyThreadSafetyMode.PublicationOnly);
@@ -38,7 +39,9 @@ public sealed class S3ArchiveStore : IArchiveStore
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrWhiteSpace(bucket);
-        (_client, _bucket, _root) = (new(client), bucket, StoreUrl.RootOf(prefix));
+        _client = new(client);
+        _bucket = bucket;
+        _root = StoreUrl.RootOf(prefix);
     }
 
     // AWS reserves these suffixes for directory buckets and their access points.

@@ -13,7 +13,8 @@ internal sealed class StoreUrl
             url is { IsAbsoluteUri: true, Host: not "", UserInfo: "", Port: -1, Fragment: "" } && url.Scheme == scheme
                 && !url.AbsolutePath.AsSpan().ContainsAny("@&;"),
             $"Write the URL as {scheme}://NAME/PREFIX?OPTIONS, without a user or a port.");
-        (Bucket, Root) = (url.Host, RootOf(Uri.UnescapeDataString(url.AbsolutePath)));
+        Bucket = url.Host;
+        Root = RootOf(Uri.UnescapeDataString(url.AbsolutePath));
         foreach (string option in url.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
             Require(

@@ -24,7 +24,10 @@ internal static class Blocking
         }
         finally
         {
-            _ = isReplaced ? ThreadPoolMinimum.Add(-1) : 0;
+            if (isReplaced)
+            {
+                ThreadPoolMinimum.Add(-1);
+            }
         }
     }
 }

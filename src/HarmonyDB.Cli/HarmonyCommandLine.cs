@@ -244,7 +244,8 @@ internal sealed class HarmonyCommandLine
         var names = command.Subcommands.Select(known => known.Name).Concat(options.Select(option => option.Name));
         if (command.Options.Any(option => option.Name == EtcdCommandLine.FlagOption))
         {
-            (mistyped, names) = (mistyped.Split('=')[0], names.Concat(EtcdFlagTable.All.Select(f => $"--{f.Name}")));
+            mistyped = mistyped.Split('=')[0];
+            names = names.Concat(EtcdFlagTable.All.Select(f => $"--{f.Name}"));
         }
 
         return Spelling.Closest(mistyped, names);

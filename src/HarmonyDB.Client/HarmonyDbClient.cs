@@ -410,9 +410,15 @@ public sealed class HarmonyDbClient : IHarmonyDb, IReadsAhead, IDisposable
 
             // The header of a response with events may have the node's current revision, and more events before that
             // revision may follow.
-            resumeFrom = response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision + (response.Fragment ? 0 : 1)
-                : response.Created && resumeFrom > 0 ? resumeFrom
-                : Math.Max(resumeFrom, response.Header.Revision + 1);
+            if (response.Events.Count > 0)
+            {
+                resumeFrom = response.Events[^1].Kv.ModRevision + (response.Fragment ? 0 : 1);
+            }
+            else if (!response.Created || resumeFrom <= 0)
+            {
+                resumeFrom = Math.Max(resumeFrom, response.Header.Revision + 1);
+            }
+
             yield return response.ToResponse() with { ResumeFrom = resumeFrom };
         }
     }

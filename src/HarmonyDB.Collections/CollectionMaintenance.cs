@@ -45,7 +45,9 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
                 continue;
             }
 
-            (rest, total, duplicate) = (step.Rest, total + step.Entries, duplicate ?? step.Duplicate);
+            rest = step.Rest;
+            total += step.Entries;
+            duplicate = duplicate ?? step.Duplicate;
             progress?.Report(total);
         }
 

@@ -36,6 +36,9 @@ public sealed class HarmonyDbHostOptions
     internal bool RequiresConnectionString { get => field || ConnectionString is not null; private set; }
 
     /// <inheritdoc cref="HarmonyDbOptions.RequireConnectionString"/>
-    public void RequireConnectionString(string? value) =>
-        (ConnectionString, RequiresConnectionString) = (value ?? ConnectionString, true);
+    public void RequireConnectionString(string? value)
+    {
+        ConnectionString = value ?? ConnectionString;
+        RequiresConnectionString = true;
+    }
 }

@@ -114,8 +114,11 @@ public sealed class HarmonyDbOptions
     /// Use it in production, where a missing setting must not start an empty embedded database. A temporary database
     /// needs no string.
     /// </summary>
-    public void RequireConnectionString(string? value) =>
-        (ConnectionString, RequiresConnectionString) = (value ?? ConnectionString, true);
+    public void RequireConnectionString(string? value)
+    {
+        ConnectionString = value ?? ConnectionString;
+        RequiresConnectionString = true;
+    }
 
     /// <summary>The path of a database's section.</summary>
     internal static string SectionOf(string? name) => name is null ? "harmony" : $"{DatabaseSetup.Databases}.{name}";

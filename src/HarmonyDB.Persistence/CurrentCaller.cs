@@ -15,10 +15,18 @@ internal sealed class CurrentCaller(ActorSystem system)
 
     /// <summary>Begins a message, on the thread that handles it.</summary>
     /// <param name="actor">The caller; null if the message is not a request.</param>
-    public void Enter(IActorRef? actor) => (_actor, _threadId) = (actor, Environment.CurrentManagedThreadId);
+    public void Enter(IActorRef? actor)
+    {
+        _actor = actor;
+        _threadId = Environment.CurrentManagedThreadId;
+    }
 
     /// <summary>Ends the message.</summary>
-    public void Exit() => (_actor, _threadId) = (null, 0);
+    public void Exit()
+    {
+        _actor = null;
+        _threadId = 0;
+    }
 
     /// <summary>The caller. Outside its request this warns and gives null, and never another request's actor.</summary>
     public IActorRef? Find()

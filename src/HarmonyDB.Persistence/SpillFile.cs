@@ -67,7 +67,8 @@ internal sealed class SpillFile(string directory)
             {
                 _freeBlocks.Clear();
                 _stream?.Dispose();
-                (_stream, _blocks) = (null, 0);
+                _stream = null;
+                _blocks = 0;
             }
         }
     }

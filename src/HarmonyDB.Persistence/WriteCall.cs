@@ -78,7 +78,8 @@ internal sealed class WriteCall
                 writer?.Version = new StreamVersion(
                     request.LastSequenceNumber!.Value, request.Events is [] ? expected?.Position : position);
                 _telemetry.CountEvents("written", request.Events.Count);
-                (_stored, _mayHaveHappened) = (_stored + count, false);
+                _stored += count;
+                _mayHaveHappened = false;
             }
             catch (ClusterVersionException) when (request.ExpectedVersion is not null)
             {

@@ -65,7 +65,8 @@ internal sealed class ClusterLayout : IDisposable
             throw new ArgumentException(problem, nameof(options));
         }
 
-        (_options, _given) = (options, HarmonyConfig.Parse(options.Hocon));
+        _options = options;
+        _given = HarmonyConfig.Parse(options.Hocon);
         _founders = [.. Enumerable.Range(0, options.Members).Select(_ => ReserveMember())];
         _withoutData = [.. Enumerable.Range(1, options.NodesWithoutData).Select(i => Reserve($"c{i}"))];
         foreach ((string database, string[] nodes) in options.DatabaseMembers)

@@ -13,7 +13,9 @@ internal sealed class PartitionedTransport : Transport
 
     private PartitionedTransport(Transport inner, ExtendedActorSystem system)
     {
-        (_inner, System, Config) = (inner, system, inner.Config);
+        _inner = inner;
+        System = system;
+        Config = inner.Config;
         _network = system.Settings.Setup.Get<TestNetwork>().Value;
     }
 
@@ -59,7 +61,9 @@ internal sealed class PartitionedTransport : Transport
         public Connection(AssociationHandle inner, TestNetwork network, Func<bool> isOpen)
             : base(inner.LocalAddress, inner.RemoteAddress)
         {
-            (_inner, _network, _isOpen) = (inner, network, isOpen);
+            _inner = inner;
+            _network = network;
+            _isOpen = isOpen;
             ReadHandlerSource.Task.ContinueWith(
                 _ => inner.ReadHandlerSource.TrySetResult(this),
                 CancellationToken.None,

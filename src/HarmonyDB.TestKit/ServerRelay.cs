@@ -28,7 +28,10 @@ internal sealed class ServerRelay : IAsyncDisposable
     /// <param name="server">Where the member serves now; null while it does not.</param>
     public ServerRelay(TestNetwork network, int node, int member, Func<IPEndPoint?> server)
     {
-        (_network, _node, _member, _server) = (network, node, member, server);
+        _network = network;
+        _node = node;
+        _member = member;
+        _server = server;
         _listener.Start();
         Url = $"http://{_listener.LocalEndpoint}";
         _accepting = AcceptAsync(_stopped.Token);

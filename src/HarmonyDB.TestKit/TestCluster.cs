@@ -29,7 +29,8 @@ public sealed class TestCluster : IAsyncDisposable
 
     internal TestCluster(TestClusterOptions options)
     {
-        (_options, Layout) = (options, new ClusterLayout(options));
+        _options = options;
+        Layout = new ClusterLayout(options);
         _servers = new MemberServers(Layout, _network);
         LeaderKeeper = new LeaderKeeper(_network) { IsOn = options.StableLeader };
     }

@@ -46,7 +46,9 @@ public sealed class TestNode
 
     private TestNode(string name, ActorSystem system)
     {
-        (Name, System, Database) = (name, system, HarmonyDb.Connect(system));
+        Name = name;
+        System = system;
+        Database = HarmonyDb.Connect(system);
         _shutdown = CoordinatedShutdown.Get(system);
     }
 

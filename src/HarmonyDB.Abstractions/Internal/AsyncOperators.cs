@@ -60,7 +60,8 @@ internal static class AsyncOperators
         (bool exists, T? last) = (false, default);
         await foreach (T item in source.WithCancellation(token).ConfigureAwait(false))
         {
-            (exists, last) = (true, item);
+            exists = true;
+            last = item;
         }
 
         return exists ? last! : throw new InvalidOperationException("The sequence is empty.");

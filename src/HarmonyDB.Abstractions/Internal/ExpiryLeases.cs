@@ -94,7 +94,14 @@ internal sealed class ExpiryLeases(Func<GrantLeaseRequest, Task<LeaseResult>> gr
         while (low < high)
         {
             int middle = (low + high) / 2;
-            (low, high) = _open[middle].End < end ? (middle + 1, high) : (low, middle);
+            if (_open[middle].End < end)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return low;

@@ -290,14 +290,22 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             status = status with { Failure = new ProjectionFailure(e.Message, 0, DateTimeOffset.UtcNow) };
         }
 
-        return status with
+        if (stored.Dropping is not null)
         {
-            State = stored.Dropping is not null ? ProjectionState.Dropping
-                : stored.Paused is not null ? ProjectionState.Paused
-                : status.Failure is not null ? ProjectionState.Failing
-                : stored.Owner is null ? ProjectionState.Stopped
-                : status.State,
-        };
+            return status with { State = ProjectionState.Dropping };
+        }
+
+        if (stored.Paused is not null)
+        {
+            return status with { State = ProjectionState.Paused };
+        }
+
+        if (status.Failure is not null)
+        {
+            return status with { State = ProjectionState.Failing };
+        }
+
+        return stored.Owner is null ? status with { State = ProjectionState.Stopped } : status;
     }
 
     private async Task<ProjectionStatus> AddProgressAsync(

@@ -53,12 +53,25 @@ internal sealed class DatabaseLookup(IReadOnlyList<Uri> endpoints, Func<Uri, Etc
     }
 
     // A loopback or wildcard address means the node itself, which the user may know by another name.
-    private static Uri? UrlOf(NodeDatabase database, Uri node) =>
-        database.IsCurrent ? node
-        : !Uri.TryCreate(database.Urls.FirstOrDefault(), UriKind.Absolute, out Uri? url) ? null
-        : url.Host is "0.0.0.0" or "[::]" or "127.0.0.1" or "[::1]" or "localhost"
-            ? new UriBuilder(url) { Host = node.Host }.Uri
-            : url;
+    private static Uri? UrlOf(NodeDatabase database, Uri node)
+    {
+        if (database.IsCurrent)
+        {
+            return node;
+        }
+
+        if (!Uri.TryCreate(database.Urls.FirstOrDefault(), UriKind.Absolute, out Uri? url))
+        {
+            return null;
+        }
+
+        if (url.Host is "0.0.0.0" or "[::]" or "127.0.0.1" or "[::1]" or "localhost")
+        {
+            return new UriBuilder(url) { Host = node.Host }.Uri;
+        }
+
+        return url;
+    }
 
     private async Task<ListedDatabase[]> AskAsync(Uri node, CancellationToken token)
     {

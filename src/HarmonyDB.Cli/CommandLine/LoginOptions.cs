@@ -44,7 +44,8 @@ internal sealed class LoginOptions(CommandHost host)
         // With --password the name is taken whole, so that it may have a colon.
         if (password is null && user?.Split(':', 2) is [var name, var inline])
         {
-            (user, password) = (name, inline);
+            user = name;
+            password = inline;
         }
 
         if (string.IsNullOrEmpty(user))

@@ -128,7 +128,9 @@ internal sealed class InputBuffer(Stream source, CancellationToken cancellationT
                 ? new byte[length + (length / 2) + ChunkBytes]
                 : _buffer;
             Buffered.CopyTo(target);
-            (_buffer, _start, _end) = (target, 0, length);
+            _buffer = target;
+            _start = 0;
+            _end = length;
         }
 
         bytes.CopyTo(_buffer.AsSpan(_end));

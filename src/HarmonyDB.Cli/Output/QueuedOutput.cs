@@ -140,7 +140,8 @@ internal sealed class QueuedOutput : TextWriter
                 ? _queued.ToString()
                 : $"{_queued}[WARNING] {_droppedLines} lines were dropped because this output was blocked.{NewLine}";
             _queued.Clear();
-            (_droppedLines, _isWriting) = (0, true);
+            _droppedLines = 0;
+            _isWriting = true;
             return text;
         }
     }

@@ -71,9 +71,15 @@ public sealed partial class EtcdClient : IDisposable
 
     private EtcdClient(EtcdClient other, TimeSpan timeout)
     {
-        (Endpoints, _http, _transport) = (other.Endpoints, other._http, other._transport);
-        (_current, _disposed, _writes) = (other._current, other._disposed, other._writes);
-        (_timeout, _ownsConnections, _session) = (timeout, false, other._session);
+        Endpoints = other.Endpoints;
+        _http = other._http;
+        _transport = other._transport;
+        _current = other._current;
+        _disposed = other._disposed;
+        _writes = other._writes;
+        _timeout = timeout;
+        _ownsConnections = false;
+        _session = other._session;
         _watches = new WatchCaller(_transport, Endpoints, timeout);
     }
 

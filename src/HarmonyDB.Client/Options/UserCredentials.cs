@@ -9,7 +9,8 @@ public sealed class UserCredentials
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(password);
-        (Name, Password) = (name, password);
+        Name = name;
+        Password = password;
     }
 
     /// <summary>The user's name.</summary>

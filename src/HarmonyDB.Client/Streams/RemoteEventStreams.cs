@@ -169,7 +169,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             .ConfigureAwait(false))
         {
             clusterId = ClusterChangedException.Check(clusterId, page.ClusterId);
-            (request.After, request.Limit) = (page.Cursor, request.Limit - page.Streams.Count);
+            request.After = page.Cursor;
+            request.Limit -= page.Streams.Count;
             yield return new StreamListPage([.. page.Streams.Select(ToInfo)], page.Cursor);
         }
     }
@@ -205,7 +206,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             if (part.Data.IsEmpty)
             {
                 // A call on another node starts again.
-                (content, length) = (new byte[part.Snapshot?.Size ?? 0], 0);
+                content = new byte[part.Snapshot?.Size ?? 0];
+                length = 0;
                 snapshot = part.Snapshot is { } found ? new(found.SequenceNumber, found.Timestamp, content) : null;
             }
 
@@ -299,8 +301,9 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             .ConfigureAwait(false))
         {
             clusterId = ClusterChangedException.Check(clusterId, page.ClusterId);
-            (request.After, request.Through, request.Limit) =
-                (page.After, page.Through, request.Limit - page.Events.Count);
+            request.After = page.After;
+            request.Through = page.Through;
+            request.Limit -= page.Events.Count;
             request.ClearLast();
             if (page.Events.Count > 0)
             {

@@ -68,7 +68,8 @@ internal sealed class EtcdStream<TRequest, TResponse>(
         {
             var responses = call.ResponseStream;
             var hasNext = await responses.MoveNext(cancellationToken).ConfigureAwait(false);
-            (_first, _retriesLeft) = (null, 0);
+            _first = null;
+            _retriesLeft = 0;
             return hasNext ? responses.Current : null;
         }
         catch (RpcException exception)

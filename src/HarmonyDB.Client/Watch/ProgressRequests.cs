@@ -34,7 +34,8 @@ internal sealed class ProgressRequests : IDisposable
         lock (_gate)
         {
             _stream = stream;
-            (_isUnsent, _unanswered) = (_unanswered > 0, Math.Min(_unanswered, 1));
+            _isUnsent = _unanswered > 0;
+            _unanswered = Math.Min(_unanswered, 1);
         }
 
         _ = SendAsync();
@@ -102,7 +103,8 @@ internal sealed class ProgressRequests : IDisposable
                 return null;
             }
 
-            (_isSending, _isUnsent) = (true, false);
+            _isSending = true;
+            _isUnsent = false;
             return _stream;
         }
     }

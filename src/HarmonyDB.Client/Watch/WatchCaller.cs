@@ -73,7 +73,8 @@ internal sealed class WatchCaller
                     {
                         rejectLogin();
                         stream.Dispose();
-                        (stream, whole) = (null, null);
+                        stream = null;
+                        whole = null;
                         continue;
                     }
 
@@ -87,7 +88,8 @@ internal sealed class WatchCaller
                         continue;
                     }
 
-                    (response, whole) = (whole, null);
+                    response = whole;
+                    whole = null;
                     asked.Received(response);
                     wanted.StartRevision = Math.Max(wanted.StartRevision, NextRevision(wanted, response));
                     failures = response.Created ? failures : 0;

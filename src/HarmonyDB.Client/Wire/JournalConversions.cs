@@ -75,11 +75,19 @@ internal static class JournalConversions
     public static StreamInfo ToInfo(StreamState stream) =>
         new(stream.Name, stream.HighestSequenceNumber, stream.DeletedThrough);
 
-    public static SnapshotCriteria ToCriteria(SnapshotFilter? filter) => filter is null ? new() : new()
+    public static SnapshotCriteria ToCriteria(SnapshotFilter? filter)
     {
-        MinSequenceNumber = filter.MinSequenceNumber,
-        MaxSequenceNumber = filter.HasMaxSequenceNumber ? filter.MaxSequenceNumber : long.MaxValue,
-        MinTimestamp = filter.HasMinTimestamp ? filter.MinTimestamp : long.MinValue,
-        MaxTimestamp = filter.HasMaxTimestamp ? filter.MaxTimestamp : long.MaxValue,
-    };
+        if (filter is null)
+        {
+            return new();
+        }
+
+        return new()
+        {
+            MinSequenceNumber = filter.MinSequenceNumber,
+            MaxSequenceNumber = filter.HasMaxSequenceNumber ? filter.MaxSequenceNumber : long.MaxValue,
+            MinTimestamp = filter.HasMinTimestamp ? filter.MinTimestamp : long.MinValue,
+            MaxTimestamp = filter.HasMaxTimestamp ? filter.MaxTimestamp : long.MaxValue,
+        };
+    }
 }

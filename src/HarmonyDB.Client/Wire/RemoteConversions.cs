@@ -236,19 +236,24 @@ internal static class RemoteConversions
         switch (compare.Target)
         {
             case TxnCompareTarget.Version:
-                (wire.Target, wire.Version) = (Etcd.Compare.Types.CompareTarget.Version, compare.Number);
+                wire.Target = Etcd.Compare.Types.CompareTarget.Version;
+                wire.Version = compare.Number;
                 break;
             case TxnCompareTarget.Create:
-                (wire.Target, wire.CreateRevision) = (Etcd.Compare.Types.CompareTarget.Create, compare.Number);
+                wire.Target = Etcd.Compare.Types.CompareTarget.Create;
+                wire.CreateRevision = compare.Number;
                 break;
             case TxnCompareTarget.Mod:
-                (wire.Target, wire.ModRevision) = (Etcd.Compare.Types.CompareTarget.Mod, compare.Number);
+                wire.Target = Etcd.Compare.Types.CompareTarget.Mod;
+                wire.ModRevision = compare.Number;
                 break;
             case TxnCompareTarget.Lease:
-                (wire.Target, wire.Lease) = (Etcd.Compare.Types.CompareTarget.Lease, compare.Number);
+                wire.Target = Etcd.Compare.Types.CompareTarget.Lease;
+                wire.Lease = compare.Number;
                 break;
             default:
-                (wire.Target, wire.Value) = (Etcd.Compare.Types.CompareTarget.Value, Bytes(compare.Bytes));
+                wire.Target = Etcd.Compare.Types.CompareTarget.Value;
+                wire.Value = Bytes(compare.Bytes);
                 break;
         }
 

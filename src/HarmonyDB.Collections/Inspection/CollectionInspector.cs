@@ -39,7 +39,11 @@ public sealed class CollectionInspector
     {
     }
 
-    internal CollectionInspector(ICollectionReader reader, string root) => (_reader, _root) = (reader, root);
+    internal CollectionInspector(ICollectionReader reader, string root)
+    {
+        _reader = reader;
+        _root = root;
+    }
 
     /// <summary>Describes all collections in the order of their keys. It counts the entries of each.</summary>
     /// <param name="after">The name to continue after; null to start at the beginning.</param>

@@ -24,7 +24,10 @@ public sealed class HeldKey
 {
     internal HeldKey(string key, HoldReason reason, string itemId, QueueRecord first, long waiting)
     {
-        (Key, Reason, ItemId, Waiting) = (key, reason, itemId, waiting);
+        Key = key;
+        Reason = reason;
+        ItemId = itemId;
+        Waiting = waiting;
         Until = reason == HoldReason.DeadLetter ? null : first.DueTime;
         Error = first.Error.Length == 0 ? null : first.Error;
     }

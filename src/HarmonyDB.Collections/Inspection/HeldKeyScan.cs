@@ -29,7 +29,8 @@ internal sealed class HeldKeyScan(Transaction tx, string queue, CollectionKeys k
             while ((!isSample || (records < MaxSampleRecords && bytes < MaxSampleBytes))
                 && await cursor.NextAsync(token).ConfigureAwait(false) is { } stored)
             {
-                (records, bytes) = (records + 1, bytes + stored.Key.Length + stored.Value.Length);
+                records++;
+                bytes += stored.Key.Length + stored.Value.Length;
                 if (await HeldByAsync(stored, token).ConfigureAwait(false) is { } held)
                 {
                     yield return held;

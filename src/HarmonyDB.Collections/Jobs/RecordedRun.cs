@@ -24,7 +24,11 @@ public sealed class RecordedRun
 {
     private readonly JobAttempt _attempt;
 
-    internal RecordedRun(JobAttempt attempt, string? stackTrace) => (_attempt, StackTrace) = (attempt, stackTrace);
+    internal RecordedRun(JobAttempt attempt, string? stackTrace)
+    {
+        _attempt = attempt;
+        StackTrace = stackTrace;
+    }
 
     /// <summary>When its occurrence was scheduled or requested.</summary>
     public DateTimeOffset Due => _attempt.Due;

@@ -66,7 +66,8 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         if (_descriptor is null)
         {
             // The queue does not exist, or was dropped since the read. The watch reports new items.
-            (due, next) = ([], long.MaxValue);
+            due = [];
+            next = long.MaxValue;
         }
 
         QueueRecord[] items = await DecodeAsync(due, token).ConfigureAwait(false);
@@ -85,7 +86,8 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         }
 
         long wakeAt = Math.Min(Math.Min(plan.WakeAt, Skipped.Until), NextTurn(now));
-        (next, _mayHaveLeftItems) = (Math.Min(next, wakeAt), wakeAt < long.MaxValue);
+        next = Math.Min(next, wakeAt);
+        _mayHaveLeftItems = wakeAt < long.MaxValue;
         if (parts.Count == 0)
         {
             return next;

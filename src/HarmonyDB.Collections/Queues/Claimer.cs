@@ -21,9 +21,12 @@ internal sealed class Claimer : IDisposable
 
     public Claimer(QueueStore store, WorkerRules? worker = null)
     {
-        (_store, _worker, _round) = (store, worker, new ClaimRound(store, worker));
+        _store = store;
+        _worker = worker;
+        _round = new ClaimRound(store, worker);
         Scheduler scheduler = store.Scheduler;
-        (_itemIsDue, _consumerWaits) = (new(store.Runner.Time, scheduler), new(store.Runner.Time, scheduler));
+        _itemIsDue = new(store.Runner.Time, scheduler);
+        _consumerWaits = new(store.Runner.Time, scheduler);
         if (worker is not null)
         {
             worker.Isolation.Freed += Reconsider;

@@ -276,9 +276,15 @@ public sealed class HarmonyQueue<T>
             cancellationToken);
 
     /// <summary>Makes a transaction depend on a claim, and leaves the item as it is.</summary>
-    internal async ValueTask ThrowIfLostAsync(Delivery<T> delivery) =>
-        _ = await _scope.ReadAsync(tx => _store.FindAsync(tx, delivery.Claim, default), default).ConfigureAwait(false)
-            ?? throw Lost(delivery);
+    internal async ValueTask ThrowIfLostAsync(Delivery<T> delivery)
+    {
+        var found = await _scope.ReadAsync(tx => _store.FindAsync(tx, delivery.Claim, default), default)
+            .ConfigureAwait(false);
+        if (found is null)
+        {
+            throw Lost(delivery);
+        }
+    }
 
     internal Delivery<T> DeliveryOf(Claim claim) =>
         new(_store.Stored, _codec, claim) { Database = _store.Runner.Database };

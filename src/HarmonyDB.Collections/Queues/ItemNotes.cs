@@ -43,10 +43,17 @@ internal sealed record ItemNotes(
             }
             : None;
 
-    public byte[] ToBytes() => this == None
-        ? []
-        : Encoding.UTF8.GetBytes(string.Create(
+    public byte[] ToBytes()
+    {
+        if (this == None)
+        {
+            return [];
+        }
+
+        string delayed = IsDelayed ? Delayed : "";
+        string elsewhere = HasFailedElsewhere ? "\n" + Elsewhere : "";
+        return Encoding.UTF8.GetBytes(string.Create(
             CultureInfo.InvariantCulture,
-            $"{Holder}\n{LostClaims}\n{TraceParent}\n{TraceState}\n{Worker}\n{(IsDelayed ? Delayed : "")}"
-            + $"{(HasFailedElsewhere ? "\n" + Elsewhere : "")}"));
+            $"{Holder}\n{LostClaims}\n{TraceParent}\n{TraceState}\n{Worker}\n{delayed}{elsewhere}"));
+    }
 }

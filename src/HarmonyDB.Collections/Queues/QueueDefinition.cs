@@ -47,7 +47,8 @@ public sealed class QueueDefinition<T>(string name, IValueCodec<T>? codec = null
         init
         {
             int format = value is null ? Descriptor.CurrentFormat : Descriptor.OrderedFormat;
-            (field, Descriptor) = (value, Descriptor with { Format = format });
+            field = value;
+            Descriptor = Descriptor with { Format = format };
         }
     }
 

@@ -36,7 +36,8 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
         try
         {
             var order = PlaceHeader.Read(value.Span);
-            (value, id) = (value[(order?.Bytes ?? 0)..], order?.Id is [_, ..] own ? own : id);
+            value = value[(order?.Bytes ?? 0)..];
+            id = order?.Id is [_, ..] own ? own : id;
             ReadOnlySpan<byte> header = value.Span[..HeaderBytes];
             int errorBytes = BinaryPrimitives.ReadUInt16BigEndian(header[ErrorLengthOffset..]);
             (string error, FailedAttempt? attempt) =

@@ -15,7 +15,9 @@ internal sealed class StoredRoster
 
     public StoredRoster(QueueStore store, Roster roster)
     {
-        (_store, _roster, _wakeup) = (store, roster, new Wakeup(store.Runner.Time, store.Scheduler));
+        _store = store;
+        _roster = roster;
+        _wakeup = new Wakeup(store.Runner.Time, store.Scheduler);
         roster.Asked += () => _wakeup.Set(0);
     }
 

@@ -52,7 +52,8 @@ internal sealed class CallerContext
                 + "it, or start it with Task.Run.");
         }
 
-        (_scheduler, _isSynchronizationContext) = (TaskScheduler.Default, false);
+        _scheduler = TaskScheduler.Default;
+        _isSynchronizationContext = false;
         return await body().ConfigureAwait(false);
 
         bool Claim() => !Interlocked.Exchange(ref isClaimed, true);

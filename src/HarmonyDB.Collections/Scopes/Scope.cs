@@ -92,7 +92,9 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
                     break;
                 }
 
-                (last, count, revisions) = (item, count + 1, 0);
+                last = item;
+                count++;
+                revisions = 0;
             }
             catch (CompactedRevisionException e) when (revisions < MaxRevisionsPerItem && scope.Renewed() is { } newer)
             {

@@ -77,6 +77,16 @@ internal sealed class Batcher<T>(Scheduler scheduler, int maxBatch, Func<IReadOn
 
         public Exception? Error { get; set; }
 
-        public void Execute() => _ = Error is null ? TrySetResult(Succeeded) : TrySetException(Error);
+        public void Execute()
+        {
+            if (Error is null)
+            {
+                TrySetResult(Succeeded);
+            }
+            else
+            {
+                TrySetException(Error);
+            }
+        }
     }
 }

@@ -17,7 +17,13 @@ internal readonly record struct KeyRange(byte[] Start, byte[] End)
     public KeyRange After(ReadOnlyMemory<byte>? key) => key is { } last ? Past(last.Span, descending: false) : this;
 
     /// <summary>What is left of the range after a scan has passed a key.</summary>
-    public KeyRange Past(ReadOnlySpan<byte> key, bool descending) => descending
-        ? this with { End = key.SequenceCompareTo(End) < 0 ? key.ToArray() : End }
-        : this with { Start = key.SequenceCompareTo(Start) >= 0 ? [.. key, 0] : Start };
+    public KeyRange Past(ReadOnlySpan<byte> key, bool descending)
+    {
+        if (descending)
+        {
+            return this with { End = key.SequenceCompareTo(End) < 0 ? key.ToArray() : End };
+        }
+
+        return this with { Start = key.SequenceCompareTo(Start) >= 0 ? [.. key, 0] : Start };
+    }
 }

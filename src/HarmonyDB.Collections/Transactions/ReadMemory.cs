@@ -17,7 +17,9 @@ internal sealed class ReadMemory : IDisposable
     /// <param name="bytes">What it has read so far.</param>
     public ReadMemory(ReadRoom room, PermitGate.Pass? pass, long bytes)
     {
-        (_room, _pass, _bytes) = (room, pass, bytes);
+        _room = room;
+        _pass = pass;
+        _bytes = bytes;
         _hasPassedWithoutRoom = pass is null;
         Budgets.ReadSets.Add(bytes);
         _slow = new Timer(_ => MakeWay());

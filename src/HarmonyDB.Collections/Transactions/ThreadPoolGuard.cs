@@ -32,7 +32,9 @@ internal sealed class ThreadPoolGuard : IDisposable
                 new Thread(Watch) { IsBackground = true, Name = "harmony-pool-guard" }.UnsafeStart();
             }
 
-            (_handlers, _idleProbes, _isWatching) = (_handlers + 1, 0, true);
+            _handlers++;
+            _idleProbes = 0;
+            _isWatching = true;
             return this;
         }
     }

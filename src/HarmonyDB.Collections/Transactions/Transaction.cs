@@ -291,7 +291,8 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         if (_fetchedBytes > MaxFetchedBytes)
         {
             _fetched.Clear();
-            (_fetchedBytes, _fetchedRange) = (0, null);
+            _fetchedBytes = 0;
+            _fetchedRange = null;
         }
 
         for (int i = 0; i < found.Length; i++)

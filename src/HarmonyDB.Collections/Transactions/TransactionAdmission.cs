@@ -80,7 +80,9 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Time
     {
         _firstRequestsWaited ??= RequestsWaited;
         _memory?.Dispose();
-        (_memory, _bytesRead, ValueBytes) = (null, 0, 0);
+        _memory = null;
+        _bytesRead = 0;
+        ValueBytes = 0;
     }
 
     private static RequestTimeoutException NotStarted(CancellationToken token)

@@ -145,7 +145,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
             // What the attempt has read no longer counts, so it must not stay in memory.
             Task retry = WaitToRetryAsync(tx, plan, attempt, turns, token);
-            (tx, result) = (null, default);
+            tx = null;
+            result = default;
             await retry.ConfigureAwait(false);
         }
     }

@@ -45,7 +45,8 @@ internal sealed class WatchReader(IHarmonyDb database) : ICollectionReader
                 CheckCluster(response.Header);
                 if (response.ResumeFrom > resumeFrom)
                 {
-                    (resumeFrom, delivered) = (response.ResumeFrom, 0);
+                    resumeFrom = response.ResumeFrom;
+                    delivered = 0;
                     failures.Reset();
                 }
 

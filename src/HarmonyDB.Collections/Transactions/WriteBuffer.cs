@@ -101,7 +101,9 @@ internal sealed class WriteBuffer
     {
         if (_frozen is not null)
         {
-            (_keys, _writes, _frozen) = ([.. _keys], [.. _writes], null);
+            _keys = [.. _keys];
+            _writes = [.. _writes];
+            _frozen = null;
         }
 
         int index = IndexOf(key);

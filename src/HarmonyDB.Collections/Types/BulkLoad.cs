@@ -29,8 +29,10 @@ internal sealed class BulkLoad(
                 if (batch.Count >= _batchEntries || bytes >= MaxBatchBytes)
                 {
                     await previous.ConfigureAwait(false);
-                    (previous, last) = (last, WriteAsync(batch, last, token));
-                    (batch, bytes) = (new(batch.Count), 0);
+                    previous = last;
+                    last = WriteAsync(batch, last, token);
+                    batch = new(batch.Count);
+                    bytes = 0;
                 }
             }
 

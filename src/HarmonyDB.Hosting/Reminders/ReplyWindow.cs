@@ -29,7 +29,9 @@ internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider ti
             TimeSpan quiet = time.GetElapsedTime(_changed);
             if (_waiting.Count == 0 && quiet >= IdleTime)
             {
-                (_fastest, _latest, _isCongested) = (null, TimeSpan.Zero, false);
+                _fastest = null;
+                _latest = TimeSpan.Zero;
+                _isCongested = false;
                 Resize(1);
             }
             else if (_waiting.Count >= _size && !_isCongested && quiet >= _size * ProbeInterval
@@ -75,7 +77,8 @@ internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider ti
                     later.ValueRef.Since = now;
                 }
 
-                (_latest, _replied) = (time.GetElapsedTime(entry.Value.Sent, now), now);
+                _latest = time.GetElapsedTime(entry.Value.Sent, now);
+                _replied = now;
                 _fastest = _fastest < _latest ? _fastest : _latest;
                 _isCongested = _latest > _fastest + ((timeout - _fastest) / 4);
                 if (_isCongested && _size == 1 && _latest < 0.6 * timeout)
@@ -92,5 +95,9 @@ internal sealed class ReplyWindow(int maxSize, TimeSpan timeout, TimeProvider ti
         }
     }
 
-    private void Resize(int size) => (_size, _changed) = (Math.Clamp(size, 1, maxSize), time.GetTimestamp());
+    private void Resize(int size)
+    {
+        _size = Math.Clamp(size, 1, maxSize);
+        _changed = time.GetTimestamp();
+    }
 }

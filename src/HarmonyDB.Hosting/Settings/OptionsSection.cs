@@ -65,14 +65,42 @@ internal static class OptionsSection
         }
 
         // An empty connection string is reported later, unless Temporary overrides it.
-        return option.Name == nameof(HarmonyDbOptions.ConnectionString) ? key.Value
-            : key.Value is not [_, ..] text ? null
-            : type == typeof(string) ? text
-            : type == typeof(bool) ? SettingValues.ParseSwitch(text)
-            : type == typeof(int) ? (int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null)
-            : type == typeof(TimeSpan) ? ParseDuration(text)
-            : Enum.TryParse(type, text.Replace("-", ""), ignoreCase: true, out object? named) ? named
-            : null;
+        if (option.Name == nameof(HarmonyDbOptions.ConnectionString))
+        {
+            return key.Value;
+        }
+
+        if (key.Value is not [_, ..] text)
+        {
+            return null;
+        }
+
+        if (type == typeof(string))
+        {
+            return text;
+        }
+
+        if (type == typeof(bool))
+        {
+            return SettingValues.ParseSwitch(text);
+        }
+
+        if (type == typeof(int))
+        {
+            return int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null;
+        }
+
+        if (type == typeof(TimeSpan))
+        {
+            return ParseDuration(text);
+        }
+
+        if (Enum.TryParse(type, text.Replace("-", ""), ignoreCase: true, out object? named))
+        {
+            return named;
+        }
+
+        return null;
     }
 
     // .NET reads a bare number as days, and HOCON as milliseconds.
@@ -87,8 +115,23 @@ internal static class OptionsSection
     private static Type TypeOf(PropertyInfo option) =>
         Nullable.GetUnderlyingType(option.PropertyType) ?? option.PropertyType;
 
-    private static string Describe(Type type) => type.IsEnum ? string.Join(" or ", Enum.GetNames(type))
-        : type == typeof(bool) ? "true or false"
-        : type == typeof(TimeSpan) ? "a duration of up to a day, such as 5s or 00:00:05"
-        : "a whole number";
+    private static string Describe(Type type)
+    {
+        if (type.IsEnum)
+        {
+            return string.Join(" or ", Enum.GetNames(type));
+        }
+
+        if (type == typeof(bool))
+        {
+            return "true or false";
+        }
+
+        if (type == typeof(TimeSpan))
+        {
+            return "a duration of up to a day, such as 5s or 00:00:05";
+        }
+
+        return "a whole number";
+    }
 }

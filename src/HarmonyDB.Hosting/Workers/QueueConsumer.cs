@@ -301,7 +301,8 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             {
                 isRenewed = false;
                 holds = await queue.Store.RenewAsync(claim, claimFor, CancellationToken.None).ConfigureAwait(false);
-                (isRenewed, claim) = (true, claim with { Until = now + claimFor.Ticks });
+                isRenewed = true;
+                claim = claim with { Until = now + claimFor.Ticks };
                 cancel.CancelAfter(Timeout.InfiniteTimeSpan);
             }
             catch (Exception e)

@@ -96,7 +96,8 @@ internal sealed class WorkGauges : IDisposable
     {
         var queues = await TryReadAsync(_queueGauges, ReadQueuesAsync).ConfigureAwait(false);
         var jobs = await TryReadAsync(_jobGauges, new HarmonyJobs(_collections).ListAsync).ConfigureAwait(false);
-        (_queues, _jobs) = (queues ?? [], jobs ?? []);
+        _queues = queues ?? [];
+        _jobs = jobs ?? [];
         return queues is not null && jobs is not null;
 
         async Task<IReadOnlyList<T>?> TryReadAsync<T>(

@@ -25,7 +25,8 @@ internal sealed class ProjectionContext
     public ProjectionContext(
         ExtendedActorSystem system, ProjectionInstances instances, PluginSettings journal, IHarmonyDb database)
     {
-        (_system, _databaseName) = (system, journal.Database);
+        _system = system;
+        _databaseName = journal.Database;
         _readJournal = new(() => new HarmonyReadJournal(system, journal.PluginId));
         Projection projection = instances.First;
         Instances = instances;

@@ -79,7 +79,8 @@ public sealed class ProjectionTester
                 .ConfigureAwait(false);
         }
 
-        (_position, _sequenceNumbers[envelope.PersistenceId]) = (position, envelope.SequenceNr);
+        _position = position;
+        _sequenceNumbers[envelope.PersistenceId] = envelope.SequenceNr;
     }
 
     /// <summary>The items that the handler has left in a queue, by due time, and those of one key in order.</summary>

@@ -128,7 +128,8 @@ internal sealed class ProjectionWorker(
     // Other producers of an ordered queue's key would otherwise win every race against a batch.
     private async Task<SinkResult> HandleInTurnAsync(IReadOnlyList<StoredEvent> events, long missedPosition)
     {
-        (KeyRange[] lines, _contendedLines) = (_contendedLines, []);
+        KeyRange[] lines = _contendedLines;
+        _contendedLines = [];
         TurnOwner? turns = lines is [] ? null : term.QueueRunner.NewTurnOwner();
         try
         {

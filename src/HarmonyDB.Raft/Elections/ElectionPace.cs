@@ -52,7 +52,12 @@ internal sealed class ElectionPace(RaftNode node)
     }
 
     /// <summary>The current term has a leader.</summary>
-    public void LeaderKnown() => (_termsWithoutLeader, _savingSince, _othersSavedAt) = (0, null, null);
+    public void LeaderKnown()
+    {
+        _termsWithoutLeader = 0;
+        _savingSince = null;
+        _othersSavedAt = null;
+    }
 
     private TimeSpan AtMost(int electionTimeouts, TimeSpan time) =>
         TimeSpan.FromTicks(Math.Min(time.Ticks, electionTimeouts * node.Options.ElectionTimeoutMaximum.Ticks));

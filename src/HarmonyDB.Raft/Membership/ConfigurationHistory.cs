@@ -46,7 +46,8 @@ internal sealed class ConfigurationHistory
                 return true;
             }
         }
-        (configurationIndex, configuration) = (LogIndex.Zero, Configuration.Empty);
+        configurationIndex = LogIndex.Zero;
+        configuration = Configuration.Empty;
         return false;
     }
 

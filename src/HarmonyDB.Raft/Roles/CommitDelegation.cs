@@ -58,7 +58,11 @@ internal sealed class CommitDelegation(RaftNode node, Replication replication, R
     }
 
     /// <summary>A periodic heartbeat is due. By now every voter should have what was committed at the last.</summary>
-    public void HeartbeatDue() => (_expected, _atLastHeartbeat) = (_atLastHeartbeat, HighestCommit);
+    public void HeartbeatDue()
+    {
+        _expected = _atLastHeartbeat;
+        _atLastHeartbeat = HighestCommit;
+    }
 
     /// <summary>Whether every follower that may be ahead has reported its commit index in this round (R70).</summary>
     public bool IsReportedIn(ulong round)

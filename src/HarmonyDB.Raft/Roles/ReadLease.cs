@@ -37,7 +37,8 @@ internal sealed class ReadLease(RaftNode node)
         while (_requests.TryPeek(out var request) && request.Id <= id)
         {
             _requests.Dequeue();
-            (_until, _grant) = (Until, (floor, request.Until));
+            _until = Until;
+            _grant = (floor, request.Until);
         }
     }
 
@@ -45,7 +46,8 @@ internal sealed class ReadLease(RaftNode node)
     public void Drop()
     {
         _requests.Clear();
-        (_until, _grant) = (null, null);
+        _until = null;
+        _grant = null;
     }
 
     // A log that ends in the leader's term is a prefix of the leader's.

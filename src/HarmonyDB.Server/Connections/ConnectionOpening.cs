@@ -71,8 +71,21 @@ internal static class ConnectionOpenings
         Span<byte> start = stackalloc byte[preface.Length];
         start = start[..(int)Math.Min(arrived.Length, preface.Length)];
         arrived.Slice(0, start.Length).CopyTo(start);
-        return start is [TlsHandshake, ..] ? ConnectionOpening.Tls
-            : !preface.StartsWith(start) ? ConnectionOpening.Other
-            : start.Length == preface.Length ? ConnectionOpening.Http2 : null;
+        if (start is [TlsHandshake, ..])
+        {
+            return ConnectionOpening.Tls;
+        }
+
+        if (!preface.StartsWith(start))
+        {
+            return ConnectionOpening.Other;
+        }
+
+        if (start.Length == preface.Length)
+        {
+            return ConnectionOpening.Http2;
+        }
+
+        return null;
     }
 }

@@ -11,7 +11,8 @@ internal sealed class MeterSeries
 
     public MeterSeries(Instrument instrument, string labels, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
-        (Instrument, Labels) = (instrument, labels);
+        Instrument = instrument;
+        Labels = labels;
         _tags = [.. instrument.Meter.Tags ?? [], .. tags];
         _histogram = instrument is Histogram<double> times ? new(times.Advice?.HistogramBucketBoundaries) : null;
         Type = _histogram is not null ? PrometheusText.Histogram

@@ -103,7 +103,9 @@ internal static class KvConversions
         };
         var header = response.ResponsePut?.Header ?? response.ResponseDeleteRange?.Header
             ?? response.ResponseRange?.Header ?? response.ResponseTxn.Header;
-        (header.ClusterId, header.MemberId, header.RaftTerm) = (0, 0, 0);
+        header.ClusterId = 0;
+        header.MemberId = 0;
+        header.RaftTerm = 0;
         header.Revision = result is Db.TxnResult ? 0 : header.Revision;
         return response;
     }

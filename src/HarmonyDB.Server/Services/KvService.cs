@@ -111,7 +111,9 @@ internal sealed class KvService
         long sent,
         CancellationToken cancellationToken)
     {
-        (last.Header, last.More, last.Count) = (scanned.ToWire(), isCut, sent);
+        last.Header = scanned.ToWire();
+        last.More = isCut;
+        last.Count = sent;
         if (isCut || read.Revision > 0)
         {
             // The pages report neither the total count nor, for a read at an older revision, the newest revision. This

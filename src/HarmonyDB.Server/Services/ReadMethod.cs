@@ -89,7 +89,9 @@ internal sealed class ReadMethod<TRequest, TResponse>(
                         + "read less at a time, or raise harmony.server.max-answer-bytes");
             }
 
-            (share.DeferredRanges, share.MaxBytes, bytes) = ([], responses.BytesMaximum, DeferredBytes);
+            share.DeferredRanges = [];
+            share.MaxBytes = responses.BytesMaximum;
+            bytes = DeferredBytes;
         }
 
         await share.ReserveAsync(bytes, cancellationToken);

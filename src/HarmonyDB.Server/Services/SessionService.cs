@@ -21,26 +21,34 @@ internal static class SessionService
         LeaseService leases,
         JournalService journal,
         Db.AnswerBudget responses,
-        TimeSpan sendTimeout) => database is not HarmonyDb member ? [] :
-    [
-        new UnaryMethod<Journal.OpenSessionRequest, (ulong Cluster, ulong Session), Journal.OpenSessionResponse>(
-            SessionMethods.Open,
-            Journal.OpenSessionRequest.Parser,
-            (_, token) => member.OpenSessionAsync(token),
-            opened => new() { ClusterId = opened.Cluster, SessionId = opened.Session }),
-        new InSession(new UnaryMethod<PutRequest, Db.PutResult, PutResponse>(
-            SessionMethods.Put, PutRequest.Parser, kv.PutAsync, KvConversions.ToWire)),
-        Unary(SessionMethods.DeleteRange, DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
-        new InSession(new ReadMethod<TxnRequest, TxnResponse>(
-            SessionMethods.Txn, TxnRequest.Parser, responses, sendTimeout, kv.TxnAsync, KvPieces.Of)),
-        Unary(SessionMethods.LeaseGrant, LeaseGrantRequest.Parser, (grant, token) => grant.ID != 0
-            ? leases.GrantAsync(grant, token)
-            : throw Invalid("in a session, the caller must choose the lease's id")),
-        Unary(SessionMethods.LeaseRevoke, LeaseRevokeRequest.Parser, leases.RevokeAsync),
-        Unary(SessionMethods.WriteJournal, WriteRequest.Parser, (write, token) => write.DeleteSnapshots is null
-            ? journal.WriteAsync(write, token)
-            : throw Invalid("delete snapshots without a session")),
-    ];
+        TimeSpan sendTimeout)
+    {
+        if (database is not HarmonyDb member)
+        {
+            return [];
+        }
+
+        return
+        [
+            new UnaryMethod<Journal.OpenSessionRequest, (ulong Cluster, ulong Session), Journal.OpenSessionResponse>(
+                SessionMethods.Open,
+                Journal.OpenSessionRequest.Parser,
+                (_, token) => member.OpenSessionAsync(token),
+                opened => new() { ClusterId = opened.Cluster, SessionId = opened.Session }),
+            new InSession(new UnaryMethod<PutRequest, Db.PutResult, PutResponse>(
+                SessionMethods.Put, PutRequest.Parser, kv.PutAsync, KvConversions.ToWire)),
+            Unary(SessionMethods.DeleteRange, DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
+            new InSession(new ReadMethod<TxnRequest, TxnResponse>(
+                SessionMethods.Txn, TxnRequest.Parser, responses, sendTimeout, kv.TxnAsync, KvPieces.Of)),
+            Unary(SessionMethods.LeaseGrant, LeaseGrantRequest.Parser, (grant, token) => grant.ID != 0
+                ? leases.GrantAsync(grant, token)
+                : throw Invalid("in a session, the caller must choose the lease's id")),
+            Unary(SessionMethods.LeaseRevoke, LeaseRevokeRequest.Parser, leases.RevokeAsync),
+            Unary(SessionMethods.WriteJournal, WriteRequest.Parser, (write, token) => write.DeleteSnapshots is null
+                ? journal.WriteAsync(write, token)
+                : throw Invalid("delete snapshots without a session")),
+        ];
+    }
 
     private static InSession Unary<TRequest, TResponse>(
         string path, MessageParser<TRequest> parser, Func<TRequest, CancellationToken, Task<TResponse>> handler)

@@ -61,7 +61,8 @@ internal sealed class ConsoleFiles(BrowserPolicy policy)
         }
         else
         {
-            (headers.ContentType, headers.ContentLength) = (ContentTypeOf(path), file.Length);
+            headers.ContentType = ContentTypeOf(path);
+            headers.ContentLength = file.Length;
             await file.CopyToAsync(http.Response.Body, http.RequestAborted);
         }
     }
@@ -76,7 +77,8 @@ internal sealed class ConsoleFiles(BrowserPolicy policy)
 
     private static Task RejectAsync(HttpContext http, int status, string reason)
     {
-        (http.Response.StatusCode, http.Response.ContentType) = (status, "text/plain; charset=utf-8");
+        http.Response.StatusCode = status;
+        http.Response.ContentType = "text/plain; charset=utf-8";
         return http.Response.WriteAsync(reason + "\n", http.RequestAborted);
     }
 }

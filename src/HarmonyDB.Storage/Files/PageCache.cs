@@ -43,7 +43,9 @@ internal static partial class PageCache
                 _sampledAt = now;
                 (long faults, long blocks) = CountReads();
                 bool hasMissed = faults != _faults || (blocks != _blocks && now - _missedAt < RecentMs);
-                (_missedAt, _faults, _blocks) = (hasMissed ? now : _missedAt, faults, blocks);
+                _missedAt = hasMissed ? now : _missedAt;
+                _faults = faults;
+                _blocks = blocks;
             }
 
             return now - _missedAt < RecentMs;

@@ -129,7 +129,8 @@ internal static class SectorReader
 
     private static bool TryReadOnce(IDiskFile file, long offset, Span<byte> destination, out int count, out int error)
     {
-        (count, error) = (0, 0);
+        count = 0;
+        error = 0;
         try
         {
             count = file.Read(offset, destination);

@@ -189,7 +189,8 @@ internal static partial class SystemCalls
     /// </summary>
     public static unsafe bool TryGetOwner(string path, out uint owner, out uint self)
     {
-        (owner, self) = (0, 0);
+        owner = 0;
+        self = 0;
         if (!OperatingSystem.IsLinux())
         {
             return false;

@@ -209,7 +209,8 @@ internal sealed class LogRemains : IDisposable
                 case RecordType.Entry:
                     EndAt(record.Index - 1, record.Term);
                     _entries.Add((record.Index, record.Term, segment, offset));
-                    (LastIndex, _skippedBytes) = (record.Index, 0);
+                    LastIndex = record.Index;
+                    _skippedBytes = 0;
                     break;
                 case RecordType.TruncateSuffix:
                     EndAt(record.Index, record.Term);
@@ -249,6 +250,7 @@ internal sealed class LogRemains : IDisposable
             SuspectIndex = last.Index;
         }
 
-        (LastIndex, LastTerm) = (index, term);
+        LastIndex = index;
+        LastTerm = term;
     }
 }

@@ -210,7 +210,8 @@ internal sealed class LogReplay : IDisposable
         }
         catch (LogDamagedException damage) when (SkipsDamageThrough is not null)
         {
-            (_skipped, checksum) = (damage, 0);
+            _skipped = damage;
+            checksum = 0;
             return null;
         }
     }

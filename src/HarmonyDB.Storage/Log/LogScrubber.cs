@@ -38,7 +38,12 @@ internal sealed class LogScrubber((Segment Segment, long End)[] segments, Func<b
         }
 
         var passed = _offset - from;
-        (_next, _offset) = _offset < end ? (_next, _offset) : (_next + 1, 0);
+        if (_offset >= end)
+        {
+            _next++;
+            _offset = 0;
+        }
+
         return passed;
     }
 

@@ -166,7 +166,9 @@ internal sealed class DumpReader
         {
             _ = Checksum;
             int count = _input.Read(_buffer);
-            (_next, _checked, _end) = (0, 0, NormalizeLineBreaks(_buffer.AsSpan(0, count)));
+            _next = 0;
+            _checked = 0;
+            _end = NormalizeLineBreaks(_buffer.AsSpan(0, count));
             if (count == 0)
             {
                 break;

@@ -48,7 +48,11 @@ public sealed class Scrubber
     public (ReadOnlyMemory<byte> Tree, ReadOnlyMemory<byte> Key) Position
     {
         get => (_tree, _from);
-        set => (_tree, _from) = (value.Tree.IsEmpty ? null : value.Tree.ToArray(), value.Key.ToArray());
+        set
+        {
+            _tree = value.Tree.IsEmpty ? null : value.Tree.ToArray();
+            _from = value.Key.ToArray();
+        }
     }
 
     /// <summary>Verifies some more.</summary>

@@ -242,14 +242,13 @@ public unsafe ref struct Cursor
     {
         NodePage leaf = Leaf;
         int first = Top.Index;
-        int limit = bound.IsEmpty
-            ? (isDescending ? 0 : leaf.Count)
-            : _pages.LowerBound(leaf, bound, isDescending ? 0 : first, out _);
+        int edge = isDescending ? 0 : leaf.Count;
+        int limit = bound.IsEmpty ? edge : _pages.LowerBound(leaf, bound, isDescending ? 0 : first, out _);
         _keyBuffer ??= ArrayPool<byte>.Shared.Rent(_pages.PageSizeBytes);
         leaf.Prefix.CopyTo(_keyBuffer);
         byte* next = fetchesAhead && _pages is MappedPages pages && _depth > 1 ? Neighbour(pages, isDescending) : null;
         int count = Math.Max(0, isDescending ? first - limit + 1 : limit - first);
-        bool endsRange = limit != (isDescending ? 0 : leaf.Count);
+        bool endsRange = limit != edge;
         return new LeafRun(first, count, isDescending, next, _pages.PageSizeBytes) { EndsRange = endsRange };
     }
 
@@ -479,7 +478,8 @@ public unsafe ref struct Cursor
         }
 
         key.CopyTo(_keyBuffer);
-        (_keyBytes, _place) = (key.Length, Place.OnEntry);
+        _keyBytes = key.Length;
+        _place = Place.OnEntry;
     }
 
     private readonly ReadOnlySpan<byte> LongKeyAt(int index)

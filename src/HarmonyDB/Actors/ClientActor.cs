@@ -74,7 +74,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
         On<SpaceChecked>(_ => _gate!.Advance(_broker.Now));
         On<LeaderKnown>(leader =>
         {
-            (_raft, _lastResponder, _firstBatchToLeader) = (Sender, null, null);
+            _raft = Sender;
+            _lastResponder = null;
+            _firstBatchToLeader = null;
             _broker.ChangeLeader(leader);
         });
         On<ClockTick>(_ =>

@@ -33,7 +33,8 @@ internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSp
     {
         _urgentThrough = view.LastIndex == _lastIndex ? _urgentThrough : view.LastIndex;
         peers.HoldsNotices = delay is not null && _commit >= _urgentThrough && PinnedThread.Current is not null;
-        (_lastIndex, _commit) = (view.LastIndex, view.Commit);
+        _lastIndex = view.LastIndex;
+        _commit = view.Commit;
     }
 
     /// <summary>Call it after they were sent or held.</summary>

@@ -48,7 +48,8 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
             Complete(response.ChangeId, new ChangeResponse(response.Outcome, response.Member, response.Configuration)));
         Receive<LeaderKnown>(leader =>
         {
-            (_leader, _raft) = (leader, Sender);
+            _leader = leader;
+            _raft = Sender;
             SendAllToLeader();
         });
         Receive<ClockTick>(_ => Tick());

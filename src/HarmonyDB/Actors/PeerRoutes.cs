@@ -28,7 +28,8 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
     {
         if (_routes.TryGetValue(address, out Route? route))
         {
-            (route.LastHeard, route.IsSilent) = (peer, false);
+            route.LastHeard = peer;
+            route.IsSilent = false;
         }
     }
 

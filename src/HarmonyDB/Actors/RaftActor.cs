@@ -108,7 +108,8 @@ internal sealed class RaftActor : ReceiveActor
         _onExit = _ =>
         {
             notices.Stop();
-            (_notices, _peerMeter) = (null, null);
+            _notices = null;
+            _peerMeter = null;
         };
 
         On<ProposeBatch>(propose =>
@@ -336,7 +337,8 @@ internal sealed class RaftActor : ReceiveActor
         if (next != _behaviour)
         {
             _onExit?.Invoke(view);
-            (_behaviour, _onExit) = (next, null);
+            _behaviour = next;
+            _onExit = null;
             Become(next switch
             {
                 Behaviour.Blank => Blank,

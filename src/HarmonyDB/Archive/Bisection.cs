@@ -9,7 +9,14 @@ internal static class Bisection
         while (first < last)
         {
             ulong middle = last - ((last - first) / 2);
-            (first, last) = await isEarly(middle).ConfigureAwait(false) ? (middle, last) : (first, middle - 1);
+            if (await isEarly(middle).ConfigureAwait(false))
+            {
+                first = middle;
+            }
+            else
+            {
+                last = middle - 1;
+            }
         }
 
         return first;

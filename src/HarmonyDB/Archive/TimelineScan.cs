@@ -89,7 +89,8 @@ internal sealed class TimelineScan(TimelineReader reader, List<ListedChunk> chun
             ChunkSummary? chunk = await SummarizeAsync(number).ConfigureAwait(false);
             if (chunk?.Points.FirstOrDefault(point => point.Index >= start.Index) is { } earliest)
             {
-                (start.Time, manifest.PointChunk) = (earliest.Time, number);
+                start.Time = earliest.Time;
+                manifest.PointChunk = number;
             }
         }
 

@@ -74,10 +74,28 @@ public sealed class ArchiveOptions
     internal string StoreClass { get; set; } = "";
 
     /// <summary>The full path, if the archive is a directory.</summary>
-    internal string? Directory => Store is not null || StoreClass.Length > 0 || string.IsNullOrEmpty(Url) ? null
-        : !Url.Contains("://", StringComparison.Ordinal) ? Path.GetFullPath(Url)
-        : Uri.TryCreate(Url, UriKind.Absolute, out Uri? uri) && uri.IsFile ? uri.LocalPath
-        : null;
+    internal string? Directory
+    {
+        get
+        {
+            if (Store is not null || StoreClass.Length > 0 || string.IsNullOrEmpty(Url))
+            {
+                return null;
+            }
+
+            if (!Url.Contains("://", StringComparison.Ordinal))
+            {
+                return Path.GetFullPath(Url);
+            }
+
+            if (Uri.TryCreate(Url, UriKind.Absolute, out Uri? uri) && uri.IsFile)
+            {
+                return uri.LocalPath;
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>Generates a key for <see cref="Keys"/>.</summary>
     public static string NewKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes));

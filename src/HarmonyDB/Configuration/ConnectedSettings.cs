@@ -50,7 +50,12 @@ internal static class ConnectedSettings
         try
         {
             var options = EtcdClientOptions.Parse(ConnectionStrings.Of(config)!);
-            _ = options.Tls is { } tls ? new TlsConnector(tls) : null;
+            if (options.Tls is { } tls)
+            {
+                // Creating a connector checks the TLS settings.
+                _ = new TlsConnector(tls);
+            }
+
             reader.Warnings.AddRange(ConnectionStringParser.WarningsOf(ConnectionStrings.Of(config)!));
             return options;
         }

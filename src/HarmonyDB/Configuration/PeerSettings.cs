@@ -114,23 +114,39 @@ public sealed record PeerTlsSettings
             return null;
         }
 
-        string? problem =
-            !parts[..3].All(part => part.IsSet)
-                ? $"{given} is set, and peer TLS needs all of cert-file, key-file and trusted-ca-file"
-            : settings.AllowedNames.FirstOrDefault(name => !IsNamePattern(name)) is { } wrong
-                ? $"allowed-names has \"{wrong}\"; give a list of names, IP addresses or patterns like *.example.org"
-            : reader.Text($"{HarmonyConfig.Tcp}.ssl.certificate.path").Length > 0
-                ? $"cert-file is set, and so is {HarmonyConfig.Tcp}.ssl.certificate.path; remove one of them"
-            : !reader.UsesPeerTls || !UsesOwnTransport(reader)
-                ? "cert-file would be ignored. Create the ActorSystem with HarmonyConfig.ForRemoting or WithHarmonyDb, "
-                    + $"and leave enable-ssl and transport-class in {HarmonyConfig.Tcp} unset"
-            : null;
-        if (problem is not null)
+        if (FindProblem() is { } problem)
         {
             reader.Problems.Add($"{Section}.{problem}.");
         }
 
         return settings;
+
+        string? FindProblem()
+        {
+            if (!parts[..3].All(part => part.IsSet))
+            {
+                return $"{given} is set, and peer TLS needs all of cert-file, key-file and trusted-ca-file";
+            }
+
+            if (settings.AllowedNames.FirstOrDefault(name => !IsNamePattern(name)) is { } wrong)
+            {
+                return $"allowed-names has \"{wrong}\"; "
+                    + "give a list of names, IP addresses or patterns like *.example.org";
+            }
+
+            if (reader.Text($"{HarmonyConfig.Tcp}.ssl.certificate.path").Length > 0)
+            {
+                return $"cert-file is set, and so is {HarmonyConfig.Tcp}.ssl.certificate.path; remove one of them";
+            }
+
+            if (!reader.UsesPeerTls || !UsesOwnTransport(reader))
+            {
+                return "cert-file would be ignored. Create the ActorSystem with HarmonyConfig.ForRemoting or "
+                    + $"WithHarmonyDb, and leave enable-ssl and transport-class in {HarmonyConfig.Tcp} unset";
+            }
+
+            return null;
+        }
     }
 
     /// <summary>Whether TLS goes through one of HarmonyDB's transports, or will by default.</summary>

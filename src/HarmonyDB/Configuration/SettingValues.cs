@@ -103,7 +103,8 @@ internal static partial class SettingValues
         (decimal thousands, decimal kibis) = (1, 1);
         foreach (string prefix in prefixes)
         {
-            (thousands, kibis) = (thousands * 1000, kibis * 1024);
+            thousands = thousands * 1000;
+            kibis = kibis * 1024;
             string letter = prefix[..1];
             string binary = prefix[..2] + "bibyte";
             if (unit == letter + "b" || unit == prefix + "byte" || unit == prefix + "bytes")

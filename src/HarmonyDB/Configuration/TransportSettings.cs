@@ -52,12 +52,20 @@ internal readonly record struct TransportSettings(bool UsesSockets, int MaxConne
     public static string? FindUnsupported(SettingsReader reader)
     {
         const string Enabled = "akka.remote.enabled-transports";
-        return reader.Texts(Enabled) is [_, ..] enabled && !enabled.Contains(Tcp) ? $"{Enabled} without {Tcp}"
-            : reader.TransportClass is not ("" or RemotingDefaults.SocketTransport) ? $"{Tcp}.transport-class"
-            : OtherThan("transport-protocol", "tcp")
-                ?? OtherThan("byte-order", "little-endian", "big-endian")
-                ?? OtherThan("enable-backwards-compatibility")
-                ?? (reader.UsesPeerTls ? UnsupportedSsl() : null);
+        if (reader.Texts(Enabled) is [_, ..] enabled && !enabled.Contains(Tcp))
+        {
+            return $"{Enabled} without {Tcp}";
+        }
+
+        if (reader.TransportClass is not ("" or RemotingDefaults.SocketTransport))
+        {
+            return $"{Tcp}.transport-class";
+        }
+
+        return OtherThan("transport-protocol", "tcp")
+            ?? OtherThan("byte-order", "little-endian", "big-endian")
+            ?? OtherThan("enable-backwards-compatibility")
+            ?? (reader.UsesPeerTls ? UnsupportedSsl() : null);
 
         // By a list of what is supported, so that a check that a later Akka.Remote adds is not skipped.
         string? UnsupportedSsl() => Directory.Exists(reader.Text($"{Tcp}.ssl.certificate.path"))

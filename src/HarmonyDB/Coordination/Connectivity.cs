@@ -17,7 +17,8 @@ internal sealed class Connectivity
         IEnumerable<string> heard)
     {
         HashSet<string> known = [.. nodes];
-        (Self, Nodes) = (self, nodes);
+        Self = self;
+        Nodes = nodes;
         Marks = marks.Where(mark => known.Contains(mark.Observer) && known.Contains(mark.Subject)).ToHashSet();
         Unreachable = Marks.Select(mark => mark.Subject).ToHashSet();
         Unheard = Unreachable.Except(heard.Append(self)).ToHashSet();

@@ -26,7 +26,8 @@ internal sealed class DeciderCheck : ReceiveActor, IWithTimers
     /// <param name="own">This node's database; empty for the unnamed one.</param>
     public DeciderCheck(Cluster cluster, string own)
     {
-        (_cluster, _own) = (cluster, own);
+        _cluster = cluster;
+        _own = own;
         Receive<ClusterEvent.MemberUp>(up => Find(up.Member.Address));
         Receive<ClusterEvent.MemberRemoved>(removed => Note(removed.Member.Address, own));
         Receive<ClusterEvent.IMemberEvent>(_ => { });

@@ -30,7 +30,8 @@ internal sealed class DowningActor : ReceiveActor, IWithTimers
     {
         var settings = new SplitBrainResolverSettings(Context.System.Settings.Config);
         Config lease = Context.System.Settings.Config.GetConfig(DowningDefaults.Lease);
-        (_cluster, _reader) = (cluster, new ClusterReader(cluster));
+        _cluster = cluster;
+        _reader = new ClusterReader(cluster);
         _quorumTimeout = lease.GetTimeSpan("lease-operation-timeout");
         string database = lease.GetString("database", "");
         _probe = new QuorumProbe(cluster.System, database, _quorumTimeout);

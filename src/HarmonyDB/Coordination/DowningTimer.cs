@@ -43,10 +43,26 @@ internal sealed class DowningTimer(TimeSpan stableAfter, TimeSpan unstableAfter,
         TimeSpan overdue = now - _firstChange - stableAfter;
         bool isUnstable =
             unstableAfter > TimeSpan.Zero && overdue >= _headStart && overdue >= unstableAfter - quorumTimeout;
-        return _unreachable.Count == 0 || !view.Nodes.Contains(view.Self) || now < _staleUntil ? DowningStage.Waiting
-            : now - _lastChange >= stableAfter + _headStart ? DowningStage.AllDecide
-            : isUnstable ? DowningStage.Unstable
-            : now - _lastChange >= stableAfter ? DowningStage.LeaderDecides
-            : DowningStage.Waiting;
+        if (_unreachable.Count == 0 || !view.Nodes.Contains(view.Self) || now < _staleUntil)
+        {
+            return DowningStage.Waiting;
+        }
+
+        if (now - _lastChange >= stableAfter + _headStart)
+        {
+            return DowningStage.AllDecide;
+        }
+
+        if (isUnstable)
+        {
+            return DowningStage.Unstable;
+        }
+
+        if (now - _lastChange >= stableAfter)
+        {
+            return DowningStage.LeaderDecides;
+        }
+
+        return DowningStage.Waiting;
     }
 }

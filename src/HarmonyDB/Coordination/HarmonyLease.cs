@@ -55,7 +55,8 @@ public sealed class HarmonyLease : Lease
     internal HarmonyLease(LeaseSettings settings, SessionSource sessions, ILoggingAdapter log)
         : base(settings)
     {
-        (_sessions, _log) = (sessions, log);
+        _sessions = sessions;
+        _log = log;
         _key = new LeaseKey(sessions.Settings.KeyPrefix + settings.LeaseName, settings.OwnerName);
     }
 

@@ -42,7 +42,8 @@ internal sealed class LogUpkeep(NodeFiles files, Disk disk, string directory)
             if (_isVerificationDue)
             {
                 VerifyIdentity(tell);
-                (_isVerificationDue, _copiedAt) = (false, null);
+                _isVerificationDue = false;
+                _copiedAt = null;
             }
 
             CopyConfiguration();

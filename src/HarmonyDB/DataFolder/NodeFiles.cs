@@ -622,10 +622,22 @@ internal sealed class NodeFiles : IDisposable
         long lacking = needed - MeasureFreeBytes();
         long damaged = Findings.Damage is null ? 0 : QuarantineBudget.LengthOf(_disk, StorePath(_directory));
         damaged += QuarantineBudget.MeasureBytes();
-        return lacking <= 0 ? SnapshotRoom.Enough
-            : lacking <= damaged ? SnapshotRoom.InPlaceOfDamagedFiles
-            : lacking <= damaged + LogUpkeep.DroppableBytes ? SnapshotRoom.InPlaceOfCommittedLog
-            : SnapshotRoom.Lacking;
+        if (lacking <= 0)
+        {
+            return SnapshotRoom.Enough;
+        }
+
+        if (lacking <= damaged)
+        {
+            return SnapshotRoom.InPlaceOfDamagedFiles;
+        }
+
+        if (lacking <= damaged + LogUpkeep.DroppableBytes)
+        {
+            return SnapshotRoom.InPlaceOfCommittedLog;
+        }
+
+        return SnapshotRoom.Lacking;
     }
 
     // Includes the term of the entry before the first one, which log matching needs (R42).

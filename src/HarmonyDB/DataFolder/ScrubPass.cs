@@ -70,7 +70,8 @@ internal sealed class ScrubPass(
             _hasFoundDamage = true;
         }
 
-        (Position, IsDone) = (scrubber.Position, !continues);
+        Position = scrubber.Position;
+        IsDone = !continues;
         if (IsDone && IsWhole && !_hasFoundDamage)
         {
             files.Findings.Refute(_knownAtStart);

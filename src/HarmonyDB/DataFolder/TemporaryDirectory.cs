@@ -16,8 +16,11 @@ internal sealed class TemporaryDirectory : IDisposable
     private readonly string _root;
     private readonly IDisposable _lock;
 
-    private TemporaryDirectory(string root) =>
-        (_root, _lock) = (root, new SystemDisk().Lock(Path.Combine(root, LockName)));
+    private TemporaryDirectory(string root)
+    {
+        _root = root;
+        _lock = new SystemDisk().Lock(Path.Combine(root, LockName));
+    }
 
     /// <summary>The path of the data directory, which the node creates.</summary>
     public string DataDirectory => Path.Combine(_root, DataName);

@@ -23,7 +23,9 @@ internal sealed class HashComparison
             {
                 // A newer check supersedes an incomplete older one, whose reports might never arrive.
                 _reports.Clear();
-                (_index, _own, toReport) = (report.Index, report.Content, report);
+                _index = report.Index;
+                _own = report.Content;
+                toReport = report;
             }
             else if (report.Index == _index)
             {

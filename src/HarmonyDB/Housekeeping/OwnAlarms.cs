@@ -40,7 +40,8 @@ internal sealed class OwnAlarms
 
         if (changes.Count == 0)
         {
-            (_retryInterval, _dueFrom) = (RetryIntervalMinimum, now);
+            _retryInterval = RetryIntervalMinimum;
+            _dueFrom = now;
             return changes;
         }
 

@@ -271,7 +271,8 @@ internal sealed class ApplyBatch : IDisposable
 
     private CommandResult[] End(ulong index, CommandResult[] results)
     {
-        (_appliedIndex, _state) = (index, BatchState.Open);
+        _appliedIndex = index;
+        _state = BatchState.Open;
         return results;
     }
 

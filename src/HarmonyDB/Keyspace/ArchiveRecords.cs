@@ -36,7 +36,8 @@ internal static class ArchiveRecords
 
         if (mark.LostIndex > record.LostIndex)
         {
-            (record.LostIndex, record.BasedTimelineId) = (mark.LostIndex, 0);
+            record.LostIndex = mark.LostIndex;
+            record.BasedTimelineId = 0;
         }
         else if (mark.BasedTimelineId == timeline && mark.BaseIndex >= record.LostIndex)
         {

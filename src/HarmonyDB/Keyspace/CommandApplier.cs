@@ -203,8 +203,11 @@ internal sealed class CommandApplier(
         return result;
     }
 
-    private void BeginEntry() =>
-        (_revisionBeforeEntry, _roomOfEntry) = (writer.Revision, KeyspaceLayout.MaxResultBytes);
+    private void BeginEntry()
+    {
+        _revisionBeforeEntry = writer.Revision;
+        _roomOfEntry = KeyspaceLayout.MaxResultBytes;
+    }
 
     private void EndEntry(ulong index, int commandCount)
     {

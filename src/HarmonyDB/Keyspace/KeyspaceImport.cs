@@ -28,7 +28,8 @@ internal sealed class KeyspaceImport : IDisposable
     /// <param name="compactedRevision">The revision that the history was compacted at; 0 for none.</param>
     public KeyspaceImport(Store store, long compactedRevision)
     {
-        (_store, _compactedRevision) = (store, compactedRevision);
+        _store = store;
+        _compactedRevision = compactedRevision;
         _transaction = store.BeginWrite();
         _writer = new KeyspaceWriter(
             _transaction, KeyspaceState.Initial with { ClusterVersion = ClusterVersion.Newest }, store.PageSizeBytes);
@@ -90,7 +91,8 @@ internal sealed class KeyspaceImport : IDisposable
             KeyspaceState state = _writer.State;
             _transaction.Dispose();
             _transaction = _store.BeginWrite();
-            (_writer, _uncommittedBytes) = (new KeyspaceWriter(_transaction, state, _store.PageSizeBytes), 0);
+            _writer = new KeyspaceWriter(_transaction, state, _store.PageSizeBytes);
+            _uncommittedBytes = 0;
         }
     }
 

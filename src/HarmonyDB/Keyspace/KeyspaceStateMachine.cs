@@ -136,7 +136,9 @@ internal sealed class KeyspaceStateMachine
     /// </summary>
     internal void Committed(ulong appliedIndex, KeyspaceState state, AlarmSet alarms, AuthState auth)
     {
-        (_state, Auth, _hasUncommittedEntries) = (state, auth, false);
+        _state = state;
+        Auth = auth;
+        _hasUncommittedEntries = false;
         _deferredIndex.Committed();
         Volatile.Write(ref _alarms, alarms);
         Volatile.Write(ref _clusterVersion, state.ClusterVersion);

@@ -196,7 +196,9 @@ internal sealed class KeyspaceWriter
             var rest = stored;
             var pointers = SkipPointers.Read(ref rest);
             var before = KeyRecord.Read(rest);
-            (createRevision, version, leaseBefore) = (before.CreateRevision, checked(before.Version + 1), before.Lease);
+            createRevision = before.CreateRevision;
+            version = checked(before.Version + 1);
+            leaseBefore = before.Lease;
             predecessor = new Predecessor(before.ModifiedAt, isDelete: false, pointers);
             Keep(key, before, previous);
             _stateHash.Remove(key, rest);

@@ -25,7 +25,12 @@ internal sealed class ResultBudget
 
     /// <summary>The next command begins.</summary>
     /// <param name="bytesMaximum">The result's maximum size. With 0 it holds no replaced or read values.</param>
-    public void Begin(long bytesMaximum) => (_bytesMaximum, _bytes, _isLeftOut) = (bytesMaximum, 0, false);
+    public void Begin(long bytesMaximum)
+    {
+        _bytesMaximum = bytesMaximum;
+        _bytes = 0;
+        _isLeftOut = false;
+    }
 
     /// <summary>Whether one more key or operation fits. If not, the whole result is omitted.</summary>
     /// <param name="dataBytes">What is copied for it.</param>

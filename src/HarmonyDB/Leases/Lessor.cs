@@ -222,7 +222,8 @@ internal sealed class Lessor
             return true;
         }
 
-        (timeToLive, remaining) = (default, default);
+        timeToLive = default;
+        remaining = default;
         return false;
     }
 

@@ -217,7 +217,10 @@ internal sealed class ClusterConfiguration
 
     /// <summary>A copy with other read leases, or with none.</summary>
     public ClusterConfiguration WithReadLeases(ReadLeaseTerms? terms) => With(message =>
-        (message.ReadLeaseMs, message.ClockDriftPercent) = (terms?.Milliseconds ?? 0, terms?.DriftPercent ?? 0));
+    {
+        message.ReadLeaseMs = terms?.Milliseconds ?? 0;
+        message.ClockDriftPercent = terms?.DriftPercent ?? 0;
+    });
 
     /// <summary>A copy without a member.</summary>
     public ClusterConfiguration Without(MemberId id) =>

@@ -56,9 +56,14 @@ internal sealed record NodeReport(NodePhase Phase)
     public bool IsUnusedRestore => Lineage is { Restores: > 0 } lineage && lineage.RestoredIndex == LastIndex;
 
     /// <summary>Reads the field of a message. An unknown phase counts as the last one.</summary>
-    public static NodeReport? FromWire(NodeReportMessage? wire) => wire is null
-        ? null
-        : new NodeReport((NodePhase)Math.Min(wire.Phase, (uint)NodePhase.Serving))
+    public static NodeReport? FromWire(NodeReportMessage? wire)
+    {
+        if (wire is null)
+        {
+            return null;
+        }
+
+        return new NodeReport((NodePhase)Math.Min(wire.Phase, (uint)NodePhase.Serving))
         {
             HeardBirthId = wire.HeardBirthId.Length == 16 ? new Guid(wire.HeardBirthId.Span, bigEndian: true) : default,
             HasQuorum = wire.HasQuorum,
@@ -76,6 +81,7 @@ internal sealed record NodeReport(NodePhase Phase)
             ConfigurationIndex = wire.ConfigurationIndex,
             IsEstablished = wire.IsEstablished,
         };
+    }
 
     /// <summary>The field of a message.</summary>
     public NodeReportMessage ToWire() => new()

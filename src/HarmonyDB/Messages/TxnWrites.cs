@@ -190,7 +190,8 @@ internal sealed class TxnWrites
 
         while (a.Around != b.Around)
         {
-            (a, b) = (a.Around!, b.Around!);
+            a = a.Around!;
+            b = b.Around!;
         }
 
         return a != b && a.Txn == b.Txn;

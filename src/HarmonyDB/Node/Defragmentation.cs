@@ -94,7 +94,8 @@ internal sealed class Defragmentation(LocalNode node)
         {
             StoreRepacked step =
                 await parts.Storage.Ask<StoreRepacked>(new RepackStore(from), StepTimeout, token).ConfigureAwait(false);
-            (next, grown) = (step.Next, grown + step.GrownBytes);
+            next = step.Next;
+            grown += step.GrownBytes;
         }
 
         return next is { IsEnd: true };

@@ -58,7 +58,9 @@ internal sealed class HarmonySupervisor : ReceiveActor
         });
         Receive<NodeParts>(parts =>
         {
-            (_parts, _rebuildCause, _isReopening) = (parts, null, false);
+            _parts = parts;
+            _rebuildCause = null;
+            _isReopening = false;
             StartParts();
         });
         Receive<Status.Failure>(failure => GiveUp(failure.Cause.GetBaseException()));
@@ -173,7 +175,8 @@ internal sealed class HarmonySupervisor : ReceiveActor
     private void GiveUp(Exception failure)
     {
         string reason = TextOf(_rebuildCause!);
-        (_rebuildCause, _failure) = (null, failure);
+        _rebuildCause = null;
+        _failure = failure;
         Fail($"{reason} The store could not be rebuilt: {TextOf(failure)}");
     }
 

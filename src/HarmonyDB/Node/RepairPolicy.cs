@@ -33,10 +33,22 @@ internal sealed class RepairPolicy(TimeSpan? interval)
             return interval is null || repair.Step.MakesRoom ? null : TryRepair(now);
         }
 
-        return interval is null ? ""
-            : IsDamage(failure) ? TryRepair(now)
-            : StateDivergedException.IsCauseOf(failure) ? TryRefetch(now)
-            : "";
+        if (interval is null)
+        {
+            return "";
+        }
+
+        if (IsDamage(failure))
+        {
+            return TryRepair(now);
+        }
+
+        if (StateDivergedException.IsCauseOf(failure))
+        {
+            return TryRefetch(now);
+        }
+
+        return "";
     }
 
     private string? TryRepair(TimeSpan now)

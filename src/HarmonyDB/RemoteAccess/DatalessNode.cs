@@ -44,7 +44,14 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
             Clock,
             ClientActor.Props(settings, this),
             Started: Gateway.Connect,
-            Publish: state => (_cluster, _receivedAt) = (state, state.IsReceiving ? Clock() : _receivedAt),
+            Publish: state =>
+            {
+                _cluster = state;
+                if (state.IsReceiving)
+                {
+                    _receivedAt = Clock();
+                }
+            },
             Stopped: failure =>
             {
                 Gateway.Stop(new NodeStoppedException("The node has stopped.", failure));

@@ -28,7 +28,8 @@ internal sealed class CertificateExpiry : IDisposable
 
     public CertificateExpiry(TimeProvider time, ILoggingAdapter log)
     {
-        (_time, _log) = (time, log);
+        _time = time;
+        _log = log;
         _meter.CreateObservableGauge(
             "harmonydb.peer.certificate.remaining",
             Measure,

@@ -36,7 +36,8 @@ internal sealed class RetryGateGuard : ReceiveActor, IWithTimers
         _provider = provider;
         _time = time;
         _log = log;
-        (_wallTime, _timestamp) = (time.GetUtcNow(), time.GetTimestamp());
+        _wallTime = time.GetUtcNow();
+        _timestamp = time.GetTimestamp();
 
         // Peers have this system's name. Other associations are the application's business.
         Receive<DisassociatedEvent>(
@@ -68,7 +69,8 @@ internal sealed class RetryGateGuard : ReceiveActor, IWithTimers
         TimeSpan elapsed = _time.GetElapsedTime(_timestamp);
         DateTimeOffset now = _time.GetUtcNow();
         TimeSpan stepBack = elapsed - (now - _wallTime);
-        (_wallTime, _timestamp) = (now, _time.GetTimestamp());
+        _wallTime = now;
+        _timestamp = _time.GetTimestamp();
         if (stepBack > MaxIgnoredStep)
         {
             _log.ClockSteppedBack(stepBack.TotalSeconds, _failedAt.Count);

@@ -45,7 +45,8 @@ internal sealed class TlsTransport : Transport
     /// <exception cref="ConfigurationProblemException">The files in <c>harmony.peer.tls</c> cannot be used.</exception>
     public TlsTransport(ActorSystem system, Config config)
     {
-        (System, Config) = (system, config);
+        System = system;
+        Config = config;
         ILoggingAdapter log = Logging.GetLogger(system, "HarmonyDB.Remoting");
         ActorSystemSetup setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(
             HarmonyConfig.Parse($"{HostDefaults}\nakka.loglevel = {system.Settings.LogLevel}")));

@@ -20,7 +20,12 @@ internal sealed class ReplayHandover(Action<ReplicaEffect> emit, TimeSpan period
     private bool _isLogged;
 
     /// <summary>This member has become the leader, and has appended the first entry of its term.</summary>
-    public void Elected(RaftNode node) => (_inherited, _observed, _isLogged) = (node.LastIndex.Previous, null, false);
+    public void Elected(RaftNode node)
+    {
+        _inherited = node.LastIndex.Previous;
+        _observed = null;
+        _isLogged = false;
+    }
 
     /// <summary>Prevents a transfer for two periods; see <see cref="RaftNode.KeepLeader"/>.</summary>
     public void KeepLeader(TimeSpan now) => _keptUntil = now + (2 * period);

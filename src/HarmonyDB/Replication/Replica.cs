@@ -275,7 +275,8 @@ internal sealed partial class Replica
         if (now >= _peersShownFrom)
         {
             // Peer activity matters on a scale of seconds, so it is not copied on every event.
-            (_peersShown, _peersShownFrom) = (_node.Peers, now + PeersShownInterval);
+            _peersShown = _node.Peers;
+            _peersShownFrom = now + PeersShownInterval;
             _fullPeers.Observe(_node, now);
             _permits.Observe(_node);
             MeasureDiskIfNeeded();
@@ -657,9 +658,14 @@ internal sealed partial class Replica
             // A leader that removed itself steps down in the next call, so report its committed changes first.
             _changes.Settle(_node, Configuration);
             Ready ready = _node.TakeReady();
-            _unapplied = !_node.WantsReadLease || ready.Snapshot is not null ? UnappliedWrites.Unknown
-                : ready.Entries.Count > 0 ? _unapplied.With(ready.Entries, _node.Applied)
-                : _unapplied;
+            if (!_node.WantsReadLease || ready.Snapshot is not null)
+            {
+                _unapplied = UnappliedWrites.Unknown;
+            }
+            else if (ready.Entries.Count > 0)
+            {
+                _unapplied = _unapplied.With(ready.Entries, _node.Applied);
+            }
 
             // Messages that need not wait for the local write go first, since their path to a disk is longer (Raft
             // dissertation, section 10.2.1).

@@ -35,12 +35,15 @@ internal sealed class StoreLag(TimeSpan limit)
         _committed = role == Role.Leader ? applied : LogIndex.Max(_committed, commit);
         if (applied >= _committed)
         {
-            (_timed, _timedSince, IsBehind) = (applied, now, false);
+            _timed = applied;
+            _timedSince = now;
+            IsBehind = false;
         }
         else if (applied >= _timed)
         {
             IsBehind &= now - _timedSince >= limit;
-            (_timed, _timedSince) = (_committed, now);
+            _timed = _committed;
+            _timedSince = now;
         }
         else
         {

@@ -59,10 +59,25 @@ internal sealed class StoreRepair(
     public bool NeedsWholeLog(RaftNode node) => !IsSound && IsAlone(node) && HasWholeLog(node);
 
     /// <summary>What it means for callers that the store applies nothing.</summary>
-    public Stall JudgeStall(RaftNode node, StoreHealth? leader) => Health != StoreHealth.Stalled ? Stall.None
-        : leader < StoreHealth.Stalled ? Stall.LeftBehind
-        : IsAlone(node) && !_canRebuild && !_isReopening ? Stall.NeedsOperator
-        : Stall.Waiting;
+    public Stall JudgeStall(RaftNode node, StoreHealth? leader)
+    {
+        if (Health != StoreHealth.Stalled)
+        {
+            return Stall.None;
+        }
+
+        if (leader < StoreHealth.Stalled)
+        {
+            return Stall.LeftBehind;
+        }
+
+        if (IsAlone(node) && !_canRebuild && !_isReopening)
+        {
+            return Stall.NeedsOperator;
+        }
+
+        return Stall.Waiting;
+    }
 
     /// <summary>The host has confirmed damage, or the damage is gone.</summary>
     public void Changed(StoreDamage? damage)
@@ -72,7 +87,9 @@ internal sealed class StoreRepair(
             return;
         }
 
-        (_damage, _nextStep, Report) = (damage, null, damage?.Finding);
+        _damage = damage;
+        _nextStep = null;
+        Report = damage?.Finding;
         _canRebuild = damage is { MayRebuild: true };
         receiving.WantsRepair = damage is not null;
         if (damage is null)
@@ -210,7 +227,8 @@ internal sealed class StoreRepair(
             string effect = damage.Health == StoreHealth.Stalled
                 ? "This member votes, but applies no writes."
                 : "This member serves all that does not need that page, but makes no backup.";
-            (_nextStep, Report) = (nextStep, $"{damage.Finding} {effect} {nextStep}");
+            _nextStep = nextStep;
+            Report = $"{damage.Finding} {effect} {nextStep}";
             emit(new NoticeEffect(NoticeKind.Repair, true, Report));
         }
     }

@@ -16,16 +16,18 @@ internal sealed class BatchGathering
     private const int MeanSamples = 8;
     private const int LeastSamples = 1024;
 
-    // Holding needs credit. A batch that is not held earns 1, so if no hold pays, one batch in 33 is held.
-    private const int HoldInVain = -32;
-    private const int HoldThatPaid = 4;
+    // Delay batches only while that makes them larger. Otherwise try once in 33: a batch is held only while the credit
+    // is not negative, and it takes 32 batches without a hold to make up for a useless one.
+    private const int CreditForUselessHold = -32;
+    private const int CreditForUsefulHold = 4;
+    private const int CreditWithoutHold = 1;
     private const int MaxCredit = 64;
 
     private (TimeSpan Mean, TimeSpan Least)? _roundTrip;
     private (int Count, TimeSpan Until) _expected;
     private TimeSpan _sentAt;
     private (int Commands, TimeSpan Since)? _held;
-    private int _credit = HoldInVain;
+    private int _credit = CreditForUselessHold;
 
     private TimeSpan QueueingDelay => _roundTrip is var (mean, least)
         ? new(Math.Clamp((mean - least).Ticks, 0, MaxDelay.Ticks))
@@ -37,26 +39,27 @@ internal sealed class BatchGathering
     /// <summary>Decides until when the waiting commands stay, unless an event comes first; null if they go.</summary>
     public TimeSpan? Hold(int waiting, long bytes, int inFlight, TimeSpan now)
     {
-        TimeSpan until = _credit < 0 || waiting >= Batching.MinPipelinedCommands || !AreSmall(waiting, bytes)
-            ? TimeSpan.Zero
-            : _expected.Count > 0 && now < _expected.Until ? _expected.Until
-            : inFlight > 0 ? _sentAt + (2 * QueueingDelay)
-            : TimeSpan.Zero;
-        if (now < until)
+        TimeSpan until = HoldDeadline(waiting, bytes, inFlight, now);
+        if (now >= until)
         {
-            _held ??= (waiting, now);
+            return null;
         }
 
-        return now < until ? until : null;
+        _held ??= (waiting, now);
+        return until;
     }
 
     /// <summary>A batch was sent.</summary>
     public void Sent(SentBatch batch)
     {
-        int earned = _held is not { } held ? 1 : HasPaid(batch, held.Commands, held.Since) ? HoldThatPaid : HoldInVain;
-        _credit = Math.Min(_credit + earned, MaxCredit);
-        _sentAt = AreSmall(batch.Commands.Count, batch.Bytes) ? batch.SentAt : _sentAt;
-        (_held, _expected) = (null, default);
+        _credit = Math.Min(_credit + CreditFor(batch), MaxCredit);
+        if (AreSmall(batch.Commands.Count, batch.Bytes))
+        {
+            _sentAt = batch.SentAt;
+        }
+
+        _held = null;
+        _expected = default;
     }
 
     /// <summary>A batch was applied. Under a steady load, as many new commands arrive soon.</summary>
@@ -78,8 +81,40 @@ internal sealed class BatchGathering
 
     private static bool AreSmall(int commands, long bytes) => bytes <= (long)commands * MaxCommandBytes;
 
+    private TimeSpan HoldDeadline(int waiting, long bytes, int inFlight, TimeSpan now)
+    {
+        if (_credit < 0 || waiting >= Batching.MinPipelinedCommands || !AreSmall(waiting, bytes))
+        {
+            return TimeSpan.Zero;
+        }
+
+        // The callers of the last batches are about to send their next commands.
+        if (_expected.Count > 0 && now < _expected.Until)
+        {
+            return _expected.Until;
+        }
+
+        // The batch would only queue behind those in flight.
+        if (inFlight > 0)
+        {
+            return _sentAt + (2 * QueueingDelay);
+        }
+
+        return TimeSpan.Zero;
+    }
+
+    private int CreditFor(SentBatch batch)
+    {
+        if (_held is not { } held)
+        {
+            return CreditWithoutHold;
+        }
+
+        return WasWorthHolding(batch, held.Commands, held.Since) ? CreditForUsefulHold : CreditForUselessHold;
+    }
+
     // The batch grew by half. A long wait for that is worthwhile only if most of a round trip is queueing.
-    private bool HasPaid(SentBatch batch, int heldCommands, TimeSpan heldSince) =>
+    private bool WasWorthHolding(SentBatch batch, int heldCommands, TimeSpan heldSince) =>
         2 * batch.Commands.Count >= 3 * heldCommands
         && _roundTrip is var (mean, least)
         && (batch.SentAt - heldSince <= mean / 4 || mean >= 2 * least);

@@ -37,7 +37,8 @@ internal sealed class ClientSession
     {
         Id = id;
         IsRegistering = false;
-        (_lastSequence, AnsweredThrough) = (0, 0);
+        _lastSequence = 0;
+        AnsweredThrough = 0;
         _answeredAhead.Clear();
     }
 

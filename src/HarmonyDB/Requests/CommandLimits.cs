@@ -40,12 +40,22 @@ internal static class CommandLimits
 
         // Reject fields that this version would drop. Every member would stop at an entry that it does not fully
         // understand, again at each start.
-        return batch.CalculateSize()
-            != payload.Length ? $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}."
-            : batch.Commands.Count is 0 or > BatchCommandsMaximum ? $"It has {batch.Commands.Count} commands."
-            : !batch.Commands.All(c => ClusterVersion.Allows(clusterVersion, c))
-                ? $"It needs a newer cluster version than {clusterVersion}."
-            : batch.Commands.Select(c => Problem(c, limits)?.Message).FirstOrDefault(p => p is not null);
+        if (batch.CalculateSize() != payload.Length)
+        {
+            return $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}.";
+        }
+
+        if (batch.Commands.Count is 0 or > BatchCommandsMaximum)
+        {
+            return $"It has {batch.Commands.Count} commands.";
+        }
+
+        if (!batch.Commands.All(c => ClusterVersion.Allows(clusterVersion, c)))
+        {
+            return $"It needs a newer cluster version than {clusterVersion}.";
+        }
+
+        return batch.Commands.Select(c => Problem(c, limits)?.Message).FirstOrDefault(p => p is not null);
     }
 
     /// <summary>
@@ -79,31 +89,45 @@ internal static class CommandLimits
         {
             Command.OperationOneofCase.Compact or Command.OperationOneofCase.SessionRegister
                 or Command.OperationOneofCase.HashReport or Command.OperationOneofCase.Mark => null,
-            Command.OperationOneofCase.Alarm => Enum.IsDefined((AlarmKind)command.Alarm.Kind) ? null
-                : new InvalidRequestException(InvalidRequestReason.Malformed, $"Unknown alarm: {command.Alarm.Kind}."),
+            Command.OperationOneofCase.Alarm => AlarmProblem(command.Alarm),
             Command.OperationOneofCase.Put =>
                 KeyProblem(command.Put.Key, isPut: true, limits) ?? RuleProblem(TxnRules.Problem(command.Put)),
             Command.OperationOneofCase.DeleteRange => KeyProblem(command.DeleteRange.Key, isPut: false, limits),
             Command.OperationOneofCase.Txn => TxnProblem(command.Txn, limits),
-            Command.OperationOneofCase.Stream => StreamLayout.Problem(command.Stream) is { } wrong
-                ? new InvalidRequestException(InvalidRequestReason.Malformed, $"The request has {wrong}.")
-                : null,
-            Command.OperationOneofCase.Auth => AuthLayout.Problem(command.Auth) is { } invalid
-                ? new InvalidRequestException(InvalidRequestReason.Malformed, $"The request has {invalid}.")
-                : null,
+            Command.OperationOneofCase.Stream => LayoutProblem(StreamLayout.Problem(command.Stream)),
+            Command.OperationOneofCase.Auth => LayoutProblem(AuthLayout.Problem(command.Auth)),
             _ => new InvalidRequestException(InvalidRequestReason.Malformed, "The command has no operation."),
         };
     }
 
+    private static InvalidRequestException? AlarmProblem(AlarmCommand alarm) =>
+        Enum.IsDefined((AlarmKind)alarm.Kind)
+            ? null
+            : new InvalidRequestException(InvalidRequestReason.Malformed, $"Unknown alarm: {alarm.Kind}.");
+
+    private static InvalidRequestException? LayoutProblem(string? problem) => problem is null
+        ? null
+        : new InvalidRequestException(InvalidRequestReason.Malformed, $"The request has {problem}.");
+
     // Only what is put is stored. A range may begin and end at the longest key with a zero byte after it.
-    private static InvalidRequestException? KeyProblem(ByteString key, bool isPut, LimitSettings limits) =>
-        key.IsEmpty ? new InvalidRequestException(
-            InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.")
-        : isPut && key.Length > limits.KeyBytesMaximum
-            ? new InvalidRequestException(InvalidRequestReason.KeyTooLarge,
+    private static InvalidRequestException? KeyProblem(ByteString key, bool isPut, LimitSettings limits)
+    {
+        if (key.IsEmpty)
+        {
+            return new InvalidRequestException(
+                InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
+        }
+
+        if (isPut && key.Length > limits.KeyBytesMaximum)
+        {
+            return new InvalidRequestException(
+                InvalidRequestReason.KeyTooLarge,
                 $"The key has {key.Length} bytes; at most {limits.KeyBytesMaximum} are allowed "
-                    + $"(harmony.limits.max-key-bytes).")
-        : null;
+                    + $"(harmony.limits.max-key-bytes).");
+        }
+
+        return null;
+    }
 
     private static InvalidRequestException? TxnProblem(TxnCommand txn, LimitSettings limits)
     {
@@ -123,13 +147,23 @@ internal static class CommandLimits
         }
 
         ByteString? invalidKey = TxnRules.InvalidKey(txn, limits.KeyBytesMaximum);
-        return (invalidKey is null ? null : KeyProblem(invalidKey, isPut: true, limits))
-            ?? RuleProblem(TxnRules.Problem(txn))
-            ?? (TxnWrites.AnyTwice(txn)
-                ? new InvalidRequestException(
-                    InvalidRequestReason.DuplicateKey,
-                    "The transaction would put a key twice, or put it and delete it.")
-                : null);
+        if (invalidKey is not null && KeyProblem(invalidKey, isPut: true, limits) is { } keyProblem)
+        {
+            return keyProblem;
+        }
+
+        if (RuleProblem(TxnRules.Problem(txn)) is { } ruleProblem)
+        {
+            return ruleProblem;
+        }
+
+        if (TxnWrites.AnyTwice(txn))
+        {
+            return new InvalidRequestException(
+                InvalidRequestReason.DuplicateKey, "The transaction would put a key twice, or put it and delete it.");
+        }
+
+        return null;
     }
 
     private static InvalidRequestException? RuleProblem(TxnRuleProblem? problem) => problem switch

@@ -25,7 +25,10 @@ internal sealed class DatabaseWrites
     public DatabaseWrites(
         RequestGateway gateway, HarmonySettings settings, RequestOptions options, Func<long, ResponseHeader> header)
     {
-        (_gateway, _settings, _options, _header) = (gateway, settings, options, header);
+        _gateway = gateway;
+        _settings = settings;
+        _options = options;
+        _header = header;
         _toPutResult = result =>
         {
             CommandRefusals.ThrowIfRefused(result, default);
@@ -159,10 +162,22 @@ internal sealed class DatabaseWrites
             .. request.Success.Concat(request.Failure)
                 .Select(operation => (operation as RangeRequest)?.Consistency ?? ReadConsistency.Linearizable),
         ];
-        return all.Length == 0 || all.Contains(ReadConsistency.Linearizable) ? ReadConsistency.Linearizable
-            : all.Contains(ReadConsistency.Lease) ? ReadConsistency.Lease
-            : all.Contains(ReadConsistency.Local) ? ReadConsistency.Local
-            : ReadConsistency.Serializable;
+        if (all.Length == 0 || all.Contains(ReadConsistency.Linearizable))
+        {
+            return ReadConsistency.Linearizable;
+        }
+
+        if (all.Contains(ReadConsistency.Lease))
+        {
+            return ReadConsistency.Lease;
+        }
+
+        if (all.Contains(ReadConsistency.Local))
+        {
+            return ReadConsistency.Local;
+        }
+
+        return ReadConsistency.Serializable;
     }
 
     // Positive, as etcd's are; 0 means none.

@@ -86,7 +86,8 @@ internal sealed class PendingReads
             // Earlier requests cover only reads that this one covers too.
             _asked.Dequeue();
             known = true;
-            (through, askedAt) = (request.Through, request.At);
+            through = request.Through;
+            askedAt = request.At;
         }
 
         if (!known)

@@ -108,7 +108,9 @@ internal sealed class PendingWrites
     /// <returns>False if no waiting command can be sent now.</returns>
     public bool TryTakeBatch(LeaderKnown leader, TimeSpan now, out ulong batchId, out ulong after, out byte[] payload)
     {
-        (batchId, after, payload) = (0, _order.Newest, []);
+        batchId = 0;
+        after = _order.Newest;
+        payload = [];
         if (_permits.TryBegin(now, HoldsUserWrites ? Lane.Upkeep : default) is not { } permit || _order.MustWait)
         {
             return false;
@@ -139,9 +141,7 @@ internal sealed class PendingWrites
             return false;
         }
 
-        InflightState state = leader.IsSelf ? InflightState.Proposed
-            : commands.Exists(c => c.IsSafeToRepeat) ? InflightState.Repeatable
-            : InflightState.Unrepeatable;
+        InflightState state = InitialState(leader, commands);
         int doublings = state == InflightState.Repeatable ? Math.Min(commands.Max(c => c.SendCount) - 1, 6) : 0;
         batchId = NextBatchId();
         _inflight[batchId] = new InflightBatch(commands, commands.Max(c => c.Deadline), leader, bytes, now)
@@ -175,7 +175,8 @@ internal sealed class PendingWrites
         _roundTrip = now - batch.SentAt;
         if (batch is InflightBatch { Permit: var permit })
         {
-            (_lastApplied, _isLeaderOverloaded) = ((batchId, now), false);
+            _lastApplied = (batchId, now);
+            _isLeaderOverloaded = false;
             _permits.Measure(permit, now);
             _gathering.Applied(batch, now);
         }
@@ -383,6 +384,16 @@ internal sealed class PendingWrites
         Release();
     }
 
+    private static InflightState InitialState(LeaderKnown leader, List<PendingCommand> commands)
+    {
+        if (leader.IsSelf)
+        {
+            return InflightState.Proposed;
+        }
+
+        return commands.Exists(c => c.IsSafeToRepeat) ? InflightState.Repeatable : InflightState.Unrepeatable;
+    }
+
     // Whether the batch may have been rejected because of its other commands.
     private static bool MayPassAlone(PendingCommand command, BatchOutcome outcome) => outcome == BatchOutcome.Invalid
         || (outcome == BatchOutcome.DiskFull && CommandSpace.FitsOnFullDisk(command.Command));
@@ -459,7 +470,8 @@ internal sealed class PendingWrites
                 else
                 {
                     // It was in the log once and was rejected there, so another session may retry it.
-                    (command.Command.Session, command.SendCount) = (null, 0);
+                    command.Command.Session = null;
+                    command.SendCount = 0;
                     (again ??= []).Add(command);
                 }
             }

@@ -52,7 +52,10 @@ internal sealed class RequestBroker
         IBrokerOutput output,
         IBrokerObserver? observer = null)
     {
-        (_limits, _firstTicket, _output, _observer) = (limits, firstTicket, output, observer);
+        _limits = limits;
+        _firstTicket = firstTicket;
+        _output = output;
+        _observer = observer;
 
         // A batch is one log entry, so it must fit the log's entry limit, which follows from the request limit.
         var writeLimits = new PendingWriteLimits(
@@ -129,7 +132,9 @@ internal sealed class RequestBroker
             _received.Abandon();
         }
 
-        (_cluster, _writes.HoldsUserWrites, _writes.Serving) = (Node.ClusterId, HoldsUserWrites, Node.Serving);
+        _cluster = Node.ClusterId;
+        _writes.HoldsUserWrites = HoldsUserWrites;
+        _writes.Serving = Node.Serving;
         _writes.RenewsLogin = Node.RenewsLogin;
         if (Node.Serving is { Stall: Stall.NeedsOperator, Damage: { } damage })
         {
@@ -170,7 +175,8 @@ internal sealed class RequestBroker
     /// <summary>Event: the leader, or the lack of one, has changed.</summary>
     public void ChangeLeader(LeaderKnown leader)
     {
-        (_leader, _sendFrom) = (leader, TimeSpan.Zero);
+        _leader = leader;
+        _sendFrom = TimeSpan.Zero;
         _writes.HasLeader = leader.IsSelf || leader.Address is not null;
         if (_writes.HasLeader)
         {

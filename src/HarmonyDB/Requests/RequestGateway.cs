@@ -133,7 +133,12 @@ internal sealed class RequestGateway
     {
         // The node may rejoin a restored cluster, whose revisions are lower.
         Volatile.Write(ref _writtenRevision, 0);
-        calls.ForEach(call => (call.IsSent, call.IsCounted) = (false, true));
+        foreach (WaitingCall call in calls)
+        {
+            call.IsSent = false;
+            call.IsCounted = true;
+        }
+
         foreach (MemoryBudget limit in (MemoryBudget[])[_writes, _backlog, _removals, _reads])
         {
             WaitingCall[] counted = [.. calls.Where(call => call.Limit == limit)];
@@ -178,7 +183,8 @@ internal sealed class RequestGateway
         CallSession? session = options.Caller is null ? null : CallSession.Of(command);
         if (session is not null)
         {
-            (command.Session, options) = (session.Request, options with { UsesSession = false });
+            command.Session = session.Request;
+            options = options with { UsesSession = false };
         }
 
         if (options.Caller is { } caller)
@@ -241,11 +247,20 @@ internal sealed class RequestGateway
         }
     }
 
-    private MemoryBudget BudgetOf(SubmitCommand write) =>
-        write.Ticket is not null && _backlog.Check(write.MemoryBytes) is null ? _backlog
-        : !CommandSpace.AddsData(write.Command) ? _removals
-        : write.Ticket is null ? _writes
-        : _backlog;
+    private MemoryBudget BudgetOf(SubmitCommand write)
+    {
+        if (write.Ticket is not null && _backlog.Check(write.MemoryBytes) is null)
+        {
+            return _backlog;
+        }
+
+        if (!CommandSpace.AddsData(write.Command))
+        {
+            return _removals;
+        }
+
+        return write.Ticket is null ? _writes : _backlog;
+    }
 
     private ValueTask<object?> SendInTurn(Task allowed, SubmitCommand request, CancellationToken token) =>
         _versionQueue.SendAsync(allowed, () => Send(request, BudgetOf(request), token), request.Timeout, token);

@@ -109,7 +109,10 @@ internal sealed class SlowOperations : IBrokerObserver
         if (_logSlowest is { } tell && now >= _nextLineAt)
         {
             tell(_count - 1);
-            (_logSlowest, _slowest, _count, _nextLineAt) = (null, default, 0, now + Interval);
+            _logSlowest = null;
+            _slowest = default;
+            _count = 0;
+            _nextLineAt = now + Interval;
         }
     }
 
@@ -119,7 +122,8 @@ internal sealed class SlowOperations : IBrokerObserver
         _count++;
         if (took > _slowest)
         {
-            (_logSlowest, _slowest) = (tell, took);
+            _logSlowest = tell;
+            _slowest = took;
         }
 
         Tick(now);

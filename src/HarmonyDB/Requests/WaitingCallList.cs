@@ -15,7 +15,8 @@ internal sealed class WaitingCallList
     /// <summary>Adds a call as the newest.</summary>
     public void Add(WaitingCall call)
     {
-        (call.Older, call.IsWaiting) = (_newest, true);
+        call.Older = _newest;
+        call.IsWaiting = true;
         _newest?.Newer = call;
         _newest = call;
     }
@@ -26,7 +27,9 @@ internal sealed class WaitingCallList
         call.Older?.Newer = call.Newer;
         call.Newer?.Older = call.Older;
         _newest = call == _newest ? call.Older : _newest;
-        (call.Newer, call.Older, call.IsWaiting) = (null, null, false);
+        call.Newer = null;
+        call.Older = null;
+        call.IsWaiting = false;
     }
 
     /// <summary>The calls, newest first. The current one may be removed meanwhile.</summary>

@@ -26,7 +26,8 @@ internal sealed class RestoreTarget : IDisposable
     /// <exception cref="FileLockedException">Another restore has it.</exception>
     public RestoreTarget(Disk disk, string directory)
     {
-        (_disk, _directory) = (disk, directory);
+        _disk = disk;
+        _directory = directory;
         DirectoryChecks.RefuseFile(disk, directory);
         RefuseContent(isLocked: false);
         for (string? path = directory; path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))

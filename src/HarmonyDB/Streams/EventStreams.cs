@@ -118,7 +118,8 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     public async Task<bool> IsOutdatedAsync(string stream, long position, CancellationToken cancellationToken)
     {
         StreamQuery query = Query(Kind.Statistics);
-        (query.Name, query.After) = (StreamEncoding.Name(stream), position);
+        query.Name = StreamEncoding.Name(stream);
+        query.After = position;
         StreamPage page = await ReadOneAsync(query, cancellationToken).ConfigureAwait(false);
         return page.Loss is not null || page.RepairedAt > position;
     }
@@ -155,7 +156,10 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
             { Tag: { } tag } => Query(Kind.EventsWithTag, tag),
             _ => Query(Kind.AllEvents),
         };
-        (wire.After, wire.Through, wire.Limit, wire.Follows) = (query.After, query.Through, query.Limit, query.Follow);
+        wire.After = query.After;
+        wire.Through = query.Through;
+        wire.Limit = query.Limit;
+        wire.Follows = query.Follow;
         if (query.Last is { } last)
         {
             wire.Last = last;
@@ -182,7 +186,9 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     {
         ArgumentNullException.ThrowIfNull(query);
         StreamQuery wire = Query(Kind.Streams);
-        (wire.After, wire.Limit, wire.Follows) = (query.After, query.Limit, query.Follow);
+        wire.After = query.After;
+        wire.Limit = query.Limit;
+        wire.Follows = query.Follow;
         return PagesAsync(wire, cancellationToken).Select(page => new StreamListPage(
             [.. page.Streams.Select(s => new StreamInfo(s.Name.ToStringUtf8(), s.Highest, s.DeletedThrough))],
             page.After));
@@ -215,7 +221,8 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         StreamQuery query = Query(stream, criteria);
-        (query.Limit, query.WithData) = (1, true);
+        query.Limit = 1;
+        query.WithData = true;
 
         // A snapshot may be replaced or deleted while its chunks are read. Then another one matches, or none.
         while (await ReadOneAsync(query, cancellationToken).ConfigureAwait(false) is { Snapshots: [var found] } page)
@@ -301,8 +308,10 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
         }
 
         StreamQuery query = Query(Kind.Chunks);
-        (query.Upload, query.After) = (snapshot.Upload, -1);
-        (query.SeenClusterId, query.SeenIndex) = (found.ClusterId, found.AppliedIndex);
+        query.Upload = snapshot.Upload;
+        query.After = -1;
+        query.SeenClusterId = found.ClusterId;
+        query.SeenIndex = found.AppliedIndex;
         byte[] content = GC.AllocateUninitializedArray<byte>((int)snapshot.Bytes);
         int length = 0;
         await foreach (StreamPage page in transport.Read(query, cancellationToken).ConfigureAwait(false))
@@ -342,8 +351,10 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
     {
         ArgumentNullException.ThrowIfNull(criteria);
         StreamQuery query = Query(Kind.Snapshots, stream);
-        (query.After, query.Through) = (Math.Max(0, criteria.MinSequenceNumber) - 1, criteria.MaxSequenceNumber);
-        (query.MinTimestamp, query.MaxTimestamp) = (criteria.MinTimestamp, criteria.MaxTimestamp);
+        query.After = Math.Max(0, criteria.MinSequenceNumber) - 1;
+        query.Through = criteria.MaxSequenceNumber;
+        query.MinTimestamp = criteria.MinTimestamp;
+        query.MaxTimestamp = criteria.MaxTimestamp;
         return query;
     }
 }

@@ -94,7 +94,8 @@ internal sealed class DiskStallMeter : IDisposable
     {
         lock (_gate)
         {
-            (_running, _began) = (what, began);
+            _running = what;
+            _began = began;
             if (what is not null && !_isTimed)
             {
                 // One timer serves all operations that start before it fires. Setting it for each flush would wake the

@@ -175,9 +175,17 @@ internal sealed class RangeIndex
         public int CompareTo(Node other)
         {
             var order = Start.AsSpan().SequenceCompareTo(other.Start);
-            return order != 0 ? order
-                : End is null || other.End is null ? (End is null ? 1 : 0) - (other.End is null ? 1 : 0)
-                : End.AsSpan().SequenceCompareTo(other.End);
+            if (order != 0)
+            {
+                return order;
+            }
+
+            if (End is null)
+            {
+                return other.End is null ? 0 : 1;
+            }
+
+            return other.End is null ? -1 : End.AsSpan().SequenceCompareTo(other.End);
         }
 
         public void Update()

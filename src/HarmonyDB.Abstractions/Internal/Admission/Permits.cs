@@ -50,7 +50,8 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
     /// <summary>Queues a request at the place that it has.</summary>
     public void PutBack(T request)
     {
-        (Count, Weight) = (Count + 1, Weight + request.Weight);
+        Count++;
+        Weight += request.Weight;
         _lines[(int)request.Lane].Add(request);
     }
 
@@ -167,11 +168,16 @@ internal sealed class Permits<T>(long minWindow, long maxWindow, Action<T, bool>
     /// <summary>Takes out all requests that wait.</summary>
     public T[] TakeAll()
     {
-        (Count, Weight) = (0, 0);
+        Count = 0;
+        Weight = 0;
         return [.. _lines.SelectMany(line => line.TakeAll())];
     }
 
-    private void Uncount(T request) => (Count, Weight) = (Count - 1, Weight - request.Weight);
+    private void Uncount(T request)
+    {
+        Count--;
+        Weight -= request.Weight;
+    }
 
     private bool MustLeave(T request, bool isHeld, TimeSpan now)
     {

@@ -66,7 +66,8 @@ internal sealed class Window(long minSize, long maxSize)
         // Of the load that was ahead of this permit, only the part that has completed can have delayed it.
         long load = Math.Min(permit.Ahead, CompletedWeight - permit.CompletedBefore) + permit.Weight;
         CompletedWeight += permit.Weight;
-        (RoundTrip, LastCompletion) = (now - permit.GrantedAt, now);
+        RoundTrip = now - permit.GrantedAt;
+        LastCompletion = now;
         bool wasAlone = permit.Ahead < LightLoad && inFlight - permit.Weight < LightLoad;
         _probeUntil = wasAlone ? default : _probeUntil;
         if (_baseline is not { } baseline || (wasAlone && (load < LightLoad || RoundTrip > Horizon)))

@@ -34,10 +34,7 @@ internal sealed class ApplicationUser(EtcdClient client, AuthUserAddRequest user
         string[] users = [.. (await client.UserListAsync(new(), token)).Users];
         bool hasUser = users.Contains(Name);
         bool hasRole = (await client.RoleListAsync(new(), token)).Roles.Contains(Name);
-        string? conflict = Name == "root" ? "it is the administrator's"
-            : hasRole ? await ConflictWithRoleAsync(users, token)
-            : hasUser ? "a user has it"
-            : null;
+        string? conflict = await FindConflictAsync(hasRole, hasUser, users, token);
         if (conflict is not null)
         {
             throw new CommandException(
@@ -62,6 +59,21 @@ internal sealed class ApplicationUser(EtcdClient client, AuthUserAddRequest user
         string outcome = hasUser ? $"user {Name} exists, and keeps its password; harmony user passwd changes it"
             : $"user {Name} added, with the {(hasRole ? "existing, unused" : "new")} role {Name}";
         return Report(outcome, ConnectionString(endpoints), isNew: !hasUser, isEnabled);
+    }
+
+    private async Task<string?> FindConflictAsync(bool hasRole, bool hasUser, string[] users, CancellationToken token)
+    {
+        if (Name == "root")
+        {
+            return "it is the administrator's";
+        }
+
+        if (hasRole)
+        {
+            return await ConflictWithRoleAsync(users, token);
+        }
+
+        return hasUser ? "a user has it" : null;
     }
 
     // Null if an earlier run of this command can have left the role and its users as they are.

@@ -114,7 +114,8 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
         // With either option the name is taken whole, so that it may have a colon, as Common Names do.
         if (password is null && !noPassword && name.Split(':', 2) is [var user, var inline])
         {
-            (name, password) = (user, inline);
+            name = user;
+            password = inline;
         }
 
         if (name.Length == 0 || (noPassword && password is not null))

@@ -56,7 +56,8 @@ internal sealed class CollectionsHeldCommand(CommandHost host, GlobalOptions glo
         List<HeldKey> shown = [];
         await foreach (HeldKey[] some in all.Chunk(MaxRows))
         {
-            (keys, waiting) = (keys + some.Length, waiting + some.Sum(held => held.Waiting));
+            keys += some.Length;
+            waiting += some.Sum(held => held.Waiting);
             shown =
             [
                 .. shown.Concat(some)

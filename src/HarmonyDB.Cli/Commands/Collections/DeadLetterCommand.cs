@@ -82,11 +82,16 @@ internal sealed class DeadLetterCommand(CommandHost host, GlobalOptions globals,
         host.Terminal.WriteLine(globals.Format(arguments) == OutputFormat.Json
             ? JsonReport.Write(json => JsonReport.Number(json, Done, removed))
             : $"{ByteText.Count(removed, "dead letter")} {Done}");
-        return skipped == 0 ? ExitCode.Success : throw new CommandException(
+        if (skipped == 0)
+        {
+            return ExitCode.Success;
+        }
+
+        string skippedIds = string.Join(", ", named) + (skipped > named.Count ? ", ..." : "");
+        string reason = requeues ? "no such dead letter, or the queue has an item with that id" : "no such dead letter";
+        throw new CommandException(
             ExitCode.Failed,
-            $"{ByteText.Count(skipped, "id")} skipped ({string.Join(", ", named)}"
-                + $"{(skipped > named.Count ? ", ..." : "")}): no such dead letter"
-                + (requeues ? ", or the queue has an item with that id" : ""),
+            $"{ByteText.Count(skipped, "id")} skipped ({skippedIds}): {reason}",
             $"harmony collections get {name} --dead");
     }
 

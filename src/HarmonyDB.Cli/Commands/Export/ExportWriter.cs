@@ -26,7 +26,8 @@ internal sealed class ExportWriter
     /// <summary>Creates a writer, and writes the header of a CSV file.</summary>
     public ExportWriter(Stream output, bool isCsv)
     {
-        (_output, _isCsv) = (output, isCsv);
+        _output = output;
+        _isCsv = isCsv;
         output.Write(isCsv ? "key,value\n"u8 : []);
     }
 

@@ -40,10 +40,20 @@ internal static class EtcdCommandLine
                 continue;
             }
 
-            string? value = parts.Length == 2 ? parts[1]
-                : flag.IsSwitch ? "true"
-                : i + 1 < arguments.Count ? arguments[++i]
-                : null;
+            string? value = null;
+            if (parts.Length == 2)
+            {
+                value = parts[1];
+            }
+            else if (flag.IsSwitch)
+            {
+                value = "true";
+            }
+            else if (i + 1 < arguments.Count)
+            {
+                value = arguments[++i];
+            }
+
             rewritten.AddRange([FlagOption, value is null ? parts[0] : $"{parts[0]}={value}"]);
         }
 

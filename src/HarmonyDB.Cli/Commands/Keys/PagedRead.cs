@@ -16,8 +16,12 @@ internal sealed class PagedRead
     private readonly RangeRequest _request;
     private readonly RangeResult _first;
 
-    private PagedRead(IHarmonyDb client, RangeRequest request, RangeResult first) =>
-        (_client, _request, _first) = (client, request, first);
+    private PagedRead(IHarmonyDb client, RangeRequest request, RangeResult first)
+    {
+        _client = client;
+        _request = request;
+        _first = first;
+    }
 
     /// <summary>The header of the first response.</summary>
     public ResponseHeader Header => _first.Header;

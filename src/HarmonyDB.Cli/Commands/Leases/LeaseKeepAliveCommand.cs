@@ -46,7 +46,9 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
                 }
 
                 isUnheard = !TryPrint(arguments, renewed, isUnheard);
-                (renewedAt, life, failures) = (sentAt, renewed.TimeToLive, 0);
+                renewedAt = sentAt;
+                life = renewed.TimeToLive;
+                failures = 0;
                 interval = Shorter(life / RenewalsPerLife, IntervalMaximum);
             }
             catch (HarmonyException exception) when (RequestFailure.Of(exception) is { IsTransient: true } failure

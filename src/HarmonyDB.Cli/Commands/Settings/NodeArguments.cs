@@ -120,7 +120,12 @@ internal sealed class NodeArguments(CommandHost host)
         }
 
         HarmonySettings settings = HarmonyNode.Check(config);
-        _ = settings.Archive is { } archive ? ArchiveStores.Open(archive) : null;
+        if (settings.Archive is { } archive)
+        {
+            // Opening the store checks its settings.
+            _ = ArchiveStores.Open(archive);
+        }
+
         if (settings.Archive is null && host.EnvironmentVariable("HARMONY_ARCHIVE_URL") is { Length: > 0 })
         {
             throw new ConfigurationProblemException(

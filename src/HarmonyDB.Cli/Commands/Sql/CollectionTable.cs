@@ -29,8 +29,15 @@ internal sealed record CollectionTable(
                 problem ??= entry.Problem;
                 JsonElement value = entry.Value ?? default;
                 row.Add(entry.Key ?? default);
-                _ = entry.Bytes is { } bytes ? row.Add(bytes)
-                    : row.Add(reminders is null ? value : WithPlainMessage(value, reminders));
+                if (entry.Bytes is { } bytes)
+                {
+                    row.Add(bytes);
+                }
+                else
+                {
+                    row.Add(reminders is null ? value : WithPlainMessage(value, reminders));
+                }
+
                 if (isQueue)
                 {
                     row.Add(entry.Due?.UtcDateTime).Add(entry.Attempts).Add(entry.Error).Add(isDead ? 1 : 0);

@@ -67,7 +67,8 @@ internal sealed partial class ReferenceFinder(SqlTokens tokens, TableShapes tabl
         (int before, int after) = (first - 1, last + 1);
         while (tokens[before] == "(" && tokens[after] == ")" && !tokens.IsName(before - 1))
         {
-            (before, after) = (before - 1, after + 1);
+            before--;
+            after++;
         }
 
         bool isUsedAsJson = tokens[last - 1] == "->" || tokens[after] is "->" or "->>";

@@ -103,11 +103,27 @@ internal sealed class SqlCatalog
     {
         try
         {
-            return stored.Dropping is not null ? "Its projection is being dropped."
-                : stored.Paused is not null ? "Its projection is paused."
-                : stored.Failure is not null ? "Its projection is failing."
-                : stored.Checkpoint is { } saved && ProjectionJson.DecodeCheckpoint(saved).HasCaughtUp ? null
-                : "Its projection has not caught up yet.";
+            if (stored.Dropping is not null)
+            {
+                return "Its projection is being dropped.";
+            }
+
+            if (stored.Paused is not null)
+            {
+                return "Its projection is paused.";
+            }
+
+            if (stored.Failure is not null)
+            {
+                return "Its projection is failing.";
+            }
+
+            if (stored.Checkpoint is { } saved && ProjectionJson.DecodeCheckpoint(saved).HasCaughtUp)
+            {
+                return null;
+            }
+
+            return "Its projection has not caught up yet.";
         }
         catch (InvalidDataException e)
         {

@@ -29,7 +29,9 @@ internal sealed class SqlDatabase : IDisposable
 
     public SqlDatabase(SqlCatalog catalog, Terminal terminal, CancellationToken cancellationToken)
     {
-        (Catalog, _terminal, _cancellationToken) = (catalog, terminal, cancellationToken);
+        Catalog = catalog;
+        _terminal = terminal;
+        _cancellationToken = cancellationToken;
         _shapes = new TableShapes(_connection);
         _connection.Open();
         _connection.CreateCollation(TimeText.InstantCollation, TimeText.CompareInstants);
@@ -271,9 +273,19 @@ internal sealed class SqlDatabase : IDisposable
         }
     }
 
-    private string RemedyFor(string message) => message.Contains("malformed JSON")
-        ? "WHERE json_valid(value), which leaves out the values that are not JSON"
-        : message.Contains("syntax error") ? "single quotes for text, and double quotes for a name with - or ."
-        : "the tables are " + string.Join(", ", Catalog.Tables.Select(table => SqlCatalog.Quote(table.Name)))
+    private string RemedyFor(string message)
+    {
+        if (message.Contains("malformed JSON"))
+        {
+            return "WHERE json_valid(value), which leaves out the values that are not JSON";
+        }
+
+        if (message.Contains("syntax error"))
+        {
+            return "single quotes for text, and double quotes for a name with - or .";
+        }
+
+        return "the tables are " + string.Join(", ", Catalog.Tables.Select(table => SqlCatalog.Quote(table.Name)))
             + (Catalog.IsComplete ? "" : ", and those that this user may not list");
+    }
 }

@@ -57,7 +57,8 @@ internal sealed class SqlPrinter(Terminal terminal, OutputFormat format)
             if (page.Count == MaxPageRows || length > MaxPageLength)
             {
                 yield return page;
-                (page, length) = ([], 0);
+                page = [];
+                length = 0;
             }
 
             page.Add(row);

@@ -47,8 +47,12 @@ internal sealed class ValueShape
         }
     }
 
-    private ValueShape(ValueShape parent) =>
-        (_parent, _column, IsAkkaJson) = (parent, parent._column, parent.IsAkkaJson);
+    private ValueShape(ValueShape parent)
+    {
+        _parent = parent;
+        _column = parent._column;
+        IsAkkaJson = parent.IsAkkaJson;
+    }
 
     /// <summary>Whether nested objects have a <c>$type</c>, and members with a default value are omitted.</summary>
     public bool IsAkkaJson { get; }

@@ -87,12 +87,22 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
         ? $"member {Name} has a damaged store; harmony status of its endpoint has the next step"
         : null;
 
-    private string? DescribeReadLease() => Progress.ReadLease is not { } lease
-        ? OthersUseReadLeases && !Progress.IsDown
-            ? $"member {Name} lacks harmony.raft.lease-reads = everywhere, so read leases are off"
-            : null
-        : $"member {Name} holds {(lease.IsHolder ? "a" : "no")} read lease: {lease.LocalReads} local reads, "
-            + $"{lease.Fallbacks} fallbacks; commits have waited {(long)lease.CommitDelay.TotalMilliseconds} ms for it";
+    private string? DescribeReadLease()
+    {
+        if (Progress.ReadLease is { } lease)
+        {
+            return $"member {Name} holds {(lease.IsHolder ? "a" : "no")} read lease: {lease.LocalReads} local reads, "
+                + $"{lease.Fallbacks} fallbacks; "
+                + $"commits have waited {(long)lease.CommitDelay.TotalMilliseconds} ms for it";
+        }
+
+        if (OthersUseReadLeases && !Progress.IsDown)
+        {
+            return $"member {Name} lacks harmony.raft.lease-reads = everywhere, so read leases are off";
+        }
+
+        return null;
+    }
 
     private string? DescribeSnapshot(IReadOnlyList<Member> members)
     {

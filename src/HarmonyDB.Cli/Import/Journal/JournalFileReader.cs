@@ -69,8 +69,11 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
                 throw Invalid(problem);
             }
 
-            (position, events) =
-                record.Type == RecordType.Event ? (record.Position!.Value, events + 1) : (position, events);
+            if (record.Type == RecordType.Event)
+            {
+                position = record.Position!.Value;
+                events++;
+            }
             streams += record.Type == RecordType.Stream ? 1 : 0;
             snapshots += record.Type == RecordType.Snapshot ? 1 : 0;
             yield return record;
@@ -188,10 +191,22 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
         catch (JsonException e)
         {
             bool isLastLine = _lines!.Input.IsComplete && !_lines.Input.Buffered.Span.Contains((byte)'\n');
-            throw isFirst ? NotAnExport()
-                : isLastLine ? Invalid("the file is truncated")
-                : e.Path is ['$', '.', .. var field] ? Invalid($"the field {ByteText.Excerpt(field)} is invalid")
-                : Invalid("it is not a valid record");
+            if (isFirst)
+            {
+                throw NotAnExport();
+            }
+
+            if (isLastLine)
+            {
+                throw Invalid("the file is truncated");
+            }
+
+            if (e.Path is ['$', '.', .. var field])
+            {
+                throw Invalid($"the field {ByteText.Excerpt(field)} is invalid");
+            }
+
+            throw Invalid("it is not a valid record");
         }
         catch (Exception e) when (e is InvalidDataException or DecoderFallbackException)
         {

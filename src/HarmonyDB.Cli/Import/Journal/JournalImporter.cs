@@ -159,7 +159,8 @@ internal sealed class JournalImporter(
             }
         }
 
-        (_position, _bytes) = (through, 0);
+        _position = through;
+        _bytes = 0;
         _batch.Clear();
     }
 

@@ -126,7 +126,8 @@ internal sealed class CopyComparer
 
         if (mayReorder && !items.SequenceEqual(copies))
         {
-            (items, copies) = (Sorted(items), Sorted(copies));
+            items = Sorted(items);
+            copies = Sorted(copies);
         }
 
         for (int i = 0; i < items.Length; i++)

@@ -30,7 +30,8 @@ internal static class OrderedAcknowledgements
                 (KeyValue? waiting, KeyValue? tail) = (read.Dequeue(), read.Dequeue());
                 isBeforeGap = waiting is null && store.SequenceIn(tail) != place.Sequence;
                 var promotion = Promotion.Of(store, place, waiting);
-                (part, next) = (With(part, promotion, waiting ?? tail, store.Keys), promotion.Next);
+                part = With(part, promotion, waiting ?? tail, store.Keys);
+                next = promotion.Next;
                 bytes += (4 * claim.Record.Id.Length) + (2 * (promotion.Removed.Length + (waiting?.Value.Length ?? 0)));
             }
 

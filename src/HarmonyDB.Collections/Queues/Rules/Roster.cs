@@ -80,7 +80,8 @@ internal sealed class Roster(string self, TimeSpan patience)
                 return _nextQuestion;
             }
 
-            (_question, _nextQuestion) = (now, now + patience.Ticks);
+            _question = now;
+            _nextQuestion = now + patience.Ticks;
         }
 
         Asked?.Invoke();

@@ -29,7 +29,8 @@ internal sealed class SkippedHead
         {
             if (now >= Until || _firstChange <= _last?.Due)
             {
-                (_last, Until) = (null, long.MaxValue);
+                _last = null;
+                Until = long.MaxValue;
             }
 
             _firstChange = long.MaxValue;
@@ -51,7 +52,8 @@ internal sealed class SkippedHead
     {
         lock (_changing)
         {
-            (_last, Until) = ((key, due), Math.Min(Until, until));
+            _last = (key, due);
+            Until = Math.Min(Until, until);
         }
     }
 }

@@ -43,7 +43,8 @@ internal sealed class SoloTurn
             if (_suspect is not null && (_suspect.IsReturned || now >= _deadline))
             {
                 _restUntil = now + Math.Min(now - (_pausedSince ?? now), MaxRest.Ticks);
-                (_suspect, _pausedSince) = (null, null);
+                _suspect = null;
+                _pausedSince = null;
             }
 
             return _pausedSince is not null && _running + taken > _outlasting ? _deadline : now;
@@ -62,7 +63,8 @@ internal sealed class SoloTurn
 
             if (_pausedSince is null)
             {
-                (_pausedSince, _deadline) = (now, now + MaxWait.Ticks);
+                _pausedSince = now;
+                _deadline = now + MaxWait.Ticks;
                 _outlasting = now < _restUntil + MaxRest.Ticks ? _outlasting : 0;
             }
 
@@ -75,7 +77,9 @@ internal sealed class SoloTurn
     {
         lock (_changing)
         {
-            (_suspect, _pausedSince, _deadline) = (suspect, suspect is null ? null : _pausedSince, now + MaxWait.Ticks);
+            _suspect = suspect;
+            _pausedSince = suspect is null ? null : _pausedSince;
+            _deadline = now + MaxWait.Ticks;
             _outlasting = suspect is null ? _outlasting : _running;
         }
     }

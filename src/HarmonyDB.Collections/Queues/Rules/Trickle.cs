@@ -38,7 +38,9 @@ internal sealed class Trickle
         {
             if (!IsOn && !item.Id.AsSpan().SequenceEqual(_lastFailed))
             {
-                (_failures, _lastFailed, _nextTurn) = (_failures + 1, item.Id, now);
+                _failures++;
+                _lastFailed = item.Id;
+                _nextTurn = now;
             }
         }
     }
@@ -49,7 +51,8 @@ internal sealed class Trickle
         lock (_changing)
         {
             bool wasOn = IsOn;
-            (_failures, _chosen) = (0, null);
+            _failures = 0;
+            _chosen = null;
             _cursors.Clear();
             return wasOn;
         }
@@ -68,7 +71,9 @@ internal sealed class Trickle
             if (_chosen is not null && Compare(item, _chosen) == 0)
             {
                 // Turns do not count from the present, so a fake clock that jumps grants all those that it passes.
-                (_nextTurn, _chosen, _turns) = (TurnOf(item) + Interval.Ticks, null, _turns + 1);
+                _nextTurn = TurnOf(item) + Interval.Ticks;
+                _chosen = null;
+                _turns++;
                 return false;
             }
 

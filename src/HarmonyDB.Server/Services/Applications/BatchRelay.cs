@@ -30,7 +30,10 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
     /// <summary>Creates the relay, and makes it reachable for other members until it is disposed.</summary>
     public BatchRelay(LocalNode node, Caller caller, ResponseQueue responses, MemoryBudget budget)
     {
-        (_node, _caller, _responses, _budget) = (node, caller, responses, budget);
+        _node = node;
+        _caller = caller;
+        _responses = responses;
+        _budget = budget;
         _local = node.Paths.Local("client");
 
         // Akka.NET's own names repeat after a restart, so a late response could reach another application.

@@ -46,7 +46,9 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
             }
 
             _frames.Clear();
-            (_channel, _sequence, _frameBytes) = (channel, 0, 0);
+            _channel = channel;
+            _sequence = 0;
+            _frameBytes = 0;
             ReportTaken();
             return true;
         }
@@ -201,7 +203,9 @@ internal sealed class ResponseQueue(Func<MemberState> describe)
         }
 
         _outcomes.Clear();
-        (_outcomeBytes, _isStateDue, _isReceiving) = (0, false, false);
+        _outcomeBytes = 0;
+        _isStateDue = false;
+        _isReceiving = false;
         ReportTaken();
         return response;
     }

@@ -131,12 +131,28 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
     private AuthRefusal? Check(CallIdentity? identity, Access access)
     {
         AuthState state = auth.State;
-        return !state.IsEnabled || access == Access.PerWatch ? null
-            : access == Access.Denied ? AuthRefusal.PermissionDenied
-            : CallIdentity.CallerOf(identity) is not { } caller ? AuthRefusal.InvalidToken
-            : access == Access.Login ? state.RightsOf(caller).CheckLogin
-            : access == Access.Journal ? state.RightsOf(caller).CheckAnyJournal(writes: false)
-            : access == Access.JournalWriter ? state.RightsOf(caller).CheckAnyJournal(writes: true)
-            : state.RightsOf(caller).CheckRoot;
+        if (!state.IsEnabled || access == Access.PerWatch)
+        {
+            return null;
+        }
+
+        if (access == Access.Denied)
+        {
+            return AuthRefusal.PermissionDenied;
+        }
+
+        if (CallIdentity.CallerOf(identity) is not { } caller)
+        {
+            return AuthRefusal.InvalidToken;
+        }
+
+        CallerRights rights = state.RightsOf(caller);
+        return access switch
+        {
+            Access.Login => rights.CheckLogin,
+            Access.Journal => rights.CheckAnyJournal(writes: false),
+            Access.JournalWriter => rights.CheckAnyJournal(writes: true),
+            _ => rights.CheckRoot,
+        };
     }
 }

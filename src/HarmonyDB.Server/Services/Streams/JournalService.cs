@@ -222,19 +222,22 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     private async Task ReadAsync(ReadRequest request, RpcStream<ReadRequest, ReadResponse> call)
     {
         IEventStreams streams = database.Streams(request.Journal);
-        EventQuery query = request is { HasStream: true, HasTag: true }
-            ? throw Invalid("give a stream or a tag")
-            : new()
-            {
-                Stream = request.HasStream ? request.Stream : null,
-                Tag = request.HasTag ? request.Tag : null,
-                After = request.After,
-                Through = request.HasThrough ? request.Through : long.MaxValue,
-                Last = request.HasLast ? request.Last : null,
-                Limit = request.HasLimit ? request.Limit : long.MaxValue,
-                Follow = request.Follow,
-                IncludeSkipped = request.IncludeSkipped,
-            };
+        if (request is { HasStream: true, HasTag: true })
+        {
+            throw Invalid("give a stream or a tag");
+        }
+
+        var query = new EventQuery
+        {
+            Stream = request.HasStream ? request.Stream : null,
+            Tag = request.HasTag ? request.Tag : null,
+            After = request.After,
+            Through = request.HasThrough ? request.Through : long.MaxValue,
+            Last = request.HasLast ? request.Last : null,
+            Limit = request.HasLimit ? request.Limit : long.MaxValue,
+            Follow = request.Follow,
+            IncludeSkipped = request.IncludeSkipped,
+        };
         query = await PinAsync(streams, query, call.Cancellation);
 
         // An invalid query fails here, before the first response.

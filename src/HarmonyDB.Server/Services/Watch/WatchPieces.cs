@@ -31,7 +31,8 @@ internal static class WatchPieces
             {
                 restart(bytes);
                 yield return piece.WriteTo;
-                (piece, bytes) = (new WatchResponse(), 0);
+                piece = new WatchResponse();
+                bytes = 0;
             }
 
             if (size <= PieceBytes)

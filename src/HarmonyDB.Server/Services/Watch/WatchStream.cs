@@ -171,13 +171,23 @@ internal sealed class WatchStream : IDisposable
         var rangeEnd = request.RangeEnd.Span;
         lock (_gate)
         {
-            return !rangeEnd.IsEmpty && !rangeEnd.SequenceEqual((byte[])[0])
-                && KeyOf(request).Span.SequenceCompareTo(rangeEnd) >= 0
-                    ? "mvcc: watcher range is empty"
-                : request.WatchId != 0
-                    && IsTaken(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream"
-                : !_capacity.TryTake(request) ? EtcdErrors.TooManyRequests.Message
-                : null;
+            if (!rangeEnd.IsEmpty && !rangeEnd.SequenceEqual((byte[])[0])
+                && KeyOf(request).Span.SequenceCompareTo(rangeEnd) >= 0)
+            {
+                return "mvcc: watcher range is empty";
+            }
+
+            if (request.WatchId != 0 && IsTaken(request.WatchId))
+            {
+                return "mvcc: duplicate watch ID provided on the WatchStream";
+            }
+
+            if (!_capacity.TryTake(request))
+            {
+                return EtcdErrors.TooManyRequests.Message;
+            }
+
+            return null;
         }
     }
 
@@ -238,7 +248,8 @@ internal sealed class WatchStream : IDisposable
     // Under the lock.
     private void BeginProgress()
     {
-        (_progressFrom, _isProgressAsked) = (_progressNext, true);
+        _progressFrom = _progressNext;
+        _isProgressAsked = true;
         _progressAwaited.UnionWith(_watches.Values);
         _progress.Request();
     }
@@ -342,7 +353,8 @@ internal sealed class WatchStream : IDisposable
             header.Revision = _watches.Values.Min(watch => watch.Revision);
         }
 
-        (_progressHeader, _isProgressAsked) = (null, false);
+        _progressHeader = null;
+        _isProgressAsked = false;
         if (header is not null && _watches.Count > 0 && header.Revision < _progressNext)
         {
             BeginProgress();

@@ -91,7 +91,14 @@ internal sealed unsafe class NodeEntries
         while (high - cut > 1)
         {
             int middle = (cut + high) / 2;
-            (cut, high) = Fits(0, middle) ? (middle, high) : (cut, middle);
+            if (Fits(0, middle))
+            {
+                cut = middle;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return Fits(cut, Count);

@@ -206,7 +206,8 @@ internal readonly unsafe struct NodePage
     {
         if (KeyBytes(index) != LongKey.StubBytes(_sizeBytes))
         {
-            (reference, keyBytes) = (default, 0);
+            reference = default;
+            keyBytes = 0;
             return false;
         }
 

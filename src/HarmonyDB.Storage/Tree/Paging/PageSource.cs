@@ -90,7 +90,15 @@ internal abstract unsafe class PageSource
             int middle = (low + high) >>> 1;
             bool isLong = node.TryGetLongKey(middle, out OverflowReference run, out int keyBytes);
             int order = isLong ? GetOverflow(run, keyBytes).SequenceCompareTo(key) : 1;
-            (low, high) = order < 0 ? (middle + 1, high) : (low, middle);
+            if (order < 0)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
+
             found |= order == 0;
         }
 

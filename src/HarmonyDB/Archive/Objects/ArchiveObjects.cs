@@ -38,8 +38,11 @@ internal sealed class ArchiveObjects
 
     private ArchiveObjects(ArchiveObjects other, StoreRequests requests)
     {
-        (_buffers, _store, _codec) = (other._buffers, other._store, other._codec);
-        (_requests, _singleRequests) = (requests, other._singleRequests);
+        _buffers = other._buffers;
+        _store = other._store;
+        _codec = other._codec;
+        _requests = requests;
+        _singleRequests = other._singleRequests;
     }
 
     /// <summary>A random id, never 0.</summary>

@@ -58,7 +58,8 @@ internal sealed class StoreFindings
         {
             _store = open?.Store;
             _check = open is { Loss: null } ? new DamageCheck(open.Store) : null;
-            (_page, _isSaved) = (open?.DamagedPage, true);
+            _page = open?.DamagedPage;
+            _isSaved = true;
             if (open is not null)
             {
                 Publish(open.Loss is not null ? new StoreDamage(open.Loss, StoreHealth.Stalled, IsLost: true)
@@ -84,7 +85,12 @@ internal sealed class StoreFindings
 
             if (_page is null || stalls)
             {
-                (_page, Cause) = (page, _page is null ? found : Cause);
+                if (_page is null)
+                {
+                    Cause = found;
+                }
+
+                _page = page;
                 TrySave();
                 Publish(Describe(stalls ? StoreHealth.Stalled : StoreHealth.Damaged));
             }

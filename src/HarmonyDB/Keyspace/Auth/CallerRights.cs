@@ -15,7 +15,8 @@ internal readonly struct CallerRights
     /// <summary>Looks a caller up. The parameters are the fields of <see cref="Caller"/>.</summary>
     public CallerRights(AuthState state, string user, ulong revision)
     {
-        (_state, _name) = (state, user);
+        _state = state;
+        _name = user;
         if (!state.IsEnabled)
         {
             IsUnrestricted = true;

@@ -43,7 +43,14 @@ internal sealed class KeyRanges
         while (low < high)
         {
             int middle = (low + high) / 2;
-            (low, high) = key.SequenceCompareTo(_ranges[middle].Start) >= 0 ? (middle + 1, high) : (low, middle);
+            if (key.SequenceCompareTo(_ranges[middle].Start) >= 0)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return low > 0 && _ranges[low - 1].End is var end && (end.Length == 0 || key.SequenceCompareTo(end) < 0)

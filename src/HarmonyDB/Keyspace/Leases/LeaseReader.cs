@@ -58,7 +58,8 @@ internal static class LeaseReader
                 var (count, bytes) = (0L, 0L);
                 for (var isAt = cursor.SeekCeiling(id); isAt && cursor.Key.StartsWith(id); isAt = cursor.Next())
                 {
-                    (count, bytes) = (count + 1, bytes + cursor.Key.Length - id.Length);
+                    count++;
+                    bytes += cursor.Key.Length - id.Length;
                 }
 
                 share.Take(count, bytes);

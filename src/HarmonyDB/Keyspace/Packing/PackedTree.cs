@@ -24,10 +24,28 @@ internal sealed class PackedTree
     public byte[] FragmentsName { get; }
 
     /// <summary>The packed tree with a name; null for any other tree.</summary>
-    public static PackedTree? Named(ReadOnlySpan<byte> name) =>
-        name.SequenceEqual(Latest.Name) ? Latest
-        : name.SequenceEqual(History.Name) ? History
-        : name.SequenceEqual(Events.Name) ? Events
-        : name.SequenceEqual(Snapshots.Name) ? Snapshots
-        : null;
+    public static PackedTree? Named(ReadOnlySpan<byte> name)
+    {
+        if (name.SequenceEqual(Latest.Name))
+        {
+            return Latest;
+        }
+
+        if (name.SequenceEqual(History.Name))
+        {
+            return History;
+        }
+
+        if (name.SequenceEqual(Events.Name))
+        {
+            return Events;
+        }
+
+        if (name.SequenceEqual(Snapshots.Name))
+        {
+            return Snapshots;
+        }
+
+        return null;
+    }
 }

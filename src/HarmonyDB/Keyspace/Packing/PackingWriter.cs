@@ -13,7 +13,8 @@ internal sealed class PackingWriter
     /// <summary>Opens a tree of a transaction, which the caller still owns. A tree has one such writer.</summary>
     public PackingWriter(WriteTransaction transaction, ReadOnlySpan<byte> name, PackingRule rule)
     {
-        (_transaction, _rule) = (transaction, rule);
+        _transaction = transaction;
+        _rule = rule;
         Tree = transaction.OpenTree(name);
         Packed = PackedTree.Named(name);
     }

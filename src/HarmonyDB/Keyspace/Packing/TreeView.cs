@@ -23,7 +23,8 @@ internal readonly struct TreeView
     public TreeView(ReadTransaction transaction, ReadOnlySpan<byte> name)
     {
         _isThere = transaction.TryOpenTree(name, out _reader);
-        (_snapshot, _packed) = (transaction, PackedTree.Named(name));
+        _snapshot = transaction;
+        _packed = PackedTree.Named(name);
     }
 
     /// <summary>Reads a tree without split values, as the transaction has it so far.</summary>
@@ -37,7 +38,8 @@ internal readonly struct TreeView
     public TreeView(PackingWriter writer)
         : this(writer.Tree)
     {
-        (_packing, _packed) = (writer, writer.Packed);
+        _packing = writer;
+        _packed = writer.Packed;
     }
 
     /// <summary>Whether it has no entries.</summary>

@@ -82,7 +82,19 @@ internal sealed class RangeCounter
 
             using var scope = new JoinScope();
             var change = events.Head;
-            added += !range.Contains(change.Key) ? 0 : change.IsDelete ? -1 : change.HasPrevious ? 0 : 1;
+            if (!range.Contains(change.Key))
+            {
+                continue;
+            }
+
+            if (change.IsDelete)
+            {
+                added--;
+            }
+            else if (!change.HasPrevious)
+            {
+                added++;
+            }
         }
 
         return true;

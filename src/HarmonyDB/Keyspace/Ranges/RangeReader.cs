@@ -259,7 +259,9 @@ internal static class RangeReader
                     break;
                 }
 
-                (keys, bytes, largest) = (keys + 1, bytes + size, Math.Max(largest, size));
+                keys++;
+                bytes += size;
+                largest = Math.Max(largest, size);
             }
         }
 

@@ -56,7 +56,10 @@ internal sealed class CachedResults
     public void Clear()
     {
         ArrayPool<byte>.Shared.Return(_buffer);
-        (FirstSequence, Count, AnswerBytes, _buffer) = (0, 0, 0, []);
+        FirstSequence = 0;
+        Count = 0;
+        AnswerBytes = 0;
+        _buffer = [];
     }
 
     /// <summary>How many results a stored run has.</summary>

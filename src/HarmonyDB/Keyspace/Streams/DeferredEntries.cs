@@ -19,7 +19,14 @@ internal readonly ref struct DeferredEntries(ReadOnlySpan<IndexEntry> older, Rea
         for (int high = Count; low < high;)
         {
             int middle = (low + high) >>> 1;
-            (low, high) = this[middle].Sequence <= sequence ? (middle + 1, high) : (low, middle);
+            if (this[middle].Sequence <= sequence)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return low;

@@ -107,13 +107,17 @@ internal sealed class EventStreamWriter
         BeginCommand(ClusterVersion.V3);
         if (!AreText(append.Journal, append.Stream))
         {
-            (result.Outcome, result.Highest, result.Position) = (Outcome.Malformed, 0, 0);
+            result.Outcome = Outcome.Malformed;
+            result.Highest = 0;
+            result.Position = 0;
             return;
         }
 
         if (_trees.Journal(append.Journal, creates: true) is not { } counters)
         {
-            (result.Outcome, result.Highest, result.Position) = (Outcome.TooManyJournals, 0, 0);
+            result.Outcome = Outcome.TooManyJournals;
+            result.Highest = 0;
+            result.Position = 0;
             return;
         }
 
@@ -126,7 +130,8 @@ internal sealed class EventStreamWriter
         StreamRecord stream = _index.Find(_lastJournal, counters, append.Stream);
         bool isConflict = append.First <= stream.Highest || (append.Expected is { } expected && !stream.IsAt(expected));
         result.Outcome = isConflict ? Outcome.Conflict : StoreRun(_lastJournal, counters, ref stream, append);
-        (result.Highest, result.Position) = (stream.Highest, counters.Position);
+        result.Highest = stream.Highest;
+        result.Position = counters.Position;
     }
 
     /// <summary>Moves the numbers of all journals, present and future, beyond those of the cluster before.</summary>

@@ -113,7 +113,8 @@ internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index, 
     private void OpenSpan(OpenJournal open, long after)
     {
         Deferral deferral = open.Counters.Deferral!;
-        (deferral.MergingThrough, deferral.OpenWeight) = (after, 0);
+        deferral.MergingThrough = after;
+        deferral.OpenWeight = 0;
         index.Open(open.Name, after);
         open.View = index.View(open.Name, deferral);
     }
@@ -158,7 +159,8 @@ internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index, 
             for (; next < entries.Count; next++)
             {
                 Put(journal, number, entries[next]);
-                (deferral.MergedStream, deferral.MergedSequence) = (number, entries[next].Sequence);
+                deferral.MergedStream = number;
+                deferral.MergedSequence = entries[next].Sequence;
                 if (--open.MergeBudget == 0)
                 {
                     return;
@@ -167,7 +169,9 @@ internal sealed class StreamIndexWriter(StreamTrees trees, DeferredIndex index, 
         }
 
         index.Merged(open.Name, deferral.IndexedThrough);
-        (deferral.IndexedThrough, deferral.MergedStream, deferral.MergedSequence) = (deferral.MergingThrough, 0, 0);
+        deferral.IndexedThrough = deferral.MergingThrough;
+        deferral.MergedStream = 0;
+        deferral.MergedSequence = 0;
         open.View = index.View(open.Name, deferral);
     }
 

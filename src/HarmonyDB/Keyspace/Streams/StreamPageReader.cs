@@ -40,8 +40,11 @@ internal sealed class StreamPageReader
 
     private StreamPageReader(ReadTransaction snapshot, StreamQuery query)
     {
-        (_snapshot, _query, _journal) = (snapshot, query, new StreamKey(query.Journal.Span));
-        (_streams, _events) = (Tree(StreamTree.Streams), Tree(StreamTree.Events));
+        _snapshot = snapshot;
+        _query = query;
+        _journal = new StreamKey(query.Journal.Span);
+        _streams = Tree(StreamTree.Streams);
+        _events = Tree(StreamTree.Events);
         _page = new StreamPage { After = Math.Max(-1, query.After), Through = query.Through, Limit = query.Limit };
     }
 
@@ -105,7 +108,8 @@ internal sealed class StreamPageReader
                 _page.Limit = 0;
                 break;
             default:
-                (_page.Journal, _page.Limit) = (Describe(counters), 0);
+                _page.Journal = Describe(counters);
+                _page.Limit = 0;
                 _page.Loss = new RestoreMarks(new TreeView(_snapshot, KeyspaceLayout.SystemTree))
                     .FindLoss(_journal, counters, Math.Max(0, _query.After));
                 break;
@@ -154,7 +158,8 @@ internal sealed class StreamPageReader
             }
         }
 
-        (_page.After, _page.IsCaughtUp) = (Math.Max(_page.After, end), true);
+        _page.After = Math.Max(_page.After, end);
+        _page.IsCaughtUp = true;
     }
 
     // False if the page is full before the end.

@@ -61,7 +61,8 @@ internal sealed class BaseScheduler(ArchiveSource source, TimelineKeeper timelin
         _surveyedAs = (timeline.Id, state.Record.HasBase);
         if (bases is [.., var newest] && !IsOutdated(newest.Content, newest.Stored.CreatedAt, progress))
         {
-            (_nextSurvey, _waiting) = (source.Node.Clock() + source.SurveyInterval, null);
+            _nextSurvey = source.Node.Clock() + source.SurveyInterval;
+            _waiting = null;
         }
         else if (await HasTurnAsync(timeline, token).ConfigureAwait(false))
         {

@@ -40,7 +40,8 @@ internal sealed class BaseUpload(ArchiveSource source, TimelineRecord timeline)
 
         // The store has responded then, so even the first part is retried for minutes.
         await _objects.AnyAsync(ObjectNames.Catalogs, token).ConfigureAwait(false);
-        (_manifest.FirstChunk, _manifest.LogBytes) = (progress.Chunk + 1, progress.LogBytes);
+        _manifest.FirstChunk = progress.Chunk + 1;
+        _manifest.LogBytes = progress.LogBytes;
         var maintenance = new NodeMaintenance(source.Node, source.Node.Header);
         using (SnapshotSource pinned = maintenance.OpenSource(incarnation).Source)
         using (incarnation.EndOfScans.Register(pinned.Dispose))
@@ -95,7 +96,8 @@ internal sealed class BaseUpload(ArchiveSource source, TimelineRecord timeline)
                 {
                     string name = ObjectNames.Part(timeline.Number, _manifest, ++_manifest.Parts);
                     uploads.Enqueue(_objects.CreateAsync(name, part.AsSpan(0, length), ended.Token));
-                    (_manifest.Bytes, length) = (_manifest.Bytes + (ulong)length, 0);
+                    _manifest.Bytes += (ulong)length;
+                    length = 0;
                 }
 
                 while (uploads.Count >= (isEnd ? 1 : ArchiveObjects.ParallelParts))
@@ -125,7 +127,8 @@ internal sealed class BaseUpload(ArchiveSource source, TimelineRecord timeline)
                 ChunkObject chunk = await reader.ReadChunkAsync(next, token).ConfigureAwait(false);
                 if (chunk.Points.FirstOrDefault(point => point.Index >= _manifest.Index) is { } first)
                 {
-                    (_manifest.Point, _manifest.PointChunk) = (first, next);
+                    _manifest.Point = first;
+                    _manifest.PointChunk = next;
                     return true;
                 }
             }

@@ -148,7 +148,8 @@ internal sealed class LogUploader(ArchiveSource source, TimelineKeeper timelines
             await UploadMarksAsync(timeline, chunk, token).ConfigureAwait(false);
         }
 
-        (_seen, Through) = ((timeline.Record, chunk.Id, stored.SizeThrough), chunk.LastIndex);
+        _seen = (timeline.Record, chunk.Id, stored.SizeThrough);
+        Through = chunk.LastIndex;
         return new ArchiveProgress(progress)
         {
             Through = chunk.LastIndex,

@@ -39,7 +39,8 @@ internal sealed class NodeArchive
 
     public NodeArchive(ArchiveSource source)
     {
-        (_source, _node) = (source, source.Node);
+        _source = source;
+        _node = source.Node;
         _clock = new ArchiveClock(source);
         _points = new PointWriter(source, _clock);
         _monitor = new UploadMonitor(source, _clock);

@@ -59,14 +59,20 @@ internal sealed class PointWriter(ArchiveSource source, ArchiveClock clock)
     {
         if (view.Term != _term)
         {
-            (_term, _isTermNew, _last, _dueSince, _stoodInAt) = (view.Term, true, null, null, 0);
+            _term = view.Term;
+            _isTermNew = true;
+            _last = null;
+            _dueSince = null;
+            _stoodInAt = 0;
             _waiting.Clear();
         }
 
         if (state.Record.Point is { } logged && !(logged.Index < _last?.Index) && !logged.Equals(_last)
             && _waiting.Count == 0)
         {
-            (_last, _lastAt, _dueSince) = (logged, source.Node.Clock(), null);
+            _last = logged;
+            _lastAt = source.Node.Clock();
+            _dueSince = null;
         }
 
         IsStandingIn = state.Record.Point is { IsDated: false } point && point.Index == _stoodInAt;
@@ -89,7 +95,8 @@ internal sealed class PointWriter(ArchiveSource source, ArchiveClock clock)
             (AppliedState state, ArchiveClock.Reading time) = (source.Read(), clock.Read());
             _waiting.Enqueue((state, time));
             _last = PointOf(state, time, clock.IsRight(time) != false);
-            (_lastAt, _isTermNew) = (source.Node.Clock(), false);
+            _lastAt = source.Node.Clock();
+            _isTermNew = false;
         }
 
         while (_waiting.TryPeek(out (AppliedState State, ArchiveClock.Reading Time) next))

@@ -53,7 +53,8 @@ internal sealed class UploadMonitor(ArchiveSource source, ArchiveClock clock)
             _missing = state.IsUploadDue || state.HasUnarchivedWrites ? (state.Index, now) : null;
         }
 
-        (State, IsStalled) = (state, now - _stalledSince > source.Patience);
+        State = state;
+        IsStalled = now - _stalledSince > source.Patience;
         Problem = state.Progress is { Point: { } uploaded } ? Judge(state, uploaded, now) : null;
     }
 

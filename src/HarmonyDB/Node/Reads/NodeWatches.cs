@@ -129,7 +129,8 @@ internal sealed class NodeWatches : IDisposable
                             using var part = await ReadAsync(
                                 watcher.Target, next, notice.Revision, incarnation, cancellationToken, end.Token)
                                 .ConfigureAwait(false);
-                            (next, position) = (part.Next, part.Next.Revision);
+                            next = part.Next;
+                            position = part.Next.Revision;
                             if (part.Events.Count > 0)
                             {
                                 yield return Response(part.Events) with

@@ -144,7 +144,8 @@ internal sealed class ReadBarrier(LocalNode node)
             token.ThrowIfCancellationRequested();
             if (node.View.Applied != applied)
             {
-                (applied, since) = (node.View.Applied, node.Clock());
+                applied = node.View.Applied;
+                since = node.Clock();
             }
         }
 

@@ -32,7 +32,8 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
             {
                 case (true, null):
                     Begin(new OtherMembers(system, node.Settings, node.View.Identity.ClusterId, Contacts));
-                    (_beganAt, _isLogged) = (node.Clock(), false);
+                    _beganAt = node.Clock();
+                    _isLogged = false;
 
                     // Live queries wait for the store.
                     incarnation.OpenFiles?.StreamSignals.RaiseAll();
@@ -167,7 +168,8 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
 
     private void Begin(OtherMembers? others)
     {
-        (ReadPeriod ended, _period) = (_period, new ReadPeriod(others));
+        ReadPeriod ended = _period;
+        _period = new ReadPeriod(others);
         ended.End();
     }
 

@@ -65,7 +65,8 @@ internal sealed class RoutedWatch(LocalNode node, NodeWatches watches, WatchRequ
         if (_remote is null && (period != _remotePeriod || _position.ResumeFrom > _compactedThere)
             && (_local is null || _position.HasBegun) && period.Others?.TryUse(timeout) is { } use)
         {
-            (_remotePeriod, _compactedThere) = (period, null);
+            _remotePeriod = period;
+            _compactedThere = null;
             _remote = new Source(_position.Resume(), _progress, use.Reader.WatchAsync, use, token);
         }
 
@@ -137,7 +138,8 @@ internal sealed class RoutedWatch(LocalNode node, NodeWatches watches, WatchRequ
 
     private ValueTask CloseAsync(Source? source)
     {
-        (_local, _remote) = (source == _local ? null : _local, source == _remote ? null : _remote);
+        _local = source == _local ? null : _local;
+        _remote = source == _remote ? null : _remote;
         return source?.DisposeAsync() ?? default;
     }
 
@@ -156,7 +158,9 @@ internal sealed class RoutedWatch(LocalNode node, NodeWatches watches, WatchRequ
             IDisposable? channels,
             CancellationToken token)
         {
-            (Cursor, _channels, _end) = (cursor, channels, CancellationTokenSource.CreateLinkedTokenSource(token));
+            Cursor = cursor;
+            _channels = channels;
+            _end = CancellationTokenSource.CreateLinkedTokenSource(token);
             _responses = watch(cursor.Request with { Progress = progress }, _end.Token).GetAsyncEnumerator(_end.Token);
         }
 

@@ -23,7 +23,9 @@ internal sealed class TimeOfDayCheck
         (long lead, long before) = (timeOfDay.UtcTicks - now.Ticks, _lead);
         if (now - _periodBegan > longestLease)
         {
-            (before, _leadInPeriod, _periodBegan) = (_leadInPeriod, lead, now);
+            before = _leadInPeriod;
+            _leadInPeriod = lead;
+            _periodBegan = now;
         }
 
         _leadInPeriod = Math.Min(_leadInPeriod, lead);

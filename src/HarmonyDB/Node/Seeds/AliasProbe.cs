@@ -13,7 +13,8 @@ internal sealed class AliasProbe : MinimalActorRef, IDisposable
 
     public AliasProbe(IActorRefProvider provider, Action recognized)
     {
-        (Provider, _recognized) = (provider, recognized);
+        Provider = provider;
+        _recognized = recognized;
         Path = provider.TempPath().Parent / $"alias-{Guid.NewGuid():N}" / "sender";
         provider.RegisterTempActor(this, Path.Parent);
     }

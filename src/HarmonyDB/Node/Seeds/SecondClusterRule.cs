@@ -86,7 +86,8 @@ internal sealed class SecondClusterRule
     public void Observe(SideReport? own, TimeSpan now)
     {
         _changedAt = (own?.Database, own?.VotersKey()) == (_own?.Database, _own?.VotersKey()) ? _changedAt : now;
-        (_own, _now) = (own, now);
+        _own = own;
+        _now = now;
     }
 
     /// <summary>Takes an answer.</summary>

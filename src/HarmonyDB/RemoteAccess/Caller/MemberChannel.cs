@@ -84,7 +84,8 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
             return;
         }
 
-        (State, _silentTicks) = (message.State ?? State, 0);
+        State = message.State ?? State;
+        _silentTicks = 0;
         foreach (MemberFrame frame in message.Frames)
         {
             _calls.GetValueOrDefault(frame.Call)?.Deliver(frame);
@@ -138,7 +139,11 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
 
         _calls.Clear();
         _unsent.Clear();
-        (Id, State, _sent, _received, _silentTicks) = (NewId(), null, 0, 0, 0);
+        Id = NewId();
+        State = null;
+        _sent = 0;
+        _received = 0;
+        _silentTicks = 0;
     }
 
     private static ulong NewId() => (ulong)Random.Shared.NextInt64(1, long.MaxValue);

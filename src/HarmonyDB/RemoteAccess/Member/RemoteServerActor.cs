@@ -79,7 +79,8 @@ internal sealed class RemoteServerActor : ReceiveActor, IWithTimers
             return;
         }
 
-        (channel.Received, channel.SilentTicks) = (message.Sequence, 0);
+        channel.Received = message.Sequence;
+        channel.SilentTicks = 0;
         if (message.Frames.Count == 0)
         {
             Send(channel, _state());

@@ -22,9 +22,17 @@ internal sealed class ServedCall(
 
     /// <summary>Starts the call on the thread pool.</summary>
     /// <param name="mayRunHere">Whether the read of a key may run on this thread instead.</param>
-    public void Start(bool mayRunHere = false) => _ = mayRunHere && _method == RemoteMethods.Range
-        ? RunAsync(beginsInline: true)
-        : Task.Run(() => RunAsync(beginsInline: false));
+    public void Start(bool mayRunHere = false)
+    {
+        if (mayRunHere && _method == RemoteMethods.Range)
+        {
+            _ = RunAsync(beginsInline: true);
+        }
+        else
+        {
+            _ = Task.Run(() => RunAsync(beginsInline: false));
+        }
+    }
 
     /// <summary>Handles a later frame of the caller.</summary>
     public void Receive(ClientFrame frame)

@@ -150,11 +150,13 @@ internal sealed class ServerLinks : IMemberTransport
 
         if (reachesLeader)
         {
-            (_ticksSinceSearch, _searchPause) = (0, MinSearchPause);
+            _ticksSinceSearch = 0;
+            _searchPause = MinSearchPause;
         }
         else if (++_ticksSinceSearch >= _searchPause)
         {
-            (_ticksSinceSearch, _searchPause) = (0, Math.Min(_searchPause + 2, MaxSearchPause));
+            _ticksSinceSearch = 0;
+            _searchPause = Math.Min(_searchPause + 2, MaxSearchPause);
             IEnumerable<MemberChannel> spare = channels.Where(channel => channel != preferred);
             foreach (MemberChannel channel in spare.Where(channel => channel is { State: not null, CanMove: true }))
             {
@@ -191,7 +193,9 @@ internal sealed class ServerLinks : IMemberTransport
                 + "a restore. Otherwise correct Endpoints; ClusterId keeps an application with one database.");
         }
 
-        (_problem, _ticksWithoutRoute, _cluster) = (null, 0, state.ClusterId);
+        _problem = null;
+        _ticksWithoutRoute = 0;
+        _cluster = state.ClusterId;
         if (!_hasLoggedConnection)
         {
             _hasLoggedConnection = true;

@@ -64,7 +64,8 @@ internal sealed class FrameReader(Stream stream, FrameFormat format) : IDisposab
         }
 
         unread.CopyTo(_buffer);
-        (_start, _end) = (0, unread.Length);
+        _start = 0;
+        _end = unread.Length;
         if (old != _buffer)
         {
             ArrayPool<byte>.Shared.Return(old);

@@ -72,7 +72,8 @@ internal sealed class SendQueue(Socket socket, Action<SocketShutdown> shutdown)
         {
             long now = Stopwatch.GetTimestamp();
             _burst = Stopwatch.GetElapsedTime(_flushedAt, now) < BurstGap ? Math.Min(_burst + 1, BurstFlushes) : 0;
-            (_flushedAt, isBurst) = (now, _burst == BurstFlushes);
+            _flushedAt = now;
+            isBurst = _burst == BurstFlushes;
             if (_sender != Sender.None || _isStopped)
             {
                 return;
@@ -131,7 +132,8 @@ internal sealed class SendQueue(Socket socket, Action<SocketShutdown> shutdown)
     {
         lock (_chunks)
         {
-            (_headOffset, _bytes) = (_headOffset + sent, _bytes - sent);
+            _headOffset += sent;
+            _bytes -= sent;
             if (sent > 0 && (_headOffset == ChunkBytes || _bytes == 0))
             {
                 ArrayPool<byte>.Shared.Return(_chunks.Dequeue());

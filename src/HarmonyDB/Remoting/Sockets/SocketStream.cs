@@ -18,7 +18,8 @@ internal sealed class SocketStream : Stream
     /// <param name="timeLeft">The time until the deadline, which may move during a wait.</param>
     public SocketStream(Socket socket, Func<TimeSpan> timeLeft)
     {
-        (_socket, _timeLeft) = (socket, timeLeft);
+        _socket = socket;
+        _timeLeft = timeLeft;
         Unsent = new SendQueue(socket, Shutdown);
     }
 

@@ -25,7 +25,8 @@ internal sealed class SocketTls
     /// <exception cref="ConfigurationProblemException">The PKCS #12 file cannot be used.</exception>
     public SocketTls(PeerTrust? trust, Config ssl, ILoggingAdapter log)
     {
-        (_trust, _log) = (trust, log);
+        _trust = trust;
+        _log = log;
         if (trust is null)
         {
             _pkcs12 = Load(ssl);
@@ -111,11 +112,29 @@ internal sealed class SocketTls
     }
 
     private string? FindProblem(
-        X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? dialedHost) =>
-        dialedHost is null && !_isMutual ? null
-        : certificate is null ? "it presents no certificate"
-        : _trust is not null ? _trust.FindProblem(certificate, chain?.ChainPolicy.ExtraStore ?? [], dialedHost)
-        : (errors & ~_ignored) == SslPolicyErrors.None ? null
-        : $"the certificate of {TrustAnchors.SubjectOf(certificate)} is not valid ({errors & ~_ignored}"
+        X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? dialedHost)
+    {
+        if (dialedHost is null && !_isMutual)
+        {
+            return null;
+        }
+
+        if (certificate is null)
+        {
+            return "it presents no certificate";
+        }
+
+        if (_trust is not null)
+        {
+            return _trust.FindProblem(certificate, chain?.ChainPolicy.ExtraStore ?? [], dialedHost);
+        }
+
+        if ((errors & ~_ignored) == SslPolicyErrors.None)
+        {
+            return null;
+        }
+
+        return $"the certificate of {TrustAnchors.SubjectOf(certificate)} is not valid ({errors & ~_ignored}"
             + $"{string.Concat((chain?.ChainStatus ?? []).Select(status => $", {status.Status}"))})";
+    }
 }

@@ -31,7 +31,8 @@ internal sealed class SocketTransport : Transport
     /// <exception cref="ConfigurationProblemException">A setting is wrong, or needs DotNetty.</exception>
     public SocketTransport(ActorSystem system, Config config)
     {
-        (System, Config) = (system, config);
+        System = system;
+        Config = config;
 
         // RemotingRepeats limits the lines of sources that begin with "Tcp".
         _log = Logging.GetLogger(system, "TcpSockets");
@@ -53,7 +54,8 @@ internal sealed class SocketTransport : Transport
         }
 
         _settings = new(config, own, system.Settings.Config.GetTimeSpan("akka.remote.flush-wait-on-shutdown"));
-        (_inbound, _outbound) = (new(own.MaxConnections), new(own.MaxConnections));
+        _inbound = new(own.MaxConnections);
+        _outbound = new(own.MaxConnections);
         PeerTrust? trust = pem is null ? null : PeerTrust.Open(pem);
         _tls = usesTls ? new SocketTls(trust, config.GetConfig("ssl"), _log) : null;
         trust?.ReloadUntil(system.WhenTerminated, _log);

@@ -97,11 +97,26 @@ internal sealed class Bootstrap
         $"{self.Name} joins an existing cluster (harmony.cluster.join = on), and does not bootstrap one";
 
     /// <summary>Why this uninitialized node will not bootstrap with the sender; empty if it may.</summary>
-    public string Objection(Hello hello, NodeIdentity self) => !hello.Sender.IsBlank ? ""
-        : _joins ? OnlyJoins(self)
-        : hello.Listed.SequenceEqual(_listed) ? ""
-        : $"its harmony.cluster.members is [{string.Join(", ", hello.Listed)}], that of {self.Name} is "
+    public string Objection(Hello hello, NodeIdentity self)
+    {
+        if (!hello.Sender.IsBlank)
+        {
+            return "";
+        }
+
+        if (_joins)
+        {
+            return OnlyJoins(self);
+        }
+
+        if (hello.Listed.SequenceEqual(_listed))
+        {
+            return "";
+        }
+
+        return $"its harmony.cluster.members is [{string.Join(", ", hello.Listed)}], that of {self.Name} is "
             + $"[{string.Join(", ", _listed)}]; make them equal";
+    }
 
     /// <summary>
     /// Processes a response. The node stops only if a majority of the peers that can respond reject it: one

@@ -86,7 +86,8 @@ internal sealed class RejoinWait
         if (response.Configuration is { } configuration && configuration.ClusterId == _self.Replaces.ClusterId
             && response.ConfigurationIndex >= _configurationIndex)
         {
-            (_configuration, _configurationIndex) = (configuration, response.ConfigurationIndex);
+            _configuration = configuration;
+            _configurationIndex = response.ConfigurationIndex;
         }
     }
 
@@ -120,11 +121,27 @@ internal sealed class RejoinWait
     }
 
     private string Describe() =>
-        _listed.Length == 0 ? "no other node was found" : string.Join(", ", _listed.Select(name => name + (
-            _lost.ContainsKey(name) ? " lost its files, too"
-            : !_heard.TryGetValue(name, out NodeIdentity? peer) ? " did not respond"
-            : peer.IsBlank ? " has an empty directory"
-            : " is up, but the members have no leader to admit this node")));
+        _listed.Length == 0 ? "no other node was found" : string.Join(", ", _listed.Select(DescribePeer));
+
+    private string DescribePeer(string name)
+    {
+        if (_lost.ContainsKey(name))
+        {
+            return $"{name} lost its files, too";
+        }
+
+        if (!_heard.TryGetValue(name, out NodeIdentity? peer))
+        {
+            return $"{name} did not respond";
+        }
+
+        if (peer.IsBlank)
+        {
+            return $"{name} has an empty directory";
+        }
+
+        return $"{name} is up, but the members have no leader to admit this node";
+    }
 
     private string Reason(string why) =>
         $"{_damage} This node was member {_self.Replaces.MemberId:x} of cluster {_self.Replaces.ClusterId:x16} and "

@@ -158,14 +158,26 @@ internal sealed class CensusEntry(ClusterNode node, TimeSpan seenAt)
     public bool IsAvailable => Node is { Status: ClusterNodeStatus.Up, IsReachable: true } && !IsLeaving;
 
     /// <summary>The quorum that it has reported just now; null if there is none.</summary>
-    public LiveQuorum? Quorum(TimeSpan now) =>
-        Identity is null || now - HeardAt > Census.ReportInterval ? null
-        : History is not null ? LiveQuorum.Of(Identity.ClusterId, History)
+    public LiveQuorum? Quorum(TimeSpan now)
+    {
+        if (Identity is null || now - HeardAt > Census.ReportInterval)
+        {
+            return null;
+        }
+
+        if (History is not null)
+        {
+            return LiveQuorum.Of(Identity.ClusterId, History);
+        }
 
         // Release 0.3.0 reports no history, and 0.2.0 no quorum either.
-        : Report is { HasQuorum: true } || Identity.SupportedVersion < ClusterVersion.V3
-            ? new LiveQuorum(Identity.ClusterId, default)
-            : null;
+        if (Report is { HasQuorum: true } || Identity.SupportedVersion < ClusterVersion.V3)
+        {
+            return new LiveQuorum(Identity.ClusterId, default);
+        }
+
+        return null;
+    }
 
     /// <summary>Whether it runs a member's data directory, or a copy of it.</summary>
     public bool Holds(ulong clusterId, ClusterMember member) => Identity is { } identity && (identity.IsBlank

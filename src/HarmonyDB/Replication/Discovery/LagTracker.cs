@@ -30,13 +30,15 @@ internal sealed class LagTracker
         _targetSince = state.HasLeader ? _targetSince ?? now : null;
         if (state.Node?.Applied.Value >= _target)
         {
-            (_target, _targetSince) = (ulong.MaxValue, null);
+            _target = ulong.MaxValue;
+            _targetSince = null;
             _currentSince ??= now;
             KeepsUp = now - _currentSince > MaxLag;
         }
         else if (now - _targetSince > MaxLag)
         {
-            (_currentSince, KeepsUp) = (null, false);
+            _currentSince = null;
+            KeepsUp = false;
         }
     }
 }

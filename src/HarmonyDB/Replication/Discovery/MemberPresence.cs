@@ -85,9 +85,21 @@ internal sealed class PresenceTracker(Census census, MemberRoutes routes, TimeSp
             return MemberPresence.Gone;
         }
 
-        return node is { IsLeaving: true } ? MemberPresence.Departed
-            : silence < SilentAfter ? MemberPresence.Present
-            : node is null ? MemberPresence.Departed
-            : MemberPresence.Silent;
+        if (node is { IsLeaving: true })
+        {
+            return MemberPresence.Departed;
+        }
+
+        if (silence < SilentAfter)
+        {
+            return MemberPresence.Present;
+        }
+
+        if (node is null)
+        {
+            return MemberPresence.Departed;
+        }
+
+        return MemberPresence.Silent;
     }
 }

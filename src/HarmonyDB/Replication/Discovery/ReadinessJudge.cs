@@ -62,19 +62,34 @@ internal sealed class ReadinessJudge(
             ? state.HasLeader && !_lag.KeepsUp
             : mustWait || othersHaveQuorum || own.HasQuorum || (census.Self is not null && !census.IsComplete(now));
         string? warning = conflict ?? split ?? SingleVoter(state) ?? zones.NeedlessMajority(state.Configuration);
-        return new Readiness(
-            !_wasReady ? waiting : new(warning is null ? HealthLevel.Healthy : HealthLevel.Degraded, warning),
-            state.Identity.IsBlank ? Blank(own, mustWait ? waiting : null)
-                : conflict is not null && own.Phase == NodePhase.Held ? Contested(conflict, othersHaveQuorum)
-                : IgnoredMove(state) is { } move ? new(HealthLevel.Unhealthy, move)
-                : hasToCatchUp ? waiting
-                : Stalled(state))
+        HealthVerdict onceReady = new(warning is null ? HealthLevel.Healthy : HealthLevel.Degraded, warning);
+        return new Readiness(_wasReady ? onceReady : waiting, IfNotReadable())
         {
             KnowsDatabase = own.KnowsDatabase,
             SeesQuorum = own.HasQuorum || othersHaveQuorum,
             MayHaveRival = conflict is not null || !census.IsComplete(now),
             MayStop = own.IsLeaving && !(own.HasQuorum && AwaitsSuccessor(state)),
         };
+
+        HealthVerdict IfNotReadable()
+        {
+            if (state.Identity.IsBlank)
+            {
+                return Blank(own, mustWait ? waiting : null);
+            }
+
+            if (conflict is not null && own.Phase == NodePhase.Held)
+            {
+                return Contested(conflict, othersHaveQuorum);
+            }
+
+            if (IgnoredMove(state) is { } move)
+            {
+                return new(HealthLevel.Unhealthy, move);
+            }
+
+            return hasToCatchUp ? waiting : Stalled(state);
+        }
     }
 
     private static bool HaveMostVotes(ClusterMember[] members, ClusterConfiguration configuration) =>

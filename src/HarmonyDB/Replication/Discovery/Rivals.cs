@@ -126,10 +126,13 @@ internal static class Rivals
     {
         NodeReport report = entry.Report!;
         long minutes = Math.Max(0, unixMilliseconds - (report.Lineage?.CreatedAt ?? 0)) / 60_000;
-        string age = report.Lineage?.CreatedAt is null or 0 ? "of unknown age"
-            : minutes < 2 * 60 ? $"{minutes} minutes old"
-            : minutes < 48 * 60 ? $"{minutes / 60} hours old"
-            : $"{minutes / (24 * 60)} days old";
+        string age = minutes switch
+        {
+            _ when report.Lineage?.CreatedAt is null or 0 => "of unknown age",
+            < 2 * 60 => $"{minutes} minutes old",
+            < 48 * 60 => $"{minutes / 60} hours old",
+            _ => $"{minutes / (24 * 60)} days old",
+        };
         string restored = report.Lineage?.Restores > 0 ? ", restored" : "";
         return string.Create(
             CultureInfo.InvariantCulture,

@@ -330,11 +330,14 @@ internal sealed class MemberChanges
     {
         MemberId successor = replace.Successor;
         bool votes = current.Find(replace.Member) is not { IsLearner: true, WantsVote: false };
-        ChangeOutcome? refusal = current.Find(successor) is not { } member
-            || successor == replace.Member ? ChangeOutcome.NotFound
-            : !member.IsLearner ? ChangeOutcome.NotLearner
-            : !member.IsBound ? ChangeOutcome.NotCaughtUp
-            : ProblemWithout(replace.Member, current, node, now, successor);
+        ChangeOutcome? refusal = current.Find(successor) switch
+        {
+            null => ChangeOutcome.NotFound,
+            _ when successor == replace.Member => ChangeOutcome.NotFound,
+            { IsLearner: false } => ChangeOutcome.NotLearner,
+            { IsBound: false } => ChangeOutcome.NotCaughtUp,
+            _ => ProblemWithout(replace.Member, current, node, now, successor),
+        };
         return refusal is null
             ? (null, (votes ? current.WithVoter(successor) : current).Without(replace.Member), successor)
             : (refusal, null, successor);

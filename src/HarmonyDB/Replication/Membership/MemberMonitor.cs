@@ -42,7 +42,8 @@ internal sealed class MemberMonitor(
 
         if (frame.Progress is { } report && sender == node.Leader && frame.Message.Term == node.Term)
         {
-            (_report, _reportTerm) = (report, node.Term);
+            _report = report;
+            _reportTerm = node.Term;
         }
     }
 
@@ -94,7 +95,8 @@ internal sealed class MemberMonitor(
             }
         }
 
-        (_report, _reportTerm) = (report, node.Term);
+        _report = report;
+        _reportTerm = node.Term;
     }
 
     private static string Describe(ClusterMember member, bool isDown, TimeSpan silence)

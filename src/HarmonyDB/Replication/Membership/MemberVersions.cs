@@ -125,7 +125,8 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
 
     private void Probe(ClusterConfiguration configuration, NodeIdentity self, TimeSpan now)
     {
-        (_freshSince, _lastProbe) = (now - (2 * ProbeInterval), now);
+        _freshSince = now - (2 * ProbeInterval);
+        _lastProbe = now;
 
         foreach (ClusterMember member in configuration.Members.Where(m => m.IsBound && m.BirthId != self.BirthId))
         {

@@ -35,7 +35,8 @@ internal sealed class Retirement(Action<ReplicaEffect> emit, bool rejoinsWhenRem
             return false;
         }
 
-        (Step, _reason) = (step, reason);
+        Step = step;
+        _reason = reason;
         emit(step switch
         {
             RetirementStep.RecordRemoval => new SaveIdentityEffect(state.Identity, IsRemoved: true),

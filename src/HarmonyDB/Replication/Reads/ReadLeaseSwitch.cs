@@ -27,12 +27,19 @@ internal sealed class ReadLeaseSwitch(Action<ReplicaEffect> emit, ReadLeaseTerms
     }
 
     /// <summary>A member's status, for the leader's report.</summary>
-    public ReadLeaseStatus? StatusOf(MemberId member, RaftNode node) =>
-        (member == node.Id ? Announcement : _announced.GetValueOrDefault(member)) is not { } status ? null : status with
+    public ReadLeaseStatus? StatusOf(MemberId member, RaftNode node)
+    {
+        if ((member == node.Id ? Announcement : _announced.GetValueOrDefault(member)) is not { } status)
+        {
+            return null;
+        }
+
+        return status with
         {
             IsHolder = node.Now < (member == node.Id ? node.HeldLease?.Until : node.HolderOf(member)?.Until),
             CommitDelay = node.HolderOf(member)?.CommitDelay ?? TimeSpan.Zero,
         };
+    }
 
     /// <summary>On the leader, proposes what is due. A member that has not responded changes nothing.</summary>
     public void Tick(RaftNode node, ClusterConfiguration configuration)

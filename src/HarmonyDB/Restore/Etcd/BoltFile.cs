@@ -221,11 +221,22 @@ internal sealed class BoltFile
 
             ReadOnlySpan<byte> first = file.ReadPages(number, have: 0, count: 1);
             ulong pages = U32(first, 12) + 1UL;
-            return U64(first, 0) != number ? throw Corrupt(number, $"has the header of page {U64(first, 0)}")
-                : pages > meta.Pages - number ? throw Corrupt(number, "reaches beyond the last page")
-                : pages > (ulong)(MaxNodeBytes / meta.PageBytes)
-                    ? throw Corrupt(number, $"is over {MaxNodeBytes >> 20} MiB")
-                : file.ReadPages(number, have: 1, (int)pages);
+            if (U64(first, 0) != number)
+            {
+                throw Corrupt(number, $"has the header of page {U64(first, 0)}");
+            }
+
+            if (pages > meta.Pages - number)
+            {
+                throw Corrupt(number, "reaches beyond the last page");
+            }
+
+            if (pages > (ulong)(MaxNodeBytes / meta.PageBytes))
+            {
+                throw Corrupt(number, $"is over {MaxNodeBytes >> 20} MiB");
+            }
+
+            return file.ReadPages(number, have: 1, (int)pages);
         }
 
         private void Leaf(ulong number, ReadOnlySpan<byte> node)

@@ -31,8 +31,12 @@ internal sealed class EtcdSnapshot
     private EtcdSnapshotDetails _details = new();
     private long _records;
 
-    private EtcdSnapshot(Stream file, Action<double>? progress, CancellationToken cancellationToken) =>
-        (_file, _progress, _cancellationToken) = (new BoltFile(file), progress, cancellationToken);
+    private EtcdSnapshot(Stream file, Action<double>? progress, CancellationToken cancellationToken)
+    {
+        _file = new BoltFile(file);
+        _progress = progress;
+        _cancellationToken = cancellationToken;
+    }
 
     /// <summary>Creates a store with what the snapshot holds. After a failure the caller deletes the store.</summary>
     /// <param name="file">The snapshot; its SHA-256 is the caller's to check.</param>

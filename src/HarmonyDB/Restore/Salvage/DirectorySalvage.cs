@@ -129,7 +129,8 @@ internal sealed class DirectorySalvage(
             MaxDirtyBytes = MaxUnwrittenBytes,
             MaxKeyBytes = StoreLimits.MaxKeyBytes,
         };
-        (_draft, _doubts) = (new DraftStore(Store.Open(NodeFiles.StorePath(directory), settings), token), new Doubts());
+        _draft = new DraftStore(Store.Open(NodeFiles.StorePath(directory), settings), token);
+        _doubts = new Doubts();
     }
 
     // Returns whether authentication is on.

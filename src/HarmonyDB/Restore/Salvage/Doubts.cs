@@ -118,9 +118,9 @@ internal sealed class Doubts
     private static SalvageLoss OfKeys(LostRange range)
     {
         bool isKey = RangeSet.IsKey(range);
-        string text = isKey ? $"key {Quote(range.From)}"
-            : "any key" + (range.From is null ? "" : $" from {Quote(range.From)}")
-                + (range.To is null ? "" : $" before {Quote(range.To)}");
+        string from = range.From is null ? "" : $" from {Quote(range.From)}";
+        string before = range.To is null ? "" : $" before {Quote(range.To)}";
+        string text = isKey ? $"key {Quote(range.From)}" : $"any key{from}{before}";
         byte[] end = isKey ? [] : range.To ?? [0];
         return new(SalvageLossKind.Keys, text) { Key = range.From ?? [0], RangeEnd = end };
     }

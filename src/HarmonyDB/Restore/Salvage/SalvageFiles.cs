@@ -45,7 +45,8 @@ internal sealed class SalvageFiles : IDisposable
                 .Except(foreign).OfType<UInt128>().DefaultIfEmpty()
                 .Select(owner => Read(owner, stores, paths, token))
                 .Aggregate((best, next) => next.IsAfter(best) ? next : best);
-            (_owner, Log) = (newest.Owner, newest.Log);
+            _owner = newest.Owner;
+            Log = newest.Log;
             _identity = identities.FirstOrDefault(i => OwnerOf(i) == _owner) ?? identities.FirstOrDefault();
 
             // Where its own store does not reach the log, one without an id or an earlier one is better than none.

@@ -76,7 +76,8 @@ internal sealed class SalvageReplay(DraftStore draft, Doubts doubts, LogRemains 
         }
 
         using ApplyBatch batch = keyspace.BeginApply();
-        (batch.AreResultsAwaited, batch.SkipsReads) = (false, doubts.LacksHistory);
+        batch.AreResultsAwaited = false;
+        batch.SkipsReads = doubts.LacksHistory;
         switch ((EntryKind)entry.Kind)
         {
             case EntryKind.Command:

@@ -31,7 +31,11 @@ public enum SalvageLossKind
 /// <summary>Something in which a salvaged database may differ from the original. Immutable.</summary>
 public sealed class SalvageLoss
 {
-    internal SalvageLoss(SalvageLossKind kind, string description) => (Kind, Description) = (kind, description);
+    internal SalvageLoss(SalvageLossKind kind, string description)
+    {
+        Kind = kind;
+        Description = description;
+    }
 
     /// <summary>What it is about.</summary>
     public SalvageLossKind Kind { get; }
@@ -55,8 +59,13 @@ public sealed class SalvageLoss
 /// <summary>The result of <see cref="DataDirectoryRecovery.Salvage"/>. Immutable.</summary>
 public sealed class SalvagedMember
 {
-    internal SalvagedMember(RecoveredMember member, string[] files, SalvageLoss[] losses, string reportPath) =>
-        (Member, Files, Losses, ReportPath) = (member, files, losses, reportPath);
+    internal SalvagedMember(RecoveredMember member, string[] files, SalvageLoss[] losses, string reportPath)
+    {
+        Member = member;
+        Files = files;
+        Losses = losses;
+        ReportPath = reportPath;
+    }
 
     /// <summary>The new member. What the files no longer say of the old one is 0, empty or null.</summary>
     public RecoveredMember Member { get; }
