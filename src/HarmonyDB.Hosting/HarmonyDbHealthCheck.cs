@@ -38,7 +38,7 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
     public string? Warning { get; init; }
 
     private Readiness Readiness => _member?.Readiness
-        ?? (RestoreState.IsAwaitedBy(_database) ? Readiness.Plain with { IfReadable = Restoring } : Readiness.Plain);
+        ?? (RestoreState.IsAwaitedBy(_database) ? Readiness.Listed with { IfReadable = Restoring } : Readiness.Listed);
 
     /// <inheritdoc/>
     public async Task<HealthCheckResult> CheckHealthAsync(

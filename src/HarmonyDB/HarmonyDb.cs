@@ -604,7 +604,7 @@ public sealed class HarmonyDb
         }
         catch (ObjectDisposedException e)
         {
-            throw incarnation.IsOver(e);
+            throw incarnation.EndedError(e);
         }
 
         return new NodeStatus

@@ -2,10 +2,15 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>The nested transaction that claims an item, or without a claim makes it a dead letter.</summary>
+/// <summary>
+/// One item's nested transaction in a claim request. It claims the item or, if <see cref="Claim"/> is null, makes it a
+/// dead letter.
+/// </summary>
 internal sealed record ClaimPart(TxnRequest Request, KeyValue Stored, QueueRecord Record, Demand? Demand, Claim? Claim)
 {
-    /// <summary>The part for a choice. It succeeds only if the item is still stored as it was read.</summary>
+    /// <summary>
+    /// Builds the nested transaction for a choice. It succeeds only if the item has not changed since it was read.
+    /// </summary>
     public static ClaimPart Of(QueueStore store, KeyValue stored, Choice choice, bool isWorker, long now)
     {
         QueueRecord record = choice.Item;

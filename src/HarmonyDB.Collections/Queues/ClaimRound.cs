@@ -23,21 +23,29 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
     private int _largestItemBytes = QueueLimits.MaxItemBytes;
     private int _maxItems = QueueLimits.MaxBatchItems;
     private int _contendedRounds;
-    private int _leftItems;
+    private int _skippedItems;
     private int _watches;
     private int _coveredWatches;
-    private volatile bool _mayHaveLeftItems;
+    private volatile bool _mayHaveSkippedItems;
 
     public SkippedHead Skipped { get; } = new();
 
-    /// <summary>Whether the worker's rules have left a due item, or are deciding on one. Thread-safe.</summary>
-    public bool MayHaveLeftItems => _mayHaveLeftItems;
+    /// <summary>
+    /// Whether the worker's rules have skipped a due item, or are about to decide on one. If so, a change of their
+    /// state must start another round. Thread-safe.
+    /// </summary>
+    public bool MayHaveSkippedItems => _mayHaveSkippedItems;
 
-    /// <summary>Makes the next read linearizable, so that it finds all that precedes a watch. Thread-safe.</summary>
+    /// <summary>
+    /// Makes the next read linearizable, so that it finds the items that were written before a new watch began.
+    /// Thread-safe.
+    /// </summary>
     public void NoteNewWatch() => Interlocked.Increment(ref _watches);
 
-    /// <summary>Serves the demands that it can.</summary>
-    /// <returns>UTC ticks before which no item that was read or claimed can be claimed.</returns>
+    /// <summary>
+    /// Reads the head of the queue once, and claims items for as many of the waiting consumers as possible.
+    /// </summary>
+    /// <returns>When the next round is due, in UTC ticks: no item that was read can be claimed earlier.</returns>
     public async Task<long> RunAsync(IReadOnlyList<Demand> demands, CancellationToken token)
     {
         if (worker is not null && IsPaused(worker, out long pausedUntil))
@@ -46,7 +54,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         }
 
         int wanted = Math.Min(_maxItems, demands.Sum(demand => demand.MaxItems));
-        int choices = (_contendedRounds > 0 ? Math.Max(MinBacklog, wanted * Spread) : wanted) + (2 * _leftItems);
+        int choices = (_contendedRounds > 0 ? Math.Max(MinBacklog, wanted * Spread) : wanted) + (2 * _skippedItems);
         RangeResult head = await ReadHeadAsync(Math.Min(MaxHeadItems, choices), token).ConfigureAwait(false);
         if (_descriptor is null)
         {
@@ -73,27 +81,27 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         QueueRecord[] items = await DecodeAsync(due, token).ConfigureAwait(false);
         now = store.Now;
         var plan = new ClaimPlan(store.Retries, demands, worker, now);
-        int[] order = OrderOf(items, isSpread ? (wanted * Spread) + (2 * _leftItems) : 0);
-        (List<ClaimPart> parts, KeyValue? lastLeft) = Fill(plan, due, items, order, now);
-        if (lastLeft is not null && isTurn)
+        int[] order = OrderOf(items, isSpread ? (wanted * Spread) + (2 * _skippedItems) : 0);
+        (List<ClaimPart> parts, KeyValue? lastSkipped) = Fill(plan, due, items, order, now);
+        if (lastSkipped is not null && isTurn)
         {
-            worker!.Trickle.Pass(items[0]);
-            Skipped.EndBy(plan.WakeAt);
+            worker!.Trickle.SkipChosen(items[0]);
+            Skipped.OfferAgainBy(plan.WakeAt);
         }
-        else if (lastLeft is not null)
+        else if (lastSkipped is not null)
         {
-            Skipped.Skip(lastLeft.Key, DueOf(lastLeft), plan.WakeAt);
+            Skipped.Skip(lastSkipped.Key, DueOf(lastSkipped), plan.WakeAt);
         }
 
         long wakeAt = Math.Min(Math.Min(plan.WakeAt, Skipped.Until), NextTurn(now));
         next = Math.Min(next, wakeAt);
-        _mayHaveLeftItems = wakeAt < long.MaxValue;
+        _mayHaveSkippedItems = wakeAt < long.MaxValue;
         if (parts.Count == 0)
         {
             return next;
         }
 
-        List<ClaimPart> passed = parts.FindAll(part => part.Claim is null && store.PassesDeadLetter(part.Record));
+        List<ClaimPart> passed = parts.FindAll(part => part.Claim is null && store.DeadLetterUnblocksKey(part.Record));
         parts.RemoveAll(passed.Contains);
         await DeliverAsync(await RaceAsync(parts, _descriptor!).ConfigureAwait(false), now).ConfigureAwait(false);
         await Task.WhenAll(passed.Select(part => BuryAndPromoteAsync(part, token).AsTask())).ConfigureAwait(false);
@@ -105,7 +113,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
     private bool IsPaused(WorkerRules rules, out long until)
     {
         // A change from here on must wake the claimer again.
-        _mayHaveLeftItems = true;
+        _mayHaveSkippedItems = true;
         long now = store.Now;
         until = rules.Solo.PausedUntil(now);
         return until > now;
@@ -142,8 +150,8 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         return order;
     }
 
-    // Offers the plan as many items as fit into one request. Also returns the last of the leading items that it left.
-    private (List<ClaimPart> Parts, KeyValue? LastLeft) Fill(
+    // Offers the plan as many items as fit into one request. Also returns the last of the leading items it skipped.
+    private (List<ClaimPart> Parts, KeyValue? LastSkipped) Fill(
         ClaimPlan plan, KeyValue[] due, QueueRecord[] items, int[] order, long now)
     {
         List<ClaimPart> parts = [];
@@ -163,7 +171,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
             }
         }
 
-        _leftItems = left.Count;
+        _skippedItems = left.Count;
         return (parts, due.TakeWhile((_, i) => left.Contains(i)).LastOrDefault());
     }
 
@@ -272,7 +280,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
             byte[][] keys = Array.ConvertAll(some, i => store.Keys.Entry(records[i].Id));
             foreach ((int i, KeyValue? receipt) in some.Zip(await reader.GetAsync(keys, token).ConfigureAwait(false)))
             {
-                records[i] = receipt is null ? records[i] : records[i].FoundDue(ItemNotes.Parse(receipt.Value.Span));
+                records[i] = receipt is null ? records[i] : records[i].WithNotes(ItemNotes.Parse(receipt.Value.Span));
             }
         }
 

@@ -3,8 +3,9 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// Claims for one worker, or for all other consumers of a queue's handle. It sends a request only when a consumer waits
-/// and an item may be due, which it learns from a watch.
+/// Claims items on behalf of waiting consumers. Each worker has its own claimer; all other consumers of one queue
+/// object share one. It sends a request only when a consumer waits and an item may be due, which it learns from a
+/// watch.
 /// </summary>
 internal sealed class Claimer : IDisposable
 {
@@ -30,7 +31,7 @@ internal sealed class Claimer : IDisposable
         if (worker is not null)
         {
             worker.Isolation.Freed += Reconsider;
-            worker.Relaxed += Reconsider;
+            worker.WaitMayHaveEnded += Reconsider;
             _roster = new StoredRoster(store, worker.Roster);
             _rosterUpdates = scheduler.RunAsync(() => RepeatAsync(_ => _roster.UpdateAsync(Reconsider, _stop.Token)));
         }
@@ -71,15 +72,17 @@ internal sealed class Claimer : IDisposable
         _stop.Cancel();
     }
 
-    /// <summary>Disposes it, and takes its worker off the queue's list. It never fails.</summary>
+    /// <summary>
+    /// Stops claiming, and removes its worker from the queue's stored list of workers. It never fails.
+    /// </summary>
     public Task LeaveAsync()
     {
         Dispose();
         return _roster?.LeaveAsync(_rosterUpdates) ?? Task.CompletedTask;
     }
 
-    // A consumer also outlasts what ends only one watch or one request.
-    private static bool IsOutlasted(HarmonyException e) => e.IsTransient
+    // Retry errors that affect only one watch or one request, so that they do not end the consumer.
+    private static bool IsRetryable(HarmonyException e) => e.IsTransient
         || e is CorruptClusterException or ServerFailedException or CompactedRevisionException
             or ClusterChangedException;
 
@@ -95,7 +98,7 @@ internal sealed class Claimer : IDisposable
                 await step(recovered).ConfigureAwait(false);
                 recovered();
             }
-            catch (HarmonyException e) when (IsOutlasted(e))
+            catch (HarmonyException e) when (IsRetryable(e))
             {
                 CollectionMetrics.Item(_store.Stored.Name, "claim_failed");
                 await _store.Scheduler.DelayAsync(Backoff.Draw(++failures, _store.Scheduler.Random), _stop.Token)
@@ -167,7 +170,7 @@ internal sealed class Claimer : IDisposable
     private void Reconsider()
     {
         _round.Skipped.NoteChangeAt(0);
-        _itemIsDue.Set(_round.MayHaveLeftItems ? 0 : long.MaxValue);
+        _itemIsDue.Set(_round.MayHaveSkippedItems ? 0 : long.MaxValue);
     }
 
     private void Fail(Exception failure)

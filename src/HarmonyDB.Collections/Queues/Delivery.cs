@@ -27,7 +27,10 @@ public class QueueItem<T>
     /// <summary>Its key in an ordered queue; null if it has none.</summary>
     public string? OrderKey => _record.Place is { } place ? _stored.DecodeKey<string>(place.Key) : null;
 
-    /// <summary>When it can next be claimed, if its key allows; for a dead letter, when it became one.</summary>
+    /// <summary>
+    /// When it can next be claimed; for a dead letter, when it became one. In an ordered queue it also waits for the
+    /// earlier items of its key.
+    /// </summary>
     public DateTimeOffset Due => _record.DueTime;
 
     /// <summary>How often it was claimed. A delivery counts itself, so the first has 1.</summary>
@@ -65,10 +68,10 @@ public sealed class Delivery<T> : QueueItem<T>
     /// <summary>The database that has its item.</summary>
     internal IHarmonyDb? Database { get; init; }
 
-    /// <summary>Whether its consumer has begun to acknowledge, retry or defer it.</summary>
+    /// <summary>Whether its consumer has begun to settle it: to acknowledge, retry or defer it.</summary>
     internal bool IsSettling { get; set; }
 
-    /// <summary>Whether that has committed.</summary>
+    /// <summary>Whether its acknowledgement, retry or deferral has committed.</summary>
     internal bool IsSettled { get; set; }
 
     /// <summary>The delivery that this one was deferred from; null if it is the first of its attempt.</summary>

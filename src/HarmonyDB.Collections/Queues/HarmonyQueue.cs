@@ -183,7 +183,10 @@ public sealed class HarmonyQueue<T>
         Delivery<T> delivery, string? error = null, CancellationToken cancellationToken = default) =>
         FailAsync(delivery, error, null, cancellationToken);
 
-    /// <summary>As <see cref="RetryAsync"/>. A dead letter keeps the attempt.</summary>
+    /// <summary>
+    /// Reports a failed attempt, as <see cref="RetryAsync"/> does. If the item becomes a dead letter, the details of
+    /// the attempt are stored with it.
+    /// </summary>
     internal async ValueTask FailAsync(
         Delivery<T> delivery, string? error, FailedAttempt? attempt, CancellationToken cancellationToken)
     {
@@ -229,12 +232,17 @@ public sealed class HarmonyQueue<T>
             cancellationToken);
 
     /// <summary>Moves a dead letter back into the queue under its item's id, due now and with no attempts.</summary>
-    /// <remarks>One that holds its key returns to its old place.</remarks>
+    /// <remarks>
+    /// In an ordered queue, a dead letter that blocks the later items of its key is first in line again.
+    /// </remarks>
     /// <returns>False if there is no such dead letter, or if the queue has a newer item with its id.</returns>
     public ValueTask<bool> RequeueAsync(string id, CancellationToken cancellationToken = default) =>
         RemoveDeadLetterAsync(id, requeues: true, cancellationToken);
 
-    /// <summary>Deletes a dead letter, and returns whether it existed. A key that it held goes on.</summary>
+    /// <summary>
+    /// Deletes a dead letter, and returns whether it existed. If it blocked the later items of its key, the next one
+    /// becomes due.
+    /// </summary>
     public ValueTask<bool> DiscardAsync(string id, CancellationToken cancellationToken = default) =>
         RemoveDeadLetterAsync(id, requeues: false, cancellationToken);
 
@@ -275,7 +283,10 @@ public sealed class HarmonyQueue<T>
             null,
             cancellationToken);
 
-    /// <summary>Makes a transaction depend on a claim, and leaves the item as it is.</summary>
+    /// <summary>
+    /// Throws if the delivery has lost its claim. In a transaction, the commit then depends on the claim too. The item
+    /// is not changed.
+    /// </summary>
     internal async ValueTask ThrowIfLostAsync(Delivery<T> delivery)
     {
         var found = await _scope.ReadAsync(tx => _store.FindAsync(tx, delivery.Claim, default), default)
@@ -289,7 +300,9 @@ public sealed class HarmonyQueue<T>
     internal Delivery<T> DeliveryOf(Claim claim) =>
         new(_store.Stored, _codec, claim) { Database = _store.Runner.Database };
 
-    /// <summary>Adds a consumer, which must <see cref="Leave"/>.</summary>
+    /// <summary>
+    /// Registers a consumer with the shared claimer. The consumer must call <see cref="Leave"/> later.
+    /// </summary>
     private Claimer Join()
     {
         lock (_claiming)

@@ -21,7 +21,7 @@ internal sealed class HeldClaims
     /// <summary>Cancelled when the database is about to stop.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>Tells this process from others with its node's name.</summary>
+    /// <summary>A random number that distinguishes this process from others with the same node name.</summary>
     public int Number { get; } = Random.Shared.Next();
 
     public Isolation Isolation { get; } = new();

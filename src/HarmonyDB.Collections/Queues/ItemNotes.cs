@@ -4,11 +4,12 @@ using System.Text;
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// What an item's receipt says about it. Releases before 0.6.0 read only the two ends of a receipt, so they ignore the
-/// notes, and drop them when they rewrite the item.
+/// Data about an item's attempts and its trace. It is stored in the middle of the item's receipt, the value under its
+/// id. Releases before 0.6.0 read only the two ends of a receipt, so they ignore the notes, and drop them when they
+/// rewrite the item.
 /// </summary>
-/// <param name="Holder">The node whose worker has claimed the item and owes an outcome; empty if none does.</param>
-/// <param name="LostClaims">How many of the workers' claims in a row have run out.</param>
+/// <param name="Holder">The node whose worker has claimed the item and reported no outcome yet; else empty.</param>
+/// <param name="LostClaims">How many claims by workers have expired in a row without an outcome.</param>
 /// <param name="TraceParent">The W3C context of the span that enqueued it; empty for none.</param>
 /// <param name="TraceState">The vendors' part of that context.</param>
 internal sealed record ItemNotes(
@@ -20,10 +21,15 @@ internal sealed record ItemNotes(
     private const string Delayed = "delayed";
     private const string Elsewhere = "elsewhere";
 
-    /// <summary>The process of the latest attempt, by its id in a <see cref="Roster"/>; empty if unknown.</summary>
+    /// <summary>
+    /// The id of the worker that made the latest attempt (see <see cref="Roster"/>); empty if unknown.
+    /// </summary>
     public string Worker { get; init; } = "";
 
-    /// <summary>Whether it was enqueued for later, so that its attempts only link to their sender's span.</summary>
+    /// <summary>
+    /// Whether the item was enqueued with a delay. The spans of its attempts then link to the sender's span, and are
+    /// not its children.
+    /// </summary>
     public bool IsDelayed { get; init; }
 
     /// <summary>Whether its handler has failed on two nodes.</summary>

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// Claims that wait for their consumer. Each has extra time for that, and is released when the extra time is over, even
-/// while the consumer is busy.
+/// Holds prefetched items until their consumer is ready. Their claims were made longer for this wait. When that extra
+/// time is over, the items are given back to the queue, even if the consumer is still busy.
 /// </summary>
 internal sealed class PrefetchBuffer : IAsyncDisposable
 {

@@ -53,8 +53,9 @@ public sealed class QueueDefinition<T>(string name, IValueCodec<T>? codec = null
     }
 
     /// <summary>
-    /// With <see cref="OrderedBy"/>: whether a new dead letter holds its key until it is discarded, or requeued in its
-    /// old place. If not, the key goes on, and a requeue puts the item at its end. Default: true.
+    /// With <see cref="OrderedBy"/>: whether a new dead letter blocks the later items of its key until it is discarded,
+    /// or requeued in its old place. If not, the next item becomes due, and a requeue puts the dead letter's item at
+    /// the end of its key. Default: true.
     /// </summary>
     public bool DeadLettersHoldKeys { get; init; } = true;
 

@@ -21,7 +21,7 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     public DateTimeOffset DueTime => new(Due, TimeSpan.Zero);
 
-    /// <summary>What its receipt says; none unless that was read.</summary>
+    /// <summary>The notes from the item's receipt; empty if the receipt was not read.</summary>
     public ItemNotes Notes { get; init; } = ItemNotes.None;
 
     /// <summary>For a worker's dead letter, its last attempt. It is stored behind the error.</summary>
@@ -94,15 +94,21 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
 
     public byte[] Key(CollectionKeys keys) => [.. DueKey(keys, Due), .. Id];
 
-    /// <summary>A due item with its notes. If they still name a holder, that claim was lost.</summary>
-    public QueueRecord FoundDue(ItemNotes notes) => notes.Holder.Length == 0 ? this with { Notes = notes } : this with
+    /// <summary>
+    /// Returns this due item with the notes from its receipt. If they still name a holder, that worker's claim has
+    /// expired without an outcome, and is counted as lost.
+    /// </summary>
+    public QueueRecord WithNotes(ItemNotes notes) => notes.Holder.Length == 0 ? this with { Notes = notes } : this with
     {
         Error = $"Attempt {Attempts} on {notes.Holder} had no outcome: its process ended, or lost the claim.",
         LastAttempt = new FailedAttempt(notes.Holder),
         Notes = notes with { Holder = "", LostClaims = notes.LostClaims + 1 },
     };
 
-    /// <summary>Begins an attempt. Without an outcome, the item is due again after the claim and its backoff.</summary>
+    /// <summary>
+    /// Creates the claim for the next attempt. If no outcome is reported, the item is due again once the claim has
+    /// expired and the retry delay has passed.
+    /// </summary>
     public Claim ClaimUntil(long until, RetryPolicy retries, string worker, string holder)
     {
         int attempt = Attempts + 1;
@@ -116,23 +122,28 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
         return new Claim(claimed, claimed.NewReceipt(), Due, until)
         {
             // A consumer that is no worker has not read the notes.
-            WorkerBefore = Attempts > 0 && holder.Length == 0 ? worker : Notes.Worker,
+            PreviousWorker = Attempts > 0 && holder.Length == 0 ? worker : Notes.Worker,
         };
     }
 
-    /// <summary>The item as it was before a claim, whose attempt does not count.</summary>
+    /// <summary>Returns the item as it was before a claim, so that the attempt does not count.</summary>
     public QueueRecord Released(Claim claim) => this with
     {
         Due = claim.WasDue,
         Attempts = claim.Record.Attempts - 1,
-        Notes = claim.Record.Notes with { Holder = "", Worker = claim.WorkerBefore },
+        Notes = claim.Record.Notes with { Holder = "", Worker = claim.PreviousWorker },
     };
 
-    /// <summary>The item after its consumer has reported an outcome.</summary>
+    /// <summary>
+    /// Returns the item after its consumer has reported an outcome: it has no holder, and no lost claims.
+    /// </summary>
     public QueueRecord Reported(long due) =>
         this with { Due = due, Notes = Notes with { Holder = "", LostClaims = 0 } };
 
-    /// <summary>The value under an item's id: due time, notes, and a random number that only a renewal keeps.</summary>
+    /// <summary>
+    /// Creates the receipt, which is the value stored under the item's id: its due time, its notes and a random number.
+    /// The number changes with every write except the renewal of a claim, so it identifies the claim.
+    /// </summary>
     public byte[] NewReceipt(Claim? renewed = null) =>
     [
         .. KeyEncoding.Encode(DueTime),
@@ -167,21 +178,29 @@ internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, lo
     /// <summary>The receipt's random number, which identifies the claim across its renewals.</summary>
     public long Token => BinaryPrimitives.ReadInt64BigEndian(Receipt.AsSpan(^sizeof(long)));
 
-    /// <summary>Whether the database's stop gives the item back although its consumer has not ended.</summary>
+    /// <summary>
+    /// Whether the item is given back to the queue when the database stops, even if its consumer is still working on
+    /// it.
+    /// </summary>
     public bool IsReleasedAtStop { get; init; } = true;
 
-    /// <summary>The worker of the attempt before this one.</summary>
-    public string WorkerBefore { get; init; } = "";
+    /// <summary>The id of the worker that made the previous attempt; empty if unknown.</summary>
+    public string PreviousWorker { get; init; } = "";
 
-    /// <summary>For a <see cref="Suspect"/>, its permit from the <see cref="Isolation"/>.</summary>
+    /// <summary>
+    /// If the item is a <see cref="Suspect"/>, the permit from <see cref="Isolation"/> that lets it run; otherwise
+    /// null.
+    /// </summary>
     public IDisposable? Permit { get; init; }
 
-    /// <summary>The item after this attempt has failed.</summary>
+    /// <summary>
+    /// Returns the item after this attempt has failed, noting whether it has now failed on two nodes.
+    /// </summary>
     public QueueRecord Failed(long now, string error)
     {
         QueueRecord item = Record.Reported(now) with { Error = error };
-        bool hasMoved = Record.Notes.LostClaims == 0 && WorkerBefore.Length > 0
-            && Roster.NodeOf(WorkerBefore) != Roster.NodeOf(Record.Notes.Worker);
+        bool hasMoved = Record.Notes.LostClaims == 0 && PreviousWorker.Length > 0
+            && Roster.NodeOf(PreviousWorker) != Roster.NodeOf(Record.Notes.Worker);
         return hasMoved ? item with { Notes = item.Notes with { HasFailedElsewhere = true } } : item;
     }
 

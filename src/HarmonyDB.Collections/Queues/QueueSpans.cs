@@ -11,8 +11,8 @@ internal static class QueueSpans
 
     public static bool HasListeners => Source.HasListeners();
 
-    /// <summary>The notes of an item that the caller enqueues.</summary>
-    /// <remarks>ASP.NET Core makes spans for its logs alone. Those are not worth storing.</remarks>
+    /// <summary>Returns the notes that carry the caller's trace context into a new item.</summary>
+    /// <remarks>ASP.NET Core creates spans even without a listener, only for its logs. Those are not stored.</remarks>
     public static ItemNotes OfCaller(bool isDelayed = false) =>
         Activity.Current is { IdFormat: ActivityIdFormat.W3C } span && (span.Recorded || HasListeners)
             ? new(

@@ -8,7 +8,7 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
     // So many of the largest items fit into a request.
     private const int ReleaseBatchItems = 16;
 
-    /// <summary>Raised when this handle has made an item a dead letter.</summary>
+    /// <summary>Raised when this queue object has turned an item into a dead letter.</summary>
     public event Action<QueueRecord>? Buried;
 
     public HeldClaims Held => field ??= HeldClaims.Of(runner.Database);
@@ -23,7 +23,7 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
 
     public RetryPolicy Retries => retries;
 
-    /// <summary>This process in a <see cref="Roster"/>.</summary>
+    /// <summary>The id of this process in the queue's list of workers (see <see cref="Roster"/>).</summary>
     public string WorkerId => field ??= $"{runner.NodeName}#{Held.Number:x8}";
 
     /// <summary>The time in UTC ticks.</summary>
@@ -88,7 +88,10 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         }
     }
 
-    /// <summary>Stores a dead letter as an item again: in its old place if it has held its key.</summary>
+    /// <summary>
+    /// Stores a dead letter as an item again. If it blocked its key it keeps its position, and otherwise it goes to the
+    /// end.
+    /// </summary>
     public ValueTask RequeueAsync(Transaction tx, QueueRecord record, CancellationToken token)
     {
         if (record.Place is not { HoldsKey: true })
@@ -100,7 +103,7 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         return default;
     }
 
-    /// <summary>The sequence number in the tail of a key; 0 if the key has no items.</summary>
+    /// <summary>The last sequence number of a key, decoded from its tail; 0 if the key has no items.</summary>
     public long SequenceIn(KeyValue? tail) => tail is null ? 0 : stored.DecodeKey<long>(tail.Value.Span);
 
     /// <summary>The key of the item with an id; null if there is none.</summary>
@@ -134,18 +137,20 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         tx.Delete(Keys.Entry(id));
     }
 
-    /// <summary>Lets the key of an item that ends go on. It reads, so call it before the item's own writes.</summary>
+    /// <summary>
+    /// Makes the next item of a finished item's key due. It reads, so call it before the finished item's own writes.
+    /// </summary>
     public async ValueTask PromoteAsync(Transaction tx, QueueRecord ended, CancellationToken token) =>
         (await Promotion.ReadAsync(this, tx, ended, token).ConfigureAwait(false))?.Write(this, tx);
 
-    /// <summary>Whether an item's key goes on when the item becomes a dead letter.</summary>
-    public bool PassesDeadLetter(QueueRecord record) => record.Place is not null && !retries.DeadLettersHoldKeys;
+    /// <summary>Whether the later items of this item's key are delivered once it has become a dead letter.</summary>
+    public bool DeadLetterUnblocksKey(QueueRecord record) => record.Place is not null && !retries.DeadLettersHoldKeys;
 
-    /// <summary>Stores an item as a dead letter. The caller then deletes the item.</summary>
+    /// <summary>Stores an item as a dead letter. The caller must then delete the item itself.</summary>
     public async ValueTask BuryAsync(Transaction tx, QueueRecord record, CancellationToken token)
     {
         bool isIdTaken = await tx.GetAsync(DeadLetterKey(record.Id), token).ConfigureAwait(false) is not null;
-        if (PassesDeadLetter(record))
+        if (DeadLetterUnblocksKey(record))
         {
             await PromoteAsync(tx, record, token).ConfigureAwait(false);
             record = record with { Place = new Place(record.Place!.Key) };
@@ -218,10 +223,13 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         Buried?.Invoke(record);
     }
 
-    /// <summary>Counts an event once its transaction has committed.</summary>
+    /// <summary>Increments a metric of the queue once the transaction has committed.</summary>
     public void Count(Transaction tx, string what) => tx.Committed += () => CollectionMetrics.Item(stored.Name, what);
 
-    /// <summary>Whether a claim holds, and this transaction has enqueued the next item with its id.</summary>
+    /// <summary>
+    /// Whether the claim is still valid in the database, but this transaction has replaced its item by enqueuing
+    /// another with the same id.
+    /// </summary>
     public async ValueTask<bool> HasReplacedAsync(Transaction tx, Claim claim, CancellationToken token) =>
         Keys.Entry(claim.Record.Id) is var key && tx.Writes.Find(key)?.Value is { } next && !claim.Matches(next)
         && await tx.GetStoredAsync(key, token).ConfigureAwait(false) is { } held && claim.Matches(held.Value.Span);

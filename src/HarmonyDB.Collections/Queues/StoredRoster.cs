@@ -21,7 +21,10 @@ internal sealed class StoredRoster
         roster.Asked += () => _wakeup.Set(0);
     }
 
-    /// <summary>The keys whose puts it must see: the descriptor, the receipts, the items and the list.</summary>
+    /// <summary>
+    /// The range of keys that the worker must watch: the queue's definition, its receipts, its items and the list of
+    /// workers.
+    /// </summary>
     public KeyRange Watched => new(_store.Keys.Definition, [.. _store.Keys.Workers, 0]);
 
     public void Observe(WatchResponse response)
@@ -75,7 +78,9 @@ internal sealed class StoredRoster
     }
 
     /// <summary>Removes this worker from the list, if the database allows it soon. It never fails.</summary>
-    /// <param name="updates">The updates, whose last write must not follow this one.</param>
+    /// <param name="updates">
+    /// The loop that updates the list. It is awaited first, so that it cannot add the worker again.
+    /// </param>
     public async Task LeaveAsync(Task updates)
     {
         await RemoveAsync().WaitAsync(LeaveTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -180,7 +180,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
             {
                 await TraceAsync(delivery, abort).ConfigureAwait(false);
                 End(delivery.ReportedError is null ? "succeeded" : "failed");
-                rules.NoteReturn(isCompleted: delivery.ReportedError is null);
+                rules.NoteHandlerReturned(isCompleted: delivery.ReportedError is null);
             }
             catch (Exception) when (abort.IsCancellationRequested && ReleasesAborted)
             {

@@ -27,7 +27,7 @@ internal sealed class ClusterReader(Cluster cluster)
         && Status?.PropertyType is { IsEnum: true } status && Enum.IsDefined(status, "Reachable");
 
     /// <summary>A node's address as <see cref="VoterSets"/> spell it.</summary>
-    public static string AddressOf(Address node) => VoterSets.Spell($"{node.Host}:{node.Port}");
+    public static string AddressOf(Address node) => VoterSets.Normalize($"{node.Host}:{node.Port}");
 
     /// <summary>Whether a node is still a member that can be kept or downed.</summary>
     public static bool Stays(Member node) =>

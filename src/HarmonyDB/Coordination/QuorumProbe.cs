@@ -74,7 +74,7 @@ internal sealed class QuorumProbe(ExtendedActorSystem system, string database, T
             RemoteClientActor.Props(new RemoteClientSettings(
                 new PeerTransport(
                     () => DataNodes(cluster.State.Members, settings),
-                    address => VoterSets.Spell(address) == self ? ActorRefs.Nobody : paths.RemoteServer(address)),
+                    address => VoterSets.Normalize(address) == self ? ActorRefs.Nobody : paths.RemoteServer(address)),
                 settings.Raft.ElectionTimeoutMaximum / 2,
                 () => Stopwatch.GetElapsedTime(started),
                 Client: Props.Empty,
@@ -133,7 +133,7 @@ internal sealed class QuorumProbe(ExtendedActorSystem system, string database, T
             Silent = [.. status.MemberProgress.Where(member => member.IsDown).Select(m => AddressOf(m.MemberId))],
         };
 
-        string AddressOf(ulong id) => VoterSets.Spell(status.Members.FirstOrDefault(m => m.Id == id)?.RaftAddress);
+        string AddressOf(ulong id) => VoterSets.Normalize(status.Members.FirstOrDefault(m => m.Id == id)?.RaftAddress);
     }
 
     private static async Task<VoterSets?> OrNullAsync(Task<VoterSets?> attempt)

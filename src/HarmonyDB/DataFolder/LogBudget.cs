@@ -31,7 +31,7 @@ internal readonly record struct LogBudget(long StoreBytes, long RoomBytes)
         RetainBytes = truncate.Auto.ForAll
             ? Math.Min(
                 truncate.RetainBytes,
-                truncate.IsOnlyRecovery ? MaxUnneededBytes : Math.Min(UsefulBytes, MaxUnneededBytes))
+                truncate.IsOnlyWayToRepair ? MaxUnneededBytes : Math.Min(UsefulBytes, MaxUnneededBytes))
             : truncate.RetainBytes,
         FollowersRetainBytes = truncate.Auto.ForFollowers
             ? Math.Min(truncate.FollowersRetainBytes, MaxNeededBytes)

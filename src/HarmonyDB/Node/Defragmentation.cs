@@ -58,7 +58,7 @@ internal sealed class Defragmentation(LocalNode node)
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw incarnation.IsOver();
+            throw incarnation.EndedError();
         }
         catch (StoreDamagedException e)
         {

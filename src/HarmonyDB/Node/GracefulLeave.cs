@@ -6,7 +6,9 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Node;
 
-/// <summary>What a member gives away before it stops: its vote, its leadership and its read lease.</summary>
+/// <summary>
+/// Before a member stops, transfers its vote and its leadership to others, and lets its read lease expire.
+/// </summary>
 /// <remarks>Thread-safe. After a timeout the node stops anyway, as if it had crashed.</remarks>
 internal sealed class GracefulLeave(LocalNode node)
 {
@@ -21,10 +23,13 @@ internal sealed class GracefulLeave(LocalNode node)
     /// <summary>Whether the node has begun to leave.</summary>
     public bool IsLeaving => _isLeaving;
 
-    /// <summary>Gives the vote away before the node leaves Akka.Cluster, while the others still see it.</summary>
+    /// <summary>
+    /// Registers a shutdown task that transfers this member's vote to a spare. It runs before the node leaves
+    /// Akka.Cluster, while the other nodes still see it.
+    /// </summary>
     /// <param name="system">The node's ActorSystem.</param>
     /// <param name="root">The node's root actor.</param>
-    public void Follow(ActorSystem system, IActorRef root)
+    public void AddShutdownTask(ActorSystem system, IActorRef root)
     {
         _cluster = system.ActorSelection(root.Path / ClusterMembershipActor.Name);
         var shutdown = CoordinatedShutdown.Get(system);
@@ -39,7 +44,10 @@ internal sealed class GracefulLeave(LocalNode node)
         });
     }
 
-    /// <summary>Gives away what is left, just before the node stops.</summary>
+    /// <summary>
+    /// Transfers the vote if that is still to do, then the leadership, and waits for the read lease to expire. Call it
+    /// just before the node stops.
+    /// </summary>
     public async Task RunAsync()
     {
         if (node.StopsWithCluster)

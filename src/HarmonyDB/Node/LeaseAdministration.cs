@@ -95,7 +95,7 @@ internal sealed class LeaseAdministration
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw incarnation.IsOver();
+            throw incarnation.EndedError();
         }
         catch (AskTimeoutException e)
         {
@@ -104,7 +104,7 @@ internal sealed class LeaseAdministration
 
         if (reply.Failure is not null)
         {
-            throw reply.Failure is NodeStoppedException ? incarnation.IsOver(reply.Failure) : reply.Failure;
+            throw reply.Failure is NodeStoppedException ? incarnation.EndedError(reply.Failure) : reply.Failure;
         }
 
         if (reply.Answer.Outcome != LeaseOutcome.Found)

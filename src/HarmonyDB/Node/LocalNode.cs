@@ -84,7 +84,7 @@ internal sealed class LocalNode
     /// <summary>Says whether a lease allows a read.</summary>
     public LeaseReads LeaseReads { get; }
 
-    /// <summary>The way to the other members while the store is behind.</summary>
+    /// <summary>Sends the application's reads to other members while this member's store is behind.</summary>
     public ReadDiversion Diversion { get; }
 
     /// <summary>Says whether the cluster version allows a request.</summary>
@@ -228,7 +228,7 @@ internal sealed class LocalNode
             node.Barrier.CatchUp(node.Incarnation);
             if (settings.Discovery.IsOn)
             {
-                node._leave.Follow(system, node._supervisor);
+                node._leave.AddShutdownTask(system, node._supervisor);
                 system.GetExtension<FirstSeed>()?.AddMembers(restore.Identity, restore.Configuration?.Members ?? []);
             }
 
@@ -289,7 +289,9 @@ internal sealed class LocalNode
         }
     }
 
-    /// <summary>What nodes without data need to know of this member.</summary>
+    /// <summary>
+    /// This member's state as it is reported to nodes without data: its cluster, its leader and whether it serves.
+    /// </summary>
     public MemberState Describe()
     {
         (ReplicaView view, NodeIncarnation incarnation) = (View, Incarnation);

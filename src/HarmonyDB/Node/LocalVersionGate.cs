@@ -58,6 +58,8 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
         return default;
     }
 
-    /// <summary>A version that another member confirms while this member's store is behind.</summary>
+    /// <summary>
+    /// A cluster version that was confirmed by another member, because this member's store was behind.
+    /// </summary>
     private sealed record Confirmation(NodeIncarnation Incarnation, int Version);
 }

@@ -15,7 +15,10 @@ internal sealed class MemberShortage(ActorSystem system, DatabaseSetup setup, Fu
     private static readonly TimeSpan FirstReminder = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>All that a node without the database's role needs to run alone; empty for any other node.</summary>
+    /// <summary>
+    /// Advice on how to run the database on this node alone. Empty unless the node lacks the database's role and has no
+    /// other seed node.
+    /// </summary>
     public static string SingleNodeRemedy(ActorSystem system, DatabaseSetup setup) =>
         setup is { WhyDataless: not null, Settings.Discovery: { IsOn: true, Role: var role } }
         && !SeedNodes.NameAnotherNode(system)

@@ -16,8 +16,8 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     private volatile AuthState? _served;
 
     /// <summary>
-    /// The state that this member has applied. While it rebuilds its store, the one that it served before; and empty
-    /// if it has never had data.
+    /// The users and roles that this member has applied. While it rebuilds its store, these are the ones from before.
+    /// Empty if it has never had data.
     /// </summary>
     public AuthState State
     {
@@ -35,18 +35,18 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
         }
     }
 
-    /// <summary>Whether <see cref="State"/> is one of the cluster's, if perhaps an old one.</summary>
+    /// <summary>Whether <see cref="State"/> came from the cluster's data. It may be outdated.</summary>
     public bool HasState => State.IsEnabled || _served is not null;
 
     /// <summary>
-    /// Whether the member has no users to check a login against, and has had a leader that does not say that none is
-    /// needed.
+    /// Whether this member cannot decide on logins: it has no data on users yet, and it has heard from a leader that
+    /// has not said that authentication is off.
     /// </summary>
     public bool CannotCheckLogins =>
         !HasState && node.View is var view && (view.IsAuthEnabledOnLeader ?? !view.Leader.IsNone);
 
     /// <summary>
-    /// Whether the member has its data, so that <see cref="State"/> says something about the cluster.
+    /// Whether this member's store is readable, so that <see cref="State"/> reflects the cluster's data.
     /// </summary>
     public bool IsKnown => node.Serving.IsReadable;
 
@@ -70,7 +70,10 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
         return node.ServingIncarnation.Files.Keyspace.VisibleAuth;
     }
 
-    /// <summary>The same; null if the member has its data, and no leader emerges within about one election.</summary>
+    /// <summary>
+    /// As <see cref="ReadAsync"/>, but returns null if the member has its data and no leader is elected within about
+    /// one election timeout.
+    /// </summary>
     /// <exception cref="HarmonyException">There was a leader, and it did not confirm the read in time.</exception>
     public async Task<AuthState?> ReadUnlessLeaderlessAsync(CancellationToken cancellationToken)
     {
@@ -91,8 +94,8 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     }
 
     /// <summary>
-    /// Catches up with the leader, if one is known and responds soon. For a second look before a request is denied:
-    /// another member may just have acknowledged the grant.
+    /// Catches up with the leader, if one is known and responds soon. Call it before denying a request, since another
+    /// member may just have acknowledged the permission.
     /// </summary>
     public async Task TryCatchUpAsync(CancellationToken cancellationToken)
     {

@@ -105,7 +105,7 @@ internal sealed class NodeIncarnation
     /// <summary>How it serves now.</summary>
     public ServingState Serving => _serving;
 
-    /// <summary>Takes the replica's latest view.</summary>
+    /// <summary>Updates <see cref="Serving"/> from the replica's latest view.</summary>
     public void Follow(ReplicaView view)
     {
         lock (_servingGate)
@@ -115,7 +115,9 @@ internal sealed class NodeIncarnation
         }
     }
 
-    /// <summary>Waits while it is <see cref="ServingMode.Held"/> after its start.</summary>
+    /// <summary>
+    /// Waits until the member is no longer held out of Raft after its start (see <see cref="ServingMode.Held"/>).
+    /// </summary>
     /// <exception cref="TooManyRequestsException">Too many callers are waiting.</exception>
     /// <exception cref="RequestTimeoutException">It was not released in time.</exception>
     public async Task ReleasedAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -172,7 +174,8 @@ internal sealed class NodeIncarnation
     }
 
     /// <summary>
-    /// Its directory has joined a cluster that already has data. Callers may read only after <see cref="CaughtUp"/>.
+    /// Records that this node has joined a cluster that already has data. Callers may read only after
+    /// <see cref="CaughtUp"/>.
     /// </summary>
     public void HasJoined() => SetLacksData(true);
 
@@ -202,8 +205,10 @@ internal sealed class NodeIncarnation
         _actors.TrySetResult(actors);
     }
 
-    /// <summary>It ends because its state is corrupt, and another incarnation follows.</summary>
-    public void Succeed()
+    /// <summary>
+    /// Stops serving because the state is corrupt, and records that another incarnation follows, so that callers retry.
+    /// </summary>
+    public void BeginRebuild()
     {
         Volatile.Write(ref _hasSuccessor, true);
         StopServing();
@@ -297,7 +302,7 @@ internal sealed class NodeIncarnation
         }
         catch (ObjectDisposedException e)
         {
-            throw IsOver(e);
+            throw EndedError(e);
         }
     }
 
@@ -306,12 +311,15 @@ internal sealed class NodeIncarnation
     {
         if (Serving is { IsReadable: false } serving)
         {
-            throw serving.Mode == ServingMode.Held && Ended.IsCancellationRequested ? IsOver() : serving.Refusal();
+            throw serving.Mode == ServingMode.Held && Ended.IsCancellationRequested ? EndedError() : serving.Refusal();
         }
     }
 
-    /// <summary>The exception for a caller that finds the incarnation ended.</summary>
-    public HarmonyException IsOver(Exception? cause = null) =>
+    /// <summary>
+    /// The exception for a caller that finds this incarnation ended: a retryable one during a rebuild, and otherwise
+    /// that the node has stopped.
+    /// </summary>
+    public HarmonyException EndedError(Exception? cause = null) =>
         HasSuccessor || (_foundCorrupt.IsCancellationRequested && !_ended.IsCancellationRequested)
             ? WriteOutcomes.NotServing()
             : new NodeStoppedException("The node has stopped.", cause);

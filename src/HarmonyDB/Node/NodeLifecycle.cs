@@ -132,7 +132,7 @@ internal sealed class NodeLifecycle
 
         _node.Gateway.Suspend();
         _ending = _incarnation;
-        _ending.Succeed();
+        _ending.BeginRebuild();
         _node.Diversion.End();
         Volatile.Write(ref _incarnation, NewIncarnation());
         return null;
@@ -251,7 +251,7 @@ internal sealed class NodeLifecycle
         Damage = restore.StoreDamage?.Finding,
         IsHeld = Settings.ToReplicaOptions().Holds(restore),
         MissingMajority = new MajorityWait(Settings.ToReplicaOptions(), restore).Reason,
-        Readiness = Settings.Discovery.IsOn ? Readiness.Starting : Readiness.Plain,
+        Readiness = Settings.Discovery.IsOn ? Readiness.Starting : Readiness.Listed,
         Routes = Settings.Discovery.IsOn ? new Dictionary<MemberId, string>() : null,
     };
 

@@ -65,7 +65,7 @@ internal sealed class NodeMaintenance
             // stopped, while the last chunk was in flight.
             if (incarnation.EndOfScans.IsCancellationRequested)
             {
-                throw incarnation.IsOver();
+                throw incarnation.EndedError();
             }
 
             yield return new SnapshotPart(header, trailer.Finish(), 0);
@@ -110,7 +110,7 @@ internal sealed class NodeMaintenance
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw incarnation.IsOver();
+            throw incarnation.EndedError();
         }
     }
 
@@ -131,7 +131,7 @@ internal sealed class NodeMaintenance
         catch (OperationCanceledException)
             when (!cancellationToken.IsCancellationRequested && incarnation.EndOfScans.IsCancellationRequested)
         {
-            throw incarnation.IsOver();
+            throw incarnation.EndedError();
         }
         catch (OperationCanceledException)
             when (!cancellationToken.IsCancellationRequested && patience.IsCancellationRequested)
@@ -165,7 +165,7 @@ internal sealed class NodeMaintenance
             }
             catch (ObjectDisposedException e)
             {
-                throw incarnation.IsOver(e);
+                throw incarnation.EndedError(e);
             }
             catch (TooManyReadersException e)
             {

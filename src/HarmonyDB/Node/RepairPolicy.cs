@@ -22,7 +22,10 @@ internal sealed class RepairPolicy(TimeSpan? interval)
         failure is StoreDamagedException or LogDamagedException
         || (failure is not null && IsDamage(failure.InnerException));
 
-    /// <summary>Counts a rebuild and returns null, or returns the sentences to add to the stop's reason.</summary>
+    /// <summary>
+    /// Decides whether the node may rebuild itself after a failure. If so, counts the rebuild and returns null.
+    /// Otherwise returns the text to add to the reason for the stop, which may be empty.
+    /// </summary>
     /// <param name="failure">The failure.</param>
     /// <param name="now">The time.</param>
     public string? TryBegin(Exception failure, TimeSpan now)

@@ -10,8 +10,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Decides which batches a leader has space for. An entry that cannot be applied would block reads, and the compaction
-/// that frees space. That includes deletes, which add history first.
+/// Decides whether a leader has the disk space for a batch. An entry that cannot be applied would block reads, and also
+/// the compaction that frees space. Deletes need space too, since they first add to the history.
 /// </summary>
 internal sealed class SpaceAdmission(LocalNode node, NodeFiles files) : ISpaceAdmission
 {

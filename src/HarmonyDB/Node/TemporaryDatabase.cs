@@ -8,10 +8,12 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Keeps a temporary database from being taken for the real one.</summary>
+/// <summary>Safeguards against mistaking a temporary database for the persistent one.</summary>
 internal static class TemporaryDatabase
 {
-    /// <summary>Why it cannot run beside other nodes: each would have different data.</summary>
+    /// <summary>
+    /// The error for a temporary database that has other nodes. Each of them would have different data.
+    /// </summary>
     public const string HasNoPeers = "harmony.temporary is on, and a temporary database is a single node, without "
         + "other members or other Akka.Cluster nodes. Turn it off, or test a cluster with HarmonyDB.TestKit.";
 

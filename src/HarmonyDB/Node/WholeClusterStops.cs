@@ -2,7 +2,10 @@ using Akka.Actor;
 
 namespace HarmonyDB.Node;
 
-/// <summary>The reason of a shutdown of all nodes at once. No member could take over a vote or leadership.</summary>
+/// <summary>
+/// The shutdown reason for when all nodes stop at once. Members then do not try to transfer their vote or leadership,
+/// since no member could take it.
+/// </summary>
 internal sealed class WholeClusterStops : CoordinatedShutdown.Reason
 {
     /// <inheritdoc/>

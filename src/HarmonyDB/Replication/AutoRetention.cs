@@ -1,6 +1,9 @@
 namespace HarmonyDB.Replication;
 
-/// <summary>Which sizes of the log's retention are set to <c>auto</c>, and so are only upper bounds.</summary>
-/// <param name="ForAll">The size that every member retains.</param>
-/// <param name="ForFollowers">The size that a leader retains for its followers.</param>
+/// <summary>
+/// Which of the log's two retention sizes are set to <c>auto</c>. Such a size is only an upper bound, which the host
+/// lowers to suit the store and the volume.
+/// </summary>
+/// <param name="ForAll">Whether the size that every member retains is automatic.</param>
+/// <param name="ForFollowers">Whether the size that a leader retains for its followers is automatic.</param>
 internal readonly record struct AutoRetention(bool ForAll, bool ForFollowers);

@@ -15,11 +15,11 @@ internal sealed class BatchOrder
 
     private readonly Dictionary<object, ulong> _newest = [];
 
-    /// <summary>Whether this batch's predecessor has passed.</summary>
+    /// <summary>Whether this batch may be accepted, because its predecessor was.</summary>
     public bool Allows(BatchPlace? place) => place is null || place.After <= _newest.GetValueOrDefault(place.Origin);
 
-    /// <summary>Records that a batch was accepted, so that its successor may be.</summary>
-    public void Pass(BatchPlace? place)
+    /// <summary>Records that a batch was accepted, which allows its successor.</summary>
+    public void NoteAccepted(BatchPlace? place)
     {
         if (place is not null)
         {
@@ -47,6 +47,8 @@ internal sealed record BatchPlace(object Origin, ulong Number, ulong After)
     /// <summary>Whether the batch comes from the leader's own node.</summary>
     public bool IsOwn { get; init; }
 
-    /// <summary>Set if the sending node commits the batch itself.</summary>
+    /// <summary>
+    /// Set if the sending follower learns the batch's log index, and commits and completes the batch itself.
+    /// </summary>
     public BatchTicket? Ticket { get; init; }
 }

@@ -48,7 +48,7 @@ internal sealed class ClientRequests
         {
             case ProposeStatus.Accepted:
                 _batches.Add(result.Value.Index, (result.Value.Term, batchId, now));
-                _order.Pass(place);
+                _order.NoteAccepted(place);
                 if (place?.Ticket is { } ticket)
                 {
                     Forwarded.Appended(ticket, node!);
@@ -69,7 +69,9 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>Records the log's progress, to time the batches in flight.</summary>
+    /// <summary>
+    /// Records when entries became durable and committed, for the stage durations of the batches in flight.
+    /// </summary>
     public void Observe(RaftNode node, TimeSpan now)
     {
         if (_batches.Count > 0)

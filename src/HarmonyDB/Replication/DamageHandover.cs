@@ -7,12 +7,17 @@ namespace HarmonyDB.Replication;
 /// <remarks>Until a successor is up to date, the member leads and replicates its log as usual.</remarks>
 /// <param name="stores">The peers' stores.</param>
 /// <param name="fullPeers">The peers whose disk is full.</param>
-/// <param name="pause">How long a voter is passed over. No write is accepted while a transfer waits for it.</param>
+/// <param name="pause">
+/// How long a voter is skipped after a transfer to it was tried. Each attempt blocks writes while it lasts.
+/// </param>
 internal sealed class DamageHandover(PeerStores stores, FullPeers fullPeers, TimeSpan pause)
 {
     private (MemberId Member, TimeSpan Until) _passedOver;
 
-    /// <summary>Passes over a voter that was just tried, or has given up its leadership and may stop.</summary>
+    /// <summary>
+    /// Skips a voter as a successor for a while, because it was just tried, or has given up its leadership and may be
+    /// stopping.
+    /// </summary>
     public void PassOver(MemberId member, TimeSpan now) => _passedOver = (member, now + pause);
 
     /// <summary>Starts a transfer if a successor is ready.</summary>

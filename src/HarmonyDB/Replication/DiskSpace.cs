@@ -71,8 +71,8 @@ internal sealed class DiskSpace
     }
 
     /// <summary>
-    /// Whether the disk has only just filled. Followers that lag can then still get their entries: they may have no
-    /// space for a snapshot, and a successor may have deleted those entries.
+    /// Whether the disk became full only a moment ago. Lagging followers get this time to fetch their entries from this
+    /// leader: they may have no space for a snapshot, and the next leader may have deleted those entries.
     /// </summary>
     public bool IsInCatchUpPeriod(TimeSpan now) => IsFull && now < _fullSince + CatchUpTime;
 
@@ -126,6 +126,6 @@ internal enum DiskPart
 /// </param>
 internal sealed record DiskMeasure(long StoreBytes, long RoomBytes, long MaxSnapshotBytes)
 {
-    /// <summary>Whether its store is damaged, and it would gain space without its committed entries.</summary>
+    /// <summary>Whether its store is damaged, and deleting the committed entries of its log would free space.</summary>
     public bool CanDropLog { get; init; }
 }

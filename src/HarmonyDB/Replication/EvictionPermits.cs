@@ -28,7 +28,10 @@ internal sealed class EvictionPermits(TimeSpan activeFor, Func<MemberId, bool> i
         }
     }
 
-    /// <summary>Whether a member reported a loss so long ago that every active peer has responded since.</summary>
+    /// <summary>
+    /// Whether a member has reported lost entries, and the report is old enough to act on: every peer that counts as
+    /// active has responded since then.
+    /// </summary>
     public bool HasLostEntries(MemberId member, TimeSpan now) =>
         _losses.TryGetValue(member, out var loss) && now - loss.Since >= activeFor;
 
@@ -48,10 +51,10 @@ internal sealed class EvictionPermits(TimeSpan activeFor, Func<MemberId, bool> i
     }
 
     /// <summary>
-    /// Permits a follower to give up its files, if the other voters commit without it. One at a time: the last one that
-    /// got a permit must be known to have gone before another gets one.
+    /// Permits a follower to delete or quarantine its files and rejoin, if the other voters can commit without it.
+    /// After a permit, no other follower gets one for a while, so that the leader first notices that this one has gone.
     /// </summary>
-    /// <returns>The last entry that a majority holds without it; zero if it has to stay.</returns>
+    /// <returns>The last entry that a majority holds without that follower; zero if the permit is denied.</returns>
     public LogIndex Permit(MemberId member, RaftNode node, TimeSpan now)
     {
         bool awaitsSnapshot = !_losses.ContainsKey(member)

@@ -5,8 +5,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Tells a follower which entries are its own forwarded batches, so that it completes them when it applies them. The
-/// leader responds as well, so a receipt may be lost or dropped. Pure and bounded.
+/// Tells a follower which log entries are the batches that it forwarded, so that it can complete them as soon as it
+/// applies them. The leader sends a receipt with the entry's index. It also sends its usual response, so a receipt may
+/// be lost or dropped. Pure and bounded.
 /// </summary>
 /// <param name="emit">Receives the effects.</param>
 internal sealed class ForwardedEntries(Action<ReplicaEffect> emit)
@@ -39,7 +40,10 @@ internal sealed class ForwardedEntries(Action<ReplicaEffect> emit)
         return unsent.Receipt;
     }
 
-    /// <summary>On a follower: takes a frame before Raft does. A committed entry may have no results.</summary>
+    /// <summary>
+    /// On a follower: records a frame's receipt. Call it before Raft processes the frame. The receipt of an entry that
+    /// is already committed is ignored, since that entry may be applied without results.
+    /// </summary>
     public void Heard(PeerFrame frame, RaftNode node)
     {
         if (frame.Receipt is { } receipt && receipt.Index > node.Commit && _awaited.Count < MaxAwaited)
@@ -48,7 +52,10 @@ internal sealed class ForwardedEntries(Action<ReplicaEffect> emit)
         }
     }
 
-    /// <summary>On a follower: completes its batches that are applied. A later leader may replace one.</summary>
+    /// <summary>
+    /// On a follower: completes its batches that were applied. A batch whose entry was overwritten by a later leader is
+    /// dropped.
+    /// </summary>
     public void Applied(IReadOnlyList<AppliedEntry> entries)
     {
         for (int i = 0; i < entries.Count && AnyAwaited; i++)

@@ -51,7 +51,8 @@ internal sealed class FullPeers(TimeSpan activeFor)
     }
 
     /// <summary>
-    /// The room in bytes of the full follower without which there is no majority; null if none is needed for one.
+    /// The free bytes of the follower that limits writes: the fullest one that is still needed for a majority. Null if
+    /// a majority has no full disk.
     /// </summary>
     public long? QuorumRoom(RaftNode? node, TimeSpan now)
     {
@@ -76,7 +77,10 @@ internal sealed class FullPeers(TimeSpan activeFor)
         && now - full.BehindSince >= StuckAfter
         && storeBytes <= full.Report.MaxSnapshotBytes;
 
-    /// <summary>The highest value that the leader and enough voters among these peers reach; null if too few.</summary>
+    /// <summary>
+    /// The highest value that a majority reaches, counting the leader and the voters among these peers; null if they
+    /// are no majority.
+    /// </summary>
     public static long? ReachedByMajority(
         RaftNode node, IEnumerable<PeerStatus> peers, long own, Func<PeerStatus, long> valueOf)
     {

@@ -17,7 +17,10 @@ internal sealed class PeerStores(TimeSpan activeFor)
     /// <summary>A peer's store; null if it has not reported in this term.</summary>
     public StoreHealth? HealthOf(MemberId peer) => _reports.TryGetValue(peer, out var report) ? report.Health : null;
 
-    /// <summary>Whether a peer has asked for a permit so long ago that every active peer has reported since.</summary>
+    /// <summary>
+    /// Whether a peer has asked for a permit to delete files, and the request is old enough to act on: every peer that
+    /// counts as active has reported since then.
+    /// </summary>
     public bool NeedsRoom(MemberId peer, TimeSpan now) =>
         now - _reports.GetValueOrDefault(peer).NeedsRoomSince >= activeFor;
 

@@ -5,10 +5,10 @@ namespace HarmonyDB.Replication;
 /// <param name="IfNotReadable">The report if it fails.</param>
 internal sealed record Readiness(HealthVerdict IfReadable, HealthVerdict IfNotReadable)
 {
-    /// <summary>Of a node whose members are listed.</summary>
-    public static Readiness Plain { get; } = new(new(HealthLevel.Healthy), new(HealthLevel.Degraded));
+    /// <summary>The readiness of a node whose members are listed in the settings. Only its read decides.</summary>
+    public static Readiness Listed { get; } = new(new(HealthLevel.Healthy), new(HealthLevel.Degraded));
 
-    /// <summary>Of a node whose members come from Akka.Cluster, until its replica runs.</summary>
+    /// <summary>The readiness of a node whose members come from Akka.Cluster, until its replica runs.</summary>
     public static Readiness Starting { get; } = new(new(HealthLevel.Unhealthy), new(HealthLevel.Unhealthy));
 
     /// <summary>Whether a database exists, so that the node does not wait for a bootstrap.</summary>

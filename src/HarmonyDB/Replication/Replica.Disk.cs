@@ -46,7 +46,9 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: a segment is damaged that ends at this entry. It recurs until the segment is deleted.</summary>
+    /// <summary>
+    /// Event: the log segment that ends at this entry is corrupt. The event is repeated until the segment is deleted.
+    /// </summary>
     public void LogDamaged(LogIndex through)
     {
         // While the store is damaged, the intact entries may be all that can bring a sound member up to date.
@@ -204,7 +206,7 @@ internal sealed partial class Replica
             FollowersNeedFrom = LogIndex.Min(_truncatedTo, FollowersNeedFrom(node)),
             FollowersRetainBytes = _space.IsFull && !_keepsLogOnFullDisk ? 0 : _options.RetainLogForFollowersBytes,
             Auto = _options.AutoRetention,
-            IsOnlyRecovery = node.Configuration.Voters.Length < 3,
+            IsOnlyWayToRepair = node.Configuration.Voters.Length < 3,
             KeepsUnarchived = retainsBytes && !_space.IsFull,
         });
     }
@@ -281,14 +283,17 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: a range of the log was read. With a cost, its peer may get a snapshot instead.</summary>
+    /// <summary>
+    /// Event: a range of the log was read for a peer. If the cost shows that a snapshot is much smaller, the peer may
+    /// get one instead.
+    /// </summary>
     public void LogRangeRead(LogRead request, IReadOnlyList<Entry> entries, CatchUpCost? cost = null)
     {
         // A snapshot needs space on both sides.
         if (cost?.FavorsSnapshot(_options.SnapshotOverheadBytes) == true
             && !_space.IsFull && !_fullPeers.Contains(request.Peer))
         {
-            _sending.Prefer(request, cost.Value, _node!);
+            _sending.PreferSnapshot(request, cost.Value, _node!);
         }
 
         _node!.EntriesRead(request, entries);

@@ -30,7 +30,10 @@ internal sealed record ApplyEffect(IReadOnlyList<Entry> Entries) : ReplicaEffect
 /// <summary>Read a range of the log. Report <see cref="Replica.LogRangeRead"/>.</summary>
 internal sealed record ReadLogEffect(LogRead Request) : ReplicaEffect
 {
-    /// <summary>The last entry that a snapshot would replace, for the <see cref="CatchUpCost"/>.</summary>
+    /// <summary>
+    /// This member's applied index. The entries up to it count in the <see cref="CatchUpCost"/>, since a snapshot would
+    /// replace them.
+    /// </summary>
     public LogIndex Applied { get; init; }
 }
 
@@ -52,11 +55,16 @@ internal sealed record TruncateLogEffect(LogIndex FirstIndexToKeep, long RetainB
     /// <summary>Whether entries that the archive lacks are kept, up to its bound. A full disk overrides that.</summary>
     public bool KeepsUnarchived { get; init; }
 
-    /// <summary>Which of the two sizes the host lowers to suit the store and the volume.</summary>
+    /// <summary>
+    /// Which of the two retention sizes are only upper bounds, which the host lowers to suit the store and the volume.
+    /// </summary>
     public AutoRetention Auto { get; init; }
 
-    /// <summary>Whether only the log can rebuild a corrupt store, since the other voters are no majority.</summary>
-    public bool IsOnlyRecovery { get; init; }
+    /// <summary>
+    /// Whether a corrupt store could be rebuilt only from this member's own log, because the other voters are no
+    /// majority.
+    /// </summary>
+    public bool IsOnlyWayToRepair { get; init; }
 }
 
 /// <summary>
@@ -84,7 +92,10 @@ internal sealed record ReadSnapshotEffect(ulong TransferId, int Chunks) : Replic
 /// <summary>Release a pinned state.</summary>
 internal sealed record CloseSnapshotEffect(ulong TransferId) : ReplicaEffect
 {
-    /// <summary>Whether the receiver refused it at its end, so that this member's store may be damaged.</summary>
+    /// <summary>
+    /// Whether the receiver rejected the snapshot after all of it was read. This member's store may then be corrupt,
+    /// and should be scanned.
+    /// </summary>
     public bool WasRejected { get; init; }
 }
 
@@ -212,7 +223,10 @@ internal sealed record RepairEffect(string Reason) : ReplicaEffect
     /// <summary>Whether the quarantine and a damaged store are deleted, as the leader has permitted.</summary>
     public bool MakesRoom { get; init; }
 
-    /// <summary>Committed entries up to this one are deleted too. A quorum of sound members has them.</summary>
+    /// <summary>
+    /// If not zero, the committed entries up to this index are deleted too. A majority of members with intact stores
+    /// has them.
+    /// </summary>
     public LogIndex DropsLogThrough { get; init; }
 }
 

@@ -22,7 +22,7 @@ internal sealed record ReplicaOptions(
     /// </summary>
     public long RetainLogForFollowersBytes { get; init; }
 
-    /// <summary>Which of those two sizes follow the store and the volume.</summary>
+    /// <summary>Which of the two retention sizes are lowered automatically to suit the store and the volume.</summary>
     public AutoRetention AutoRetention { get; init; }
 
     /// <summary>The fixed cost of a snapshot, in bytes of log. A peer that lacks less always replays it.</summary>
@@ -73,7 +73,10 @@ internal sealed record ReplicaOptions(
     /// <summary>A reading of the monotonic clock in milliseconds of Unix time; 0 without an epoch.</summary>
     public long UnixMilliseconds(TimeSpan now) => (Epoch + now)?.ToUnixTimeMilliseconds() ?? 0;
 
-    /// <summary>Whether a member compares its cluster id with other nodes' before it takes part in Raft.</summary>
+    /// <summary>
+    /// Whether a member that starts from this state stays out of Raft until it has compared its cluster id with other
+    /// nodes'.
+    /// </summary>
     public bool Holds(ReplicaRestore restore) =>
         !restore.Identity.IsBlank && (Discovery is not null || RestoreCheck.IsNeeded(this, restore));
 }

@@ -4,7 +4,7 @@ using MemberProgress = HarmonyDB.Client.MemberProgress;
 
 namespace HarmonyDB.Replication;
 
-/// <summary>What the decisions about membership read of their replica.</summary>
+/// <summary>The part of a replica's state that decisions about membership need.</summary>
 /// <param name="Identity">This node's identity.</param>
 /// <param name="Node">The Raft core; null while the node is uninitialized.</param>
 /// <param name="Configuration">The configuration in force, if there is one.</param>
@@ -17,7 +17,10 @@ internal readonly record struct ReplicaState(
 
     public bool HasLeader => Node is { Leader.IsNone: false };
 
-    /// <summary>The quorum of this member's own term, which speaks through its log and its leader.</summary>
+    /// <summary>
+    /// The quorum of this member's own cluster and term. It backs what the member learns from its own log or its
+    /// leader.
+    /// </summary>
     public LiveQuorum OwnQuorum => new(Identity.ClusterId, Node?.Term ?? default);
 
     public bool HasMoved => Self?.IsAt(Identity.RaftAddress) == false;

@@ -29,7 +29,9 @@ internal sealed record ReplicaView(
     /// <summary>Whether its disk is full, so that it accepts no writes.</summary>
     public bool IsDiskFull { get; init; }
 
-    /// <summary>Of a leader whose majority needs a follower with a full disk: that follower's room in bytes.</summary>
+    /// <summary>
+    /// On a leader that needs a follower with a full disk for its majority: that follower's free bytes. Otherwise null.
+    /// </summary>
     public long? QuorumRoomBytes { get; init; }
 
     /// <summary>Whether authentication is enabled, as a leader last said; null if none has.</summary>
@@ -66,7 +68,7 @@ internal sealed record ReplicaView(
     public string? MissingMajority { get; init; }
 
     /// <summary>What its health check reports.</summary>
-    public Readiness Readiness { get; init; } = Readiness.Plain;
+    public Readiness Readiness { get; init; } = Readiness.Listed;
 
     /// <summary>Where the members are, if they come from Akka.Cluster; otherwise the configuration says.</summary>
     public IReadOnlyDictionary<MemberId, string>? Routes { get; init; }

@@ -8,6 +8,9 @@ namespace HarmonyDB.Replication;
 /// <param name="IsLost">Whether nothing of it may be read: it is missing, does not open, or has diverged.</param>
 internal sealed record StoreDamage(string Finding, StoreHealth Health, bool IsLost = false)
 {
-    /// <summary>Whether a start would find the damage recorded, and have room to replay a complete log.</summary>
+    /// <summary>
+    /// Whether a restart could rebuild the store from a complete log: the damage is recorded on disk, and there is
+    /// enough space.
+    /// </summary>
     public bool MayRebuild { get; init; }
 }

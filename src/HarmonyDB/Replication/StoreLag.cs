@@ -6,8 +6,8 @@ namespace HarmonyDB.Replication;
 
 /// <summary>Decides whether a member's store is so far behind that reads are faster on another member. Pure.</summary>
 /// <remarks>
-/// It times one committed entry after another, from the moment at which the member knows of it until it is applied. So
-/// an election or a long link does not count, while a long log, a snapshot and a slow disk do.
+/// It measures one committed entry at a time, from when this member learns of the commit until it has applied the
+/// entry. So an election or a slow network does not count as lag, but a long log, a snapshot or a slow disk does.
 /// </remarks>
 /// <param name="limit">How long a committed entry may stay unapplied.</param>
 internal sealed class StoreLag(TimeSpan limit)
@@ -19,7 +19,10 @@ internal sealed class StoreLag(TimeSpan limit)
     /// <summary>Whether an entry has exceeded the limit, and no later one has met it.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>Notes what a message says is committed. A heartbeat names only entries that are here.</summary>
+    /// <summary>
+    /// Records the commit index that a message reports. Heartbeats are ignored, since their commit index is limited to
+    /// the entries that this member already has.
+    /// </summary>
     public void Heard(IPeerMessage message) => _committed = LogIndex.Max(_committed, message switch
     {
         PeerFrame { Message: AppendEntries append } => append.LeaderCommit,

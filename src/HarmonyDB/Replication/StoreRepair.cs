@@ -58,7 +58,7 @@ internal sealed class StoreRepair(
     /// <summary>Whether the store is damaged, and only this member's own log can repair it.</summary>
     public bool NeedsWholeLog(RaftNode node) => !IsSound && IsAlone(node) && HasWholeLog(node);
 
-    /// <summary>What it means for callers that the store applies nothing.</summary>
+    /// <summary>Whether damage keeps the store from applying entries and, if so, what callers can expect.</summary>
     public Stall JudgeStall(RaftNode node, StoreHealth? leader)
     {
         if (Health != StoreHealth.Stalled)
@@ -243,18 +243,20 @@ internal sealed class StoreRepair(
     }
 }
 
-/// <summary>How an incoming snapshot fits on the disk.</summary>
+/// <summary>What must be deleted so that an incoming snapshot fits on the disk.</summary>
 internal enum SnapshotRoom
 {
     /// <summary>No lack of space is known.</summary>
     Enough,
 
-    /// <summary>Only without a damaged store, or without quarantined files that have no replacement yet.</summary>
+    /// <summary>
+    /// It fits only if the damaged store, or quarantined files that have no replacement yet, are deleted.
+    /// </summary>
     InPlaceOfDamagedFiles,
 
-    /// <summary>Only without those, and without the committed entries of the log.</summary>
+    /// <summary>It fits only if the damaged files and the log's committed entries are deleted.</summary>
     InPlaceOfCommittedLog,
 
-    /// <summary>Not even then.</summary>
+    /// <summary>It does not fit, whatever is deleted.</summary>
     Lacking,
 }

@@ -34,7 +34,7 @@ internal sealed record VoterSets(IReadOnlyList<IReadOnlyList<string>> Sets)
         };
 
         string AddressOf(ulong id) =>
-            Spell(id == view.Identity.MemberId ? view.Identity.RaftAddress : view.AddressOf(new MemberId(id)));
+            Normalize(id == view.Identity.MemberId ? view.Identity.RaftAddress : view.AddressOf(new MemberId(id)));
     }
 
     /// <summary>The voters of a configuration, each under the name that a function gives its member id.</summary>
@@ -46,8 +46,8 @@ internal sealed record VoterSets(IReadOnlyList<IReadOnlyList<string>> Sets)
         return new VoterSets(outgoing is [] ? [incoming] : [incoming, outgoing]);
     }
 
-    /// <summary>The spelling of <c>host:port</c> that these sets use.</summary>
-    public static string Spell(string? address) => PeerAddress.Normalize(address ?? "").ToLowerInvariant();
+    /// <summary>Converts <c>host:port</c> to the normalized, lower-case form that these sets use.</summary>
+    public static string Normalize(string? address) => PeerAddress.Normalize(address ?? "").ToLowerInvariant();
 
     /// <summary>Whether some nodes include a majority of each set.</summary>
     public bool HaveQuorumIn(IEnumerable<string> nodes) =>

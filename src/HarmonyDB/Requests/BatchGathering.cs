@@ -1,12 +1,16 @@
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// Holds a batch that is due, so that more commands can join it. It does so only as far as batches queue behind other
-/// work, and only while commands do join. One write at a time is never held. Pure.
+/// Delays a batch that is due, so that more commands can join it. The delay is about the time that batches spend queued
+/// anyway, and it is used only while it makes batches larger. A caller that writes one command at a time is never
+/// delayed. Pure.
 /// </summary>
 internal sealed class BatchGathering
 {
-    /// <summary>The longest wait after a result. A batch may wait twice as long behind one in flight.</summary>
+    /// <summary>
+    /// The longest wait for new commands after a batch was applied. While another batch is in flight, the wait may be
+    /// twice as long.
+    /// </summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(5);
 
     // The cost of larger commands is in their bytes, which batching does not save.
@@ -36,7 +40,9 @@ internal sealed class BatchGathering
     /// <summary>A command has arrived.</summary>
     public void Arrived() => _expected.Count = Math.Max(0, _expected.Count - 1);
 
-    /// <summary>Decides until when the waiting commands stay, unless an event comes first; null if they go.</summary>
+    /// <summary>
+    /// Returns until when the waiting commands are held back, or null to send them now. Ask again after each event.
+    /// </summary>
     public TimeSpan? Hold(int waiting, long bytes, int inFlight, TimeSpan now)
     {
         TimeSpan until = HoldDeadline(waiting, bytes, inFlight, now);

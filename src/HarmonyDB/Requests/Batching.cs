@@ -6,7 +6,10 @@ namespace HarmonyDB.Requests;
 /// </summary>
 internal static class Batching
 {
-    /// <summary>After this time without a batch, one is due. On a slow disk, those in flight take seconds.</summary>
+    /// <summary>
+    /// A batch is due this long after the previous one at the latest. Otherwise, on a slow disk, commands could wait
+    /// seconds for the batches in flight.
+    /// </summary>
     public static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A batch of this size has amortized those costs, and need not wait for the one in flight.</summary>

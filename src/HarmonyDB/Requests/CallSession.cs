@@ -4,10 +4,13 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// The session and sequence that a network client has named for the call that this code runs for. It flows with the
-/// execution context, and takes the place of the node's session for the call's command.
+/// The session and sequence number that a network client sent with the current call. It flows with the execution
+/// context, and the call's command uses it instead of the node's session.
 /// </summary>
-/// <param name="clusterId">The cluster that opened the session. A restored one has it too, but not its results.</param>
+/// <param name="clusterId">
+/// The cluster that opened the session. A cluster that was restored from a backup may know the session, but not its
+/// later results.
+/// </param>
 /// <param name="request">The session and the sequence.</param>
 internal sealed class CallSession(ulong clusterId, SessionRequest request)
 {
@@ -20,13 +23,19 @@ internal sealed class CallSession(ulong clusterId, SessionRequest request)
     /// <summary>Whether the command was rejected because the cluster does not have the session or its result.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>The session of a caller's command; null for none. An upload's parts may be applied twice.</summary>
+    /// <summary>
+    /// The current call's session for a command; null if there is none. The parts of an upload use none, since they may
+    /// safely be applied twice.
+    /// </summary>
     public static CallSession? Of(Command command) => command.Stream is { HasStage: true } ? null : Current.Value;
 
     /// <summary>Makes it the session for the rest of the calling async method.</summary>
     public void Begin() => Current.Value = this;
 
-    /// <summary>Throws unless a result can be that of the command.</summary>
+    /// <summary>
+    /// Throws if the session has ended, or if the result belongs to another kind of command, which means that the
+    /// client has reused a sequence number.
+    /// </summary>
     public void Check(Command command, CommandResult result)
     {
         HasEnded = result.Refusal == CommandRefusal.SessionExpired;

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// The deadline of the network call that this code runs for. It flows with the execution context. Without it, a busy
-/// node would start only writes whose clients have given up.
+/// The deadline of the current network call. It flows with the execution context. Without it, an overloaded node would
+/// spend its time on writes whose clients have already timed out.
 /// </summary>
 internal sealed class ClientDeadline(TimeSpan timeout)
 {

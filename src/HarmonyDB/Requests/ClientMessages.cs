@@ -27,7 +27,9 @@ internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
     /// <summary>The only cluster that may get it, if it has a <see cref="CallSession"/>.</summary>
     public ulong? ClusterId { get; init; }
 
-    /// <summary>Whether a network client sent it. Such concurrent calls have no order.</summary>
+    /// <summary>
+    /// Whether a network client sent it. Concurrent calls of network clients need not keep their order.
+    /// </summary>
     public bool IsFromNetwork { get; init; }
 
     /// <summary>How long that client still waits, if it has said so.</summary>

@@ -23,7 +23,10 @@ internal sealed class HeldReads(CallCompletions completions) : IContinuation, IL
         }
     }
 
-    /// <summary>Sends this object to an actor once the callers that have a response have been resumed.</summary>
+    /// <summary>
+    /// Sends this object to an actor after the callers of completed reads have resumed, so that their next reads can
+    /// share the next ReadIndex request.
+    /// </summary>
     public void NotifyAfterCallers(IActorRef actor) => completions.Add(this, actor);
 
     void IContinuation.Resume(object? outcome) => ((IActorRef)outcome!).Tell(this, ActorRefs.NoSender);

@@ -58,7 +58,9 @@ internal readonly record struct NodeFacts(
     string? WhyUnserved = null,
     TimeSpan ReceivedAt = default)
 {
-    /// <summary>Whether the node logs in, and its cluster has sessions that outlast a login.</summary>
+    /// <summary>
+    /// Whether this node logs in to a server, and the cluster supports sessions that stay valid across logins.
+    /// </summary>
     public bool RenewsLogin { get; init; }
 
     /// <summary>Whether its last attempt to log in was rejected.</summary>

@@ -8,10 +8,16 @@ internal enum InflightState
     /// <summary>This node's own replica has it, and is certain to respond.</summary>
     Proposed,
 
-    /// <summary>It was forwarded and may be lost. After a silence it becomes <see cref="Repeated"/>.</summary>
+    /// <summary>
+    /// It was forwarded, may be lost, and has commands that are safe to resend. If no response arrives in time, it
+    /// becomes <see cref="Repeated"/>.
+    /// </summary>
     Repeatable,
 
-    /// <summary>It was forwarded, and none of its commands may be resent. A silence releases its permit.</summary>
+    /// <summary>
+    /// It was forwarded, and none of its commands may be resent. If no response arrives in time, it releases its share
+    /// of the window, so that other writes can proceed.
+    /// </summary>
     Unrepeatable,
 
     /// <summary>Its retryable commands were requeued, and no longer belong to it. It holds no permit.</summary>

@@ -4,7 +4,10 @@ using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>Shows that load holds writes back: in a metric, and after a second in one log line a minute.</summary>
+/// <summary>
+/// Reports that writes are waiting because of load. It always updates a metric. Once writes have waited for a second,
+/// it also logs a line, at most once a minute.
+/// </summary>
 /// <remarks>For one thread, and without a clock of its own.</remarks>
 internal sealed class LoadReport(NodeLog log)
 {

@@ -30,7 +30,10 @@ internal sealed class PendingCommand(Command command, int commandBytes, object? 
     /// <summary>Whether it is a session request, which is retried until its deadline and applied once.</summary>
     public bool UsesSession { get; init; }
 
-    /// <summary>Whether it came with a session. It must stay in that, since another node may have sent it.</summary>
+    /// <summary>
+    /// Whether it belongs to a network client's session. It must never move to another session, since the client may
+    /// have sent it through another node too.
+    /// </summary>
     public bool HasCallersSession => !UsesSession && Command.Session is not null;
 
     /// <inheritdoc/>
@@ -54,7 +57,10 @@ internal sealed class PendingCommand(Command command, int commandBytes, object? 
     /// </summary>
     public bool NeedsOwnBatch { get; set; }
 
-    /// <summary>The result of its last attempt, if that was rejected for its login; it then awaits a new one.</summary>
+    /// <summary>
+    /// The result of its last attempt, if that was rejected because of its login. The command then waits for a new
+    /// login.
+    /// </summary>
     public CommandResult? LoginRefusal { get; set; }
 
     /// <summary>Whether it is complete. It may be in flight more than once, and the first response counts.</summary>

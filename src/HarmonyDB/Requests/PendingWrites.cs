@@ -51,16 +51,21 @@ internal sealed class PendingWrites
     /// <summary>Whether users' writes stay queued, while the commands that keep the cluster running pass.</summary>
     public bool HoldsUserWrites { get; set; }
 
-    /// <summary>Whether a leader is known, so that load is the reason if a write cannot start.</summary>
+    /// <summary>Whether a leader is known. If so, a write that cannot start is reported as delayed by load.</summary>
     public bool HasLeader { get; set; }
 
-    /// <summary>Why there is none, or no response, for errors; null if that is not known.</summary>
+    /// <summary>
+    /// Why the node reaches no leader or gets no response, for error messages; null if that is not known.
+    /// </summary>
     public string? WhyUnserved { get; set; }
 
     /// <inheritdoc cref="NodeFacts.RenewsLogin"/>
     public bool RenewsLogin { get; set; }
 
-    /// <summary>When batches were last known to be still arriving at a server. Silence counts from then.</summary>
+    /// <summary>
+    /// When a server last reported that it is still receiving this node's batches. The time until a batch is resent
+    /// counts from then.
+    /// </summary>
     public TimeSpan ReceivedAt { get; set; }
 
     /// <summary>How the node serves, for errors that name its damage.</summary>
@@ -169,7 +174,10 @@ internal sealed class PendingWrites
     /// <summary>The batch in flight with this id; null if there is none.</summary>
     public InflightBatch? Find(ulong batchId) => _inflight.GetValueOrDefault(batchId);
 
-    /// <summary>Learns the cluster's pace from a batch that was applied, before it is completed.</summary>
+    /// <summary>
+    /// Records the round trip of a batch that was applied, for batching and for the window. Call it before the batch is
+    /// completed.
+    /// </summary>
     public void Measure(ulong batchId, SentBatch batch, TimeSpan now)
     {
         _roundTrip = now - batch.SentAt;
@@ -210,7 +218,7 @@ internal sealed class PendingWrites
             _permits.Release(own.Permit);
 
             // This node may not have rejected yet the batches that it got as the previous leader.
-            _order.MarkReturned();
+            _order.NoteRequeued();
         }
     }
 
@@ -281,10 +289,12 @@ internal sealed class PendingWrites
             }
         }
 
-        Release();
+        RequeueWaitingForSession();
     }
 
-    /// <summary>Gives the commands that wait for a new login the rejection of their old one.</summary>
+    /// <summary>
+    /// Fails the commands that wait for a new login, with the rejection that they got for the old one.
+    /// </summary>
     public void RejectOutdatedLogins()
     {
         if (!_awaitsLogin)
@@ -351,7 +361,7 @@ internal sealed class PendingWrites
         if (outcome is BatchOutcome.NotTaken or BatchOutcome.Overloaded
             || (batch.Commands.Count > 1 && batch.Commands.Any(c => MayPassAlone(c, outcome))))
         {
-            _order.MarkReturned();
+            _order.NoteRequeued();
             _isLeaderOverloaded |= outcome == BatchOutcome.Overloaded;
             if (outcome == BatchOutcome.NotTaken && _inflight.ContainsKey(batch.After))
             {
@@ -381,7 +391,7 @@ internal sealed class PendingWrites
             NotApplied(batch, outcome, mayRepeat);
         }
 
-        Release();
+        RequeueWaitingForSession();
     }
 
     private static InflightState InitialState(LeaderKnown leader, List<PendingCommand> commands)
@@ -415,7 +425,7 @@ internal sealed class PendingWrites
         bool repeats = mayRepeat && !isRefused;
         if (repeats && !batch.IsRepeated)
         {
-            _order.MarkReturned();
+            _order.NoteRequeued();
             Requeue(batch.Commands.Where(c => c.IsSafeToRepeat));
         }
 
@@ -498,7 +508,7 @@ internal sealed class PendingWrites
         {
             command.LoginRefusal = refusal;
             _awaitsLogin = true;
-            _order.MarkReturned();
+            _order.NoteRequeued();
             Requeue(isRequeued ? [] : [command]);
         }
         else if (command.SendCount > 0)
@@ -546,7 +556,7 @@ internal sealed class PendingWrites
     }
 
     // Requeues the commands that wait for a session: there is one now, or another must be registered.
-    private void Release()
+    private void RequeueWaitingForSession()
     {
         if (_waitingForSession.Count == 0)
         {

@@ -3,8 +3,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// The batches that a leader got whole and has proposed: those that other nodes forwarded, and its own decisions. Each
-/// sender gets one <see cref="ForwardedBatchResponse"/>. Pure.
+/// Tracks the ready-made batches that a leader has proposed: those that other nodes forwarded, and those that it
+/// decided on itself, such as lease expiries. Each sender gets one <see cref="ForwardedBatchResponse"/>. Pure.
 /// </summary>
 internal sealed class ReceivedBatches(PendingWriteLimits limits, Action<object, object> reply)
 {
@@ -34,7 +34,7 @@ internal sealed class ReceivedBatches(PendingWriteLimits limits, Action<object, 
         {
             _bytes -= received.Batch.Bytes;
             reply(received.Sender, new ForwardedBatchResponse(
-                received.SenderBatchId, outcome, WriteOutcomes.FitToTravel(results, limits.AnswerBytesMaximum)));
+                received.SenderBatchId, outcome, WriteOutcomes.FitIntoFrame(results, limits.AnswerBytesMaximum)));
         }
     }
 

@@ -76,7 +76,10 @@ internal sealed class RequestGateway
     /// </summary>
     public long WrittenRevision => Volatile.Read(ref _writtenRevision);
 
-    /// <summary>Why a put of this size would be rejected now; null if it is worth copying.</summary>
+    /// <summary>
+    /// The error that a put of this size would get now for lack of memory; otherwise null. It lets a caller fail before
+    /// it copies the value.
+    /// </summary>
     public TooManyRequestsException? CheckRoom(long bytes) => bytes <= _limits.RequestBytesMaximum && _stopped is null
         ? _writes.Check(bytes)
         : null;

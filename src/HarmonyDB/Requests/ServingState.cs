@@ -3,11 +3,15 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>How a member serves now. Reads, writes, health and errors all follow this value. Pure.</summary>
+/// <summary>
+/// What a member can serve now. Reads, writes, health checks and error messages all depend on this value. Pure.
+/// </summary>
 /// <remarks><c>DESIGN.md</c> has the table of what each kind of call does in each mode.</remarks>
-/// <param name="Mode">What its store is good for.</param>
+/// <param name="Mode">The condition of its store.</param>
 /// <param name="Restore">What an automatic restore still waits for.</param>
-/// <param name="WhyWritesWait">With the remedy; set in <see cref="RestoreWait.Majority"/> only.</param>
+/// <param name="WhyWritesWait">
+/// Why writes wait, with the remedy; set only for <see cref="RestoreWait.Majority"/>.
+/// </param>
 internal sealed record ServingState(
     ServingMode Mode, RestoreWait Restore = RestoreWait.None, string? WhyWritesWait = null)
 {
@@ -73,7 +77,10 @@ internal sealed record ServingState(
         : WriteOutcomes.NotServing();
 
     /// <summary>The error for a call that a stalled store cannot serve.</summary>
-    /// <remarks>Clients take "no leader" as the sign to try another member, which helps only if one applies.</remarks>
+    /// <remarks>
+    /// The error "no leader" makes network clients try another member. They get it only if the leader still applies
+    /// writes and the call is no maintenance. Otherwise the error names the damage.
+    /// </remarks>
     public RequestTimeoutException StallRefusal(bool isMaintenance = false) =>
         new($"{Damage}") { NamesDamage = isMaintenance || Stall != Stall.LeftBehind };
 

@@ -19,7 +19,7 @@ internal sealed class WaitingCall(
     private CancellationTokenRegistration _cancellation;
     private int _isCounted = 1;
 
-    /// <summary>No actor has this path: only the reference reaches the call.</summary>
+    /// <summary>A placeholder. The call cannot be found by its path, only through this reference.</summary>
     public override ActorPath Path => CallPath;
 
     /// <summary>The list that the call waits in.</summary>

@@ -18,7 +18,10 @@ internal static class WriteOutcomes
         "The leader failed or did not respond after it received the write: it may or may not have happened. Read to "
             + "find out.");
 
-    /// <summary>The same at the write's deadline, for a cause that the node knows; null if it knows none.</summary>
+    /// <summary>
+    /// The write got no response before its deadline, so its outcome is unknown. The message includes the cause, if the
+    /// node knows one.
+    /// </summary>
     public static OutcomeUnknownException Unanswered(string? cause) => cause is null
         ? Unknown()
         : new($"The write got no response in time: it may or may not have happened. Read to find out. {cause}");
@@ -76,12 +79,12 @@ internal static class WriteOutcomes
     };
 
     /// <summary>
-    /// Omits results that exceed a frame. The response would be dropped in transit, with the results of the whole batch
-    /// (A1).
+    /// Omits the values of results that would make the response larger than a frame. Akka.Remote would drop that
+    /// response, and with it the results of the whole batch (A1).
     /// </summary>
     /// <param name="results">The results of a batch.</param>
     /// <param name="bytesMaximum">Most bytes of them.</param>
-    public static CommandResult[] FitToTravel(IReadOnlyList<CommandResult> results, int bytesMaximum)
+    public static CommandResult[] FitIntoFrame(IReadOnlyList<CommandResult> results, int bytesMaximum)
     {
         var fitting = new CommandResult[results.Count];
         long bytes = 0;

@@ -352,14 +352,14 @@ public sealed class ClientActorTests : ClientScenario
     }
 
     [Fact]
-    public void A1_FitToTravel_LargeAnswerComesFirst_DoesNotTakeTheRoomOfSmallOnes()
+    public void A1_FitIntoFrame_LargeAnswerComesFirst_DoesNotTakeTheRoomOfSmallOnes()
     {
         var large =
             new CommandResult { Previous = { new StoredKeyValue { Value = ByteString.CopyFrom(new byte[900]) } } };
         var small = new CommandResult { Txn = new TxnCommandResult { Succeeded = true } };
         Assert.Equal(
             [true, false, false],
-            WriteOutcomes.FitToTravel([large, small, small], bytesMaximum: 920).Select(r => r.PreviousLeftOut));
+            WriteOutcomes.FitIntoFrame([large, small, small], bytesMaximum: 920).Select(r => r.PreviousLeftOut));
     }
 
     [Theory]

@@ -60,20 +60,20 @@ public sealed class NodeIncarnationTests : TestKit
         _incarnation.StopServing();
         Assert.True(_incarnation.FoundCorrupt.IsCancellationRequested);
         Assert.False(_incarnation.Ended.IsCancellationRequested);
-        Assert.IsType<RequestTimeoutException>(_incarnation.IsOver());
+        Assert.IsType<RequestTimeoutException>(_incarnation.EndedError());
 
         _incarnation.End(new NodeStoppedException("It has."));
-        Assert.IsType<NodeStoppedException>(_incarnation.IsOver());
+        Assert.IsType<NodeStoppedException>(_incarnation.EndedError());
     }
 
     [Fact]
     [Trait("Speed", "Slow")]
     public void Succeed_CallersMayAskAgainAfterItsEnd()
     {
-        _incarnation.Succeed();
+        _incarnation.BeginRebuild();
         Assert.True(_incarnation.FoundCorrupt.IsCancellationRequested);
         _incarnation.End(new NodeStoppedException("It has."));
-        Assert.IsType<RequestTimeoutException>(_incarnation.IsOver());
+        Assert.IsType<RequestTimeoutException>(_incarnation.EndedError());
     }
 
     private static NodeActors Actors(IActorRef client, IActorRef watch) =>

@@ -149,7 +149,7 @@ internal sealed class AdmissionSimulation : IBrokerOutput
             return;
         }
 
-        _order.Pass(place);
+        _order.NoteAccepted(place);
         foreach (Command command in commands.Where(command => command.Put is not null))
         {
             Call call = _calls[BitConverter.ToInt32(command.Put.Key.Span)];

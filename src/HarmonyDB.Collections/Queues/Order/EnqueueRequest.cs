@@ -14,7 +14,10 @@ internal sealed class EnqueueRequest(QueueStore store)
     private readonly List<(byte[] Tail, List<QueueRecord> Items)> _parts = [];
     private long _bytes;
 
-    /// <summary>Adds all items of a key, or none. A transaction must have checked the definition before.</summary>
+    /// <summary>
+    /// Adds all new items of one key, unless they do not fit. It also returns false until a transaction has validated
+    /// the queue's stored definition.
+    /// </summary>
     public bool TryAdd(byte[] tail, List<QueueRecord> items)
     {
         long bytes = _bytes + items.Sum(item => item.Payload.Length + (5L * tail.Length));

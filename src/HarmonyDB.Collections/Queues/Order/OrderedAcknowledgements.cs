@@ -7,7 +7,10 @@ internal static class OrderedAcknowledgements
 {
     private const int MaxRequestBytes = 512 * 1024;
 
-    /// <summary>As <see cref="QueueStore.AcknowledgeAsync"/>. A claim that it leaves out counts as missed.</summary>
+    /// <summary>
+    /// The version of <see cref="QueueStore.AcknowledgeAsync"/> for ordered queues. A claim that cannot be part of the
+    /// request is reported as not acknowledged.
+    /// </summary>
     public static async Task<Func<int, bool>> SendAsync(QueueStore store, IReadOnlyList<Claim> claims)
     {
         if (store.Stored.Known is not { } descriptor)

@@ -1,9 +1,13 @@
 namespace HarmonyDB.Collections;
 
-/// <summary>Lets the enqueues of many keys that arrive during a request share the next one. Thread-safe.</summary>
+/// <summary>
+/// Batches enqueues into an ordered queue: those that arrive while a request is in flight share the next request.
+/// Thread-safe.
+/// </summary>
 /// <remarks>
-/// The calls of a key stay together and in their order. If they do not fit, or keep losing to another process, they go
-/// to the <see cref="UpdateCombiner"/>, which takes turns. So no backlog builds up here.
+/// The calls of one key stay together and in their order. If they do not fit into the request, or keep conflicting with
+/// another process, they are passed to the <see cref="UpdateCombiner"/>, where writers of a key take turns. So no
+/// backlog builds up here.
 /// </remarks>
 internal sealed class OrderedEnqueues(QueueStore store)
 {

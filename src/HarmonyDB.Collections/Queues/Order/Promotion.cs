@@ -2,7 +2,10 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>What the end of a key's first item does: the next item becomes due, or the key's tail is deleted.</summary>
+/// <summary>
+/// The change that follows when the first item of a key is finished: the next item becomes due. If there is none, the
+/// key's tail (the record of its last sequence number) is deleted.
+/// </summary>
 /// <remarks>
 /// New items only go to the end. So a promotion depends on the next item alone, and conflicts with an enqueue only if
 /// there is none.
@@ -11,7 +14,7 @@ namespace HarmonyDB.Collections;
 /// <param name="Next">The next item as it enters the index of due times; null if none waits.</param>
 internal sealed record Promotion(byte[] Removed, QueueRecord? Next)
 {
-    /// <summary>The promotion of a waiting item, or of none.</summary>
+    /// <summary>Creates the promotion of the next waiting item, or the deletion of the tail if none waits.</summary>
     public static Promotion Of(QueueStore store, Place ended, KeyValue? waiting)
     {
         if (waiting is null)
@@ -24,7 +27,10 @@ internal sealed record Promotion(byte[] Removed, QueueRecord? Next)
         return new Promotion(waiting.Key.ToArray(), next with { Due = Math.Max(next.Due, store.Now) });
     }
 
-    /// <summary>Reads and guards what follows an item, and writes nothing. Null if the item holds no key.</summary>
+    /// <summary>
+    /// Reads the item that follows a finished one, and makes the transaction depend on it. Writes nothing. Returns null
+    /// if the finished item blocks no key.
+    /// </summary>
     public static async ValueTask<Promotion?> ReadAsync(
         QueueStore store, Transaction tx, QueueRecord ended, CancellationToken token)
     {

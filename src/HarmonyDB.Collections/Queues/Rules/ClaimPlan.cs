@@ -1,6 +1,9 @@
 namespace HarmonyDB.Collections;
 
-/// <summary>What happens to a due item: a consumer claims it, or without one it becomes a dead letter.</summary>
+/// <summary>
+/// The decision on a due item: the consumer that claims it. With no consumer, the item has used up its attempts and
+/// becomes a dead letter.
+/// </summary>
 internal sealed record Choice(QueueRecord Item, Demand? Demand, bool IsPrefetched = false, IDisposable? Permit = null);
 
 /// <summary>Gives due items to the waiting consumers in turn. Pure; times are UTC ticks.</summary>
@@ -14,7 +17,9 @@ internal sealed class ClaimPlan(RetryPolicy retries, IEnumerable<Demand> demands
 
     public bool IsFull => _turns.Count == 0;
 
-    /// <summary>When the first item that the worker's rules have left is to be offered again.</summary>
+    /// <summary>
+    /// The earliest time at which an item that the worker's rules have skipped must be offered again.
+    /// </summary>
     public long WakeAt { get; private set; } = long.MaxValue;
 
     /// <summary>Decides on one more item; null if it stays in the queue. The plan must not be full.</summary>

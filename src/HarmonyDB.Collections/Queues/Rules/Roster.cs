@@ -1,9 +1,12 @@
 namespace HarmonyDB.Collections;
 
-/// <summary>What one worker knows of its queue's other workers. Pure and thread-safe; times are ticks.</summary>
+/// <summary>
+/// Tracks whether a queue has other running workers, as one worker sees it. Pure and thread-safe; times are ticks.
+/// </summary>
 /// <remarks>
-/// Workers add themselves to a stored list, and send no heartbeats. One that waits in vain for the others marks their
-/// lines. Those that run remove their marks, and it deletes the rest.
+/// Each worker adds a line with its id to a stored list, and sends no heartbeats. To find out who still runs, a worker
+/// puts a mark on the other lines. A running worker answers by removing the mark from its own line. Lines that stay
+/// marked for too long are deleted.
 /// </remarks>
 /// <param name="self">The worker's id: its node's name, '#', and a number that differs for each process.</param>
 /// <param name="patience">How long another worker has to answer.</param>
@@ -20,9 +23,12 @@ internal sealed class Roster(string self, TimeSpan patience)
     private long? _question;
     private long _nextQuestion;
     private long _unlistedUntil;
-    private long _returnDeadline;
+    private long _restartDeadline;
 
-    /// <summary>Raised when <see cref="Update"/> has something to write.</summary>
+    /// <summary>
+    /// Raised when the other workers are to be asked whether they still run, so that <see cref="Update"/> must be
+    /// called.
+    /// </summary>
     public event Action? Asked;
 
     /// <summary>When <see cref="Update"/> is due although the list has not changed.</summary>
@@ -37,13 +43,15 @@ internal sealed class Roster(string self, TimeSpan patience)
         }
     }
 
-    /// <summary>Until when a worker that has left the list may only be restarting.</summary>
-    public long ReturnDeadline => Volatile.Read(ref _returnDeadline);
+    /// <summary>
+    /// When the last other worker has left the list, it may only be restarting. This is until when it is expected back.
+    /// </summary>
+    public long RestartDeadline => Volatile.Read(ref _restartDeadline);
 
     /// <summary>The node's name in a worker's id.</summary>
     public static string NodeOf(string worker) => worker.Split('#')[0];
 
-    /// <summary>Whether another worker may be running. That is so until the list has been read.</summary>
+    /// <summary>Whether another worker may be running. True until the list has been read for the first time.</summary>
     public bool HasOthers(long now)
     {
         lock (_changing)
@@ -52,7 +60,7 @@ internal sealed class Roster(string self, TimeSpan patience)
         }
     }
 
-    /// <summary>Whether an id is this worker's, or was its node's before a restart.</summary>
+    /// <summary>Whether an id belongs to this worker, or to an earlier process of the same node.</summary>
     public bool IsSelf(string worker)
     {
         lock (_changing)
@@ -61,7 +69,10 @@ internal sealed class Roster(string self, TimeSpan patience)
         }
     }
 
-    /// <summary>Notes an attempt by a release before 0.7.0, whose workers are in no list.</summary>
+    /// <summary>
+    /// Records that a worker of a release before 0.7.0 has made an attempt. Those workers are not in the list, so one
+    /// is assumed to run for a while.
+    /// </summary>
     public void SawUnlistedWorker(long now)
     {
         lock (_changing)
@@ -70,7 +81,10 @@ internal sealed class Roster(string self, TimeSpan patience)
         }
     }
 
-    /// <summary>Asks whether the others still run, unless it has lately. Returns when it can ask again.</summary>
+    /// <summary>
+    /// Asks the other workers whether they still run, unless they were asked recently. Returns the time at which they
+    /// can be asked again.
+    /// </summary>
     public long Ask(long now)
     {
         lock (_changing)
@@ -95,7 +109,7 @@ internal sealed class Roster(string self, TimeSpan patience)
         {
             if (Without(stored) is [] && _others?.Any(line => IsAwaited(line, now)) == true)
             {
-                Volatile.Write(ref _returnDeadline, now + patience.Ticks);
+                Volatile.Write(ref _restartDeadline, now + patience.Ticks);
             }
 
             // It replaces its node's earlier process. If that one still runs, it adds itself again.
@@ -115,7 +129,10 @@ internal sealed class Roster(string self, TimeSpan patience)
         }
     }
 
-    /// <summary>Notes that the result of <see cref="Update"/> is stored. All may answer before it is read.</summary>
+    /// <summary>
+    /// Records that the result of <see cref="Update"/> was stored. The question then counts as asked, even if all
+    /// workers remove their marks before the list is read again.
+    /// </summary>
     public void Wrote(string[] list)
     {
         lock (_changing)

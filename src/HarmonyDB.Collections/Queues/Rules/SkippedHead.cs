@@ -1,8 +1,8 @@
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// The items at a queue's head that a worker has left. Its reads begin behind them, so that any number of them delays
-/// no other item. Pure and thread-safe; times are UTC ticks.
+/// Remembers the items at the head of a queue that a worker may not take yet. The worker's reads begin after them, so
+/// they do not delay other items, however many they are. Pure and thread-safe; times are UTC ticks.
 /// </summary>
 internal sealed class SkippedHead
 {
@@ -13,7 +13,10 @@ internal sealed class SkippedHead
     /// <summary>When the first of them is to be offered again.</summary>
     public long Until { get; private set; } = long.MaxValue;
 
-    /// <summary>Notes that an item with this due time was written, or may no longer have to wait.</summary>
+    /// <summary>
+    /// Records that an item with this due time was written, or may no longer have to wait. If that is among the skipped
+    /// items, the next read begins at the head again.
+    /// </summary>
     public void NoteChangeAt(long due)
     {
         lock (_changing)
@@ -22,7 +25,9 @@ internal sealed class SkippedHead
         }
     }
 
-    /// <summary>Begins a read, and returns the key that it follows; null for the head.</summary>
+    /// <summary>
+    /// Begins a read. Returns the key after which it starts, or null to start at the head of the queue.
+    /// </summary>
     public ReadOnlyMemory<byte>? BeginRead(long now)
     {
         lock (_changing)
@@ -38,8 +43,8 @@ internal sealed class SkippedHead
         }
     }
 
-    /// <summary>Offers the skipped items again no later than at a time.</summary>
-    public void EndBy(long until)
+    /// <summary>Makes sure that the skipped items are offered again no later than the given time.</summary>
+    public void OfferAgainBy(long until)
     {
         lock (_changing)
         {
@@ -47,7 +52,7 @@ internal sealed class SkippedHead
         }
     }
 
-    /// <summary>Skips that read's items through one of them, until a time.</summary>
+    /// <summary>Skips all items up to and including this key, until the given time.</summary>
     public void Skip(ReadOnlyMemory<byte> key, long due, long until)
     {
         lock (_changing)

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// Lets a <see cref="Suspect"/> have its worker to itself, since it may only lack memory beside other items. Pure and
-/// thread-safe; times are ticks.
+/// Pauses a worker so that a <see cref="Suspect"/> can run as its only item. The suspect may have crashed only because
+/// it ran out of memory beside other items. Pure and thread-safe; times are ticks.
 /// </summary>
 internal sealed class SoloTurn
 {
@@ -22,7 +22,10 @@ internal sealed class SoloTurn
     // The running items that have outlasted a wait. Turns that follow at once do not wait for them again.
     private int _outlasting;
 
-    /// <summary>Counts items that begin or end, and returns whether the worker's pause is over by that.</summary>
+    /// <summary>
+    /// Adjusts the number of running items. Returns true if the worker is paused and the items that it waited for have
+    /// now finished.
+    /// </summary>
     public bool AddRunning(int count)
     {
         lock (_changing)
@@ -33,9 +36,9 @@ internal sealed class SoloTurn
         }
     }
 
-    /// <summary>Until when the worker takes nothing. It may be in the past.</summary>
+    /// <summary>Until when the worker must claim no items. The time may be in the past.</summary>
     /// <param name="now">The time.</param>
-    /// <param name="taken">How many items it is about to claim.</param>
+    /// <param name="taken">How many items the worker is about to claim in this round.</param>
     public long PausedUntil(long now, int taken = 0)
     {
         lock (_changing)
@@ -51,8 +54,10 @@ internal sealed class SoloTurn
         }
     }
 
-    /// <summary>Asks for a turn, and returns until when the suspect waits.</summary>
-    public long Ask(long now, int taken)
+    /// <summary>
+    /// Pauses the worker for a suspect, unless the last pause was too recent. Returns until when the suspect must wait.
+    /// </summary>
+    public long RequestTurn(long now, int taken)
     {
         lock (_changing)
         {
@@ -72,7 +77,11 @@ internal sealed class SoloTurn
         }
     }
 
-    /// <summary>Notes that the worker takes a suspect that has asked, or with null any other item.</summary>
+    /// <summary>Records that the worker claims an item.</summary>
+    /// <param name="suspect">
+    /// The permit of a suspect that runs alone; null for any other item, which ends the pause.
+    /// </param>
+    /// <param name="now">The time.</param>
     public void NoteTaken(Isolation.Permit? suspect, long now)
     {
         lock (_changing)

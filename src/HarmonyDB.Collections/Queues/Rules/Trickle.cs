@@ -5,8 +5,9 @@ namespace HarmonyDB.Collections;
 /// backlog. Pure and thread-safe; times are UTC ticks.
 /// </summary>
 /// <remarks>
-/// The worker's reads of the head skip the retries. For each number of attempts, a cursor marks the first of them, and
-/// each turn continues at the cursor of the lowest number. So a turn costs the same with any backlog.
+/// While the limit is on, the worker's ordinary reads skip all retries. Once a second there is a turn, in which one
+/// retry is chosen, preferably one with the fewest attempts. For each number of attempts, a cursor marks the first
+/// skipped retry, and the turn reads from there. So a turn costs the same with any backlog.
 /// </remarks>
 internal sealed class Trickle
 {
@@ -31,7 +32,10 @@ internal sealed class Trickle
 
     public bool IsOn => _failures >= FailuresToBegin;
 
-    /// <summary>Counts a failure. One item that fails again and again says nothing about the worker.</summary>
+    /// <summary>
+    /// Counts a failure towards turning the limit on. Consecutive failures of the same item count once, since they say
+    /// nothing about the worker.
+    /// </summary>
     public void NoteFailure(QueueRecord item, long now)
     {
         lock (_changing)
@@ -45,7 +49,7 @@ internal sealed class Trickle
         }
     }
 
-    /// <summary>Ends the trickle, and returns whether it was on.</summary>
+    /// <summary>Turns the limit off, and returns whether it was on.</summary>
     public bool NoteSuccess()
     {
         lock (_changing)
@@ -58,7 +62,10 @@ internal sealed class Trickle
         }
     }
 
-    /// <summary>Whether a retry must wait to be chosen. The chosen one passes, and uses up its turn.</summary>
+    /// <summary>
+    /// Whether a retry must wait for a turn. The retry that <see cref="Choose"/> has picked need not wait, and uses up
+    /// the turn.
+    /// </summary>
     public bool Holds(QueueRecord item)
     {
         lock (_changing)
@@ -86,7 +93,7 @@ internal sealed class Trickle
         }
     }
 
-    /// <summary>When the next turn is, and from which item to read for it; null if no retry waits.</summary>
+    /// <summary>The time of the next turn, and the item at which its read begins; null if no retry waits.</summary>
     public (long Time, QueueRecord From)? NextTurn()
     {
         lock (_changing)
@@ -95,7 +102,10 @@ internal sealed class Trickle
         }
     }
 
-    /// <summary>Takes the due items that were read for a turn, and returns the index of its item, if any.</summary>
+    /// <summary>
+    /// Picks the retry for a turn from the due items that were read for it. Returns its index, or null if there is
+    /// none.
+    /// </summary>
     public int? Choose(QueueRecord[] items, bool hasMore, long now)
     {
         lock (_changing)
@@ -120,8 +130,8 @@ internal sealed class Trickle
         }
     }
 
-    /// <summary>Passes over a chosen item for which another rule has set a time.</summary>
-    public void Pass(QueueRecord item)
+    /// <summary>Moves the cursor past the chosen item, because another rule makes that item wait.</summary>
+    public void SkipChosen(QueueRecord item)
     {
         lock (_changing)
         {

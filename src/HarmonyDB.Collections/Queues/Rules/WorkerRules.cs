@@ -7,15 +7,18 @@ namespace HarmonyDB.Collections;
 /// <param name="isolation">The suspects that run in this process.</param>
 internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, Isolation isolation)
 {
-    /// <summary>How long other nodes have to take a retry. A broken node could otherwise win every race.</summary>
+    /// <summary>
+    /// How long a worker leaves the retry of its own failed attempt to other nodes. Otherwise a broken node, which
+    /// fails fast, could claim every retry.
+    /// </summary>
     public static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
 
     private const int MinAttemptsAfterFreeRetry = 2;
 
     private volatile bool _hasSucceeded;
 
-    /// <summary>Raised when the reason for which an item waits may have ended.</summary>
-    public event Action? Relaxed;
+    /// <summary>Raised when an item that was made to wait may be allowed to run now.</summary>
+    public event Action? WaitMayHaveEnded;
 
     public Roster Roster => roster;
 
@@ -25,37 +28,48 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
 
     public SoloTurn Solo { get; } = new();
 
-    /// <summary>Whether failures slow down its retries.</summary>
+    /// <summary>Whether repeated failures limit the worker to one retry a second (see <see cref="Trickle"/>).</summary>
     public bool TricklesRetries { get; init; }
 
-    /// <summary>Counts items that begin or end. Thread-safe.</summary>
+    /// <summary>Adjusts the number of running items as they start and finish. Thread-safe.</summary>
     public void AddRunning(int count)
     {
         if (Solo.AddRunning(count))
         {
-            Relaxed?.Invoke();
+            WaitMayHaveEnded?.Invoke();
         }
     }
 
-    /// <summary>Notes that a handler has returned, having completed its item or asked for a retry.</summary>
+    /// <summary>
+    /// Records that a handler has returned without an exception: it has completed its item, or asked for a retry.
+    /// </summary>
     /// <remarks>Thread-safe.</remarks>
-    public void NoteReturn(bool isCompleted)
+    public void NoteHandlerReturned(bool isCompleted)
     {
         bool isFirst = isCompleted && !Interlocked.Exchange(ref _hasSucceeded, true);
         if (Trickle.NoteSuccess() || isFirst)
         {
-            Relaxed?.Invoke();
+            WaitMayHaveEnded?.Invoke();
         }
     }
 
-    /// <summary>How long the trickle's turns lag, so that a sound worker comes first even after a head start.</summary>
+    /// <summary>
+    /// How long each turn of the <see cref="Trickle"/> is delayed while there are other workers. A healthy worker then
+    /// gets the retry first, even one that must wait for the <see cref="HeadStart"/>.
+    /// </summary>
     public long TrickleLag(long now) => roster.HasOthers(now) ? 2 * HeadStart.Ticks : 0;
 
-    /// <summary>Takes an item, or makes it wait. A change of the roster or the isolation ends a wait early.</summary>
+    /// <summary>
+    /// Decides whether the worker takes an item now, or until when the item waits. A change of the roster or the
+    /// isolation can end the wait early.
+    /// </summary>
     /// <param name="item">A due item.</param>
     /// <param name="now">The time.</param>
     /// <param name="taken">How many items this round has taken before it.</param>
-    /// <returns>A suspect's permit, which the caller owns; and the end of the wait, or the given time.</returns>
+    /// <returns>
+    /// The permit if the item is a suspect, which the caller must dispose; and the end of the wait, which is the
+    /// current time if the item is taken.
+    /// </returns>
     public (IDisposable? Permit, long WaitsUntil) Admit(QueueRecord item, long now, int taken)
     {
         bool isLast = item.Attempts + 1 == maxAttempts;
@@ -103,14 +117,14 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
     };
 
     // This node may be broken, so the last attempt belongs to the others while they answer.
-    private long ReservedUntil(QueueRecord item, long now) => !roster.HasOthers(now) ? roster.ReturnDeadline
+    private long ReservedUntil(QueueRecord item, long now) => !roster.HasOthers(now) ? roster.RestartDeadline
         : now < item.Due + HeadStart.Ticks ? item.Due + HeadStart.Ticks
         : roster.Ask(now);
 
     private (IDisposable? Permit, long WaitsUntil) Admit(Suspect suspect, long now, int taken)
     {
         long until = isolation.ExcludedUntil(suspect, now);
-        until = until == now && suspect.RunsAlone ? Solo.Ask(now, taken) : until;
+        until = until == now && suspect.RunsAlone ? Solo.RequestTurn(now, taken) : until;
         if (until > now)
         {
             return (null, until);

@@ -2,7 +2,10 @@ using HarmonyDB.Archive;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Compares this member's wall clock with the store's. A step of it shows without a request.</summary>
+/// <summary>
+/// Compares this member's wall clock with the clock of the archive's object store. The store's time is carried forward
+/// on the monotonic clock, so a jump of the wall clock is noticed without a request.
+/// </summary>
 /// <remarks>One call of <see cref="CompareIfDueAsync"/> at a time. The rest is thread-safe.</remarks>
 internal sealed class ArchiveClock(ArchiveSource source)
 {

@@ -27,7 +27,10 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
 
     public NodeLog Log => log;
 
-    /// <summary>How long a member waits for another before it does that one's work: 30 s by default.</summary>
+    /// <summary>
+    /// How long a member waits for the responsible member to do a job of the archive, before it does the job itself: 30
+    /// s by default.
+    /// </summary>
     public TimeSpan Patience => 6 * options.UploadInterval;
 
     /// <summary>How often a member reads the catalog and the manifests: each minute by default.</summary>
@@ -36,7 +39,10 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
     /// <summary>The store for a base or a restore. It retries each request, for five minutes by default.</summary>
     public ArchiveObjects RetryingObjects() => objects.Retrying(60 * options.UploadInterval, log.ArchiveDegraded);
 
-    /// <summary>Reads the store. An idle one is not read again, so that its pages do not stay verified.</summary>
+    /// <summary>
+    /// Reads the applied state from this member's store. If no entry was applied since the last call, the last result
+    /// is reused, so that polling does not keep the store's pages marked as verified.
+    /// </summary>
     public AppliedState Read()
     {
         NodeIncarnation incarnation = node.Incarnation;
@@ -100,13 +106,16 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
 /// </param>
 internal sealed record AppliedState(ulong Index, ulong Hash, ArchiveRecord Record, ArchiveProgress? Progress)
 {
-    /// <summary>Whether the data has changed since the last uploaded point.</summary>
+    /// <summary>Whether the data has changed since the last restore point that was uploaded.</summary>
     public bool HasUnarchivedWrites => Hash != Progress?.Point?.Hash;
 
     /// <summary>Whether the log has a restore point that is not uploaded.</summary>
     public bool IsUploadDue => Record.Point?.Index > (Progress?.Point?.Index ?? 0);
 
-    /// <summary>Whether that point was asked for.</summary>
+    /// <summary>
+    /// Whether an immediate upload was requested, and the restore point that covers the request is logged but not
+    /// uploaded.
+    /// </summary>
     public bool IsFlushDue =>
         Record.Point?.Index >= Record.FlushIndex && Record.FlushIndex > (Progress?.Point?.Index ?? 0);
 }

@@ -22,7 +22,9 @@ internal sealed class BaseScheduler(ArchiveSource source, TimelineKeeper timelin
     /// <summary>The oldest base of the timeline that was read last; null without one.</summary>
     public BaseObject? Oldest { get; private set; }
 
-    /// <summary>Has the next step upload a base. Callers that arrive before it begins share it.</summary>
+    /// <summary>
+    /// Requests the upload of a base at the next step. Callers that arrive before it begins share that upload.
+    /// </summary>
     public Task<BaseObject> RequestAsync()
     {
         var request = new TaskCompletionSource<BaseObject>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,8 +5,9 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Uploads applied entries in chunks. That is the leader's job, and every member's once it stalls. It needs no lock: a
-/// chunk that exists has either the same entries, or shows a fork.
+/// Uploads applied log entries to the archive in chunks. Normally the leader does that; if uploads stall, every member
+/// does. No lock between members is needed: a chunk that already exists either has the same entries, or reveals that
+/// the history has forked.
 /// </summary>
 /// <remarks>One call at a time.</remarks>
 internal sealed class LogUploader(ArchiveSource source, TimelineKeeper timelines, ArchiveClock clock)

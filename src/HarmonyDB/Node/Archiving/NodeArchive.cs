@@ -9,8 +9,8 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Runs a member's share of the archive's work until the node stops, and reports its health. Each job has a loop of its
-/// own, so restore points continue while the archive hangs, and the log while a base is uploaded.
+/// Runs this member's archive jobs until the node stops, and reports their health. Each job has its own loop. So
+/// restore points are still logged while the archive hangs, and the log is still uploaded during the upload of a base.
 /// </summary>
 internal sealed class NodeArchive
 {
@@ -101,7 +101,9 @@ internal sealed class NodeArchive
             ? "The archive needs cluster version 4. Upgrade all members, then run: harmony upgrade finalize."
             : _timelines.Problem ?? _failures.FirstOrDefault(failure => failure is not null) ?? _monitor.Problem;
 
-    /// <summary>Adds the archive to a node's health. It never takes a node that serves out of service.</summary>
+    /// <summary>
+    /// Adds the archive's problems to the node's health. They make a serving node Degraded, but never Unhealthy.
+    /// </summary>
     public Readiness Judge(ReplicaView view)
     {
         Readiness node = view.Readiness;

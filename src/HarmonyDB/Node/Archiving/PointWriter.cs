@@ -5,8 +5,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Logs restore points. That is the leader's job. If it does not do it, as without an archive in its settings, a
-/// follower logs undated ones, so that the writes are still uploaded.
+/// Writes restore points into the log. Normally the leader does that. If it does not, for example because its settings
+/// have no archive, a follower writes points without a time, so that the writes are still uploaded.
 /// </summary>
 /// <remarks>One call at a time. Any thread may read the property.</remarks>
 internal sealed class PointWriter(ArchiveSource source, ArchiveClock clock)

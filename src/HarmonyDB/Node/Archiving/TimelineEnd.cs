@@ -4,10 +4,13 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Where a cluster's log ends in the archive, and whether that is this member's history.</summary>
+/// <summary>The end of a cluster's log in the archive, and whether this member's log agrees with it.</summary>
 /// <param name="Timeline">The timeline that has the last readable chunk.</param>
 /// <param name="Chunk">That chunk.</param>
-/// <param name="IsOwnHistory">Null if this member's log no longer has the chunk's last entry.</param>
+/// <param name="IsOwnHistory">
+/// Whether this member's log has the same entry as the chunk's last one; null if the log no longer reaches back that
+/// far.
+/// </param>
 internal sealed record TimelineEnd(TimelineRecord Timeline, StoredChunk Chunk, bool? IsOwnHistory)
 {
     private const int MaxDamagedChunks = 32;

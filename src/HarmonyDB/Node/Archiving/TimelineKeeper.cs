@@ -12,7 +12,9 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
     private (ulong? TimelineId, bool HasLog, bool IsInCharge) _surveyedAs;
     private Catalog? _known;
 
-    /// <summary>The timeline, as a new object after each reading of the catalog; null if there is none.</summary>
+    /// <summary>
+    /// The timeline that this cluster writes to; null if there is none. Each read of the catalog replaces the object.
+    /// </summary>
     public TimelineRecord? Timeline { get; private set; }
 
     /// <summary>Whether the archive belongs to another cluster.</summary>
@@ -76,8 +78,8 @@ internal sealed class TimelineKeeper(ArchiveSource source, ArchiveClock clock)
     }
 
     /// <summary>
-    /// Commits that the cluster goes on in another timeline, unless it has changed timelines meanwhile. If its log
-    /// reaches back to where the archive ends, the new one begins there.
+    /// Commits the switch to a new timeline, unless the cluster has already switched. If this member's log reaches back
+    /// to the end of the archive, the new timeline continues from there.
     /// </summary>
     /// <param name="state">The applied state.</param>
     /// <param name="loss">What went wrong, for the log; null if nothing.</param>

@@ -7,10 +7,13 @@ using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Checks the leader lease or the read lease for reads, and knows whether callers rely on them.</summary>
+/// <summary>
+/// Decides whether a read may skip the ReadIndex request because of the leader lease or a read lease. It also tracks
+/// whether callers use those leases.
+/// </summary>
 /// <remarks>
-/// Thread-safe. The clocks are read after the call began and after the view. A member publishes its view before it
-/// sends anything, so the view has all that can be committed while its lease runs.
+/// Thread-safe. A read takes the replica's view first, and then reads the clocks. A member publishes its view before it
+/// sends any message. So while the lease is valid, the view includes every entry that can have been committed.
 /// </remarks>
 internal sealed class LeaseReads(LocalNode node) : ILeaseReaders
 {
@@ -49,7 +52,10 @@ internal sealed class LeaseReads(LocalNode node) : ILeaseReaders
         }
     }
 
-    /// <summary>Whether all reads use the leader lease, or this node was lately asked for it as the leader.</summary>
+    /// <summary>
+    /// Whether reads rely on the leader lease: by the settings all do, or a caller has recently asked this leader for
+    /// such a read.
+    /// </summary>
     public bool AreInUse(TimeSpan now) =>
         _mode == LeaseReadMode.On || now.Ticks < Volatile.Read(ref _leaderLeaseUsedUntil);
 
@@ -59,7 +65,10 @@ internal sealed class LeaseReads(LocalNode node) : ILeaseReaders
     /// <inheritdoc/>
     public bool IsBefore(TimeSpan? end) => end is { } time && _timeOfDay.IsBefore(time, Time.GetUtcNow());
 
-    /// <summary>Call it on Raft's thread, before readers get a view.</summary>
+    /// <summary>
+    /// Records a reading of the clocks for the <see cref="TimeOfDayCheck"/>. Call it on Raft's thread, before a view is
+    /// published to readers.
+    /// </summary>
     public void Publishing(ReplicaView view) => _timeOfDay.Observe(
         Time.GetUtcNow(),
         node.Clock(),
@@ -74,7 +83,10 @@ internal sealed class LeaseReads(LocalNode node) : ILeaseReaders
             : Task.CompletedTask;
     }
 
-    /// <summary>Whether a snapshot that begins next is linearizable; null for a read that uses no lease.</summary>
+    /// <summary>
+    /// Decides whether a lease makes a read of the local store linearizable if it begins now. Returns null for a read
+    /// that may not use a lease.
+    /// </summary>
     public LeaseVerdict? Judge(ReadConsistency consistency, in ReadScope read)
     {
         // Health checks and other background work neither trust clocks nor make a member a holder.

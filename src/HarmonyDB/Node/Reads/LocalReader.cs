@@ -95,7 +95,7 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
         TResult result = read(Find(incarnation, snapshot, key), state);
 
         // As in StoreReads.Read: the next node writes to the same file.
-        return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : result;
+        return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.EndedError() : result;
     }
 
     private KeyEntry Find(NodeIncarnation incarnation, ReadTransaction snapshot, ReadOnlySpan<byte> key)
@@ -143,12 +143,12 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
             }
 
             // As in StoreReads.Read: the next node writes to the same file.
-            return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : keyspace.Revision;
+            return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.EndedError() : keyspace.Revision;
         }
         catch (Exception e) when (!isInReader && incarnation.Ended.IsCancellationRequested
             && e is StoreDamagedException or KeyspaceCorruptException)
         {
-            throw incarnation.IsOver(e);
+            throw incarnation.EndedError(e);
         }
         catch (StoreDamagedException e) when (!isInReader)
         {

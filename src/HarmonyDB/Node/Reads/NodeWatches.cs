@@ -70,7 +70,10 @@ internal sealed class NodeWatches : IDisposable
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken) =>
         WatchAsync(request, new WatchTarget(request), endsOnStall: false, cancellationToken);
 
-    /// <summary>A watch that no other member feeds. It fails when the store stalls, so that its caller moves.</summary>
+    /// <summary>
+    /// Watches this member's store only. The watch fails if the store stalls, so that its caller can move to another
+    /// member.
+    /// </summary>
     public IAsyncEnumerable<WatchResponse> WatchUntilStalledAsync(WatchRequest request, CancellationToken token) =>
         WatchAsync(request, new WatchTarget(request), endsOnStall: true, token);
 
@@ -172,7 +175,7 @@ internal sealed class NodeWatches : IDisposable
 
     private static HarmonyException Interrupted(NodeIncarnation incarnation) =>
         incarnation.Ended.IsCancellationRequested || incarnation.FoundCorrupt.IsCancellationRequested
-            ? incarnation.IsOver()
+            ? incarnation.EndedError()
             : incarnation.Serving.Refusal();
 
     private void Leave(Watcher watcher, WatchProgress? progress, Action askProgress)
@@ -195,7 +198,7 @@ internal sealed class NodeWatches : IDisposable
         // The buffered events come from the corrupt state too.
         if (incarnation.FoundCorrupt.IsCancellationRequested)
         {
-            throw incarnation.IsOver();
+            throw incarnation.EndedError();
         }
 
         try

@@ -61,8 +61,11 @@ internal sealed class ReadBarrier(LocalNode node)
         };
     }
 
-    /// <summary>The linearizable read that stands in for a read whose own consistency the store cannot give.</summary>
-    public ReadTerms Raise(ReadTerms terms) => terms with
+    /// <summary>
+    /// Turns a read into a linearizable one, for when the local store cannot provide the weaker consistency that it
+    /// asked for. A serializable read still falls back to the local store if no quorum responds.
+    /// </summary>
+    public ReadTerms AsLinearizable(ReadTerms terms) => terms with
     {
         Consistency = ReadConsistency.Linearizable,
         Patience = terms.Consistency == ReadConsistency.Serializable
@@ -70,7 +73,10 @@ internal sealed class ReadBarrier(LocalNode node)
             : terms.Patience,
     };
 
-    /// <summary>Counts a response of another member, before the application sees it.</summary>
+    /// <summary>
+    /// Records that the application is about to see a response from another member. Its later reads must not return
+    /// older data from the local store.
+    /// </summary>
     public void NoteRemoteResponse()
     {
         Interlocked.Increment(ref _remoteResponses);
@@ -129,7 +135,7 @@ internal sealed class ReadBarrier(LocalNode node)
     // While there is a leader, the application's reads neither go back nor find a store without data.
     private Task<ReadOutcome> SerializableAsync(ReadTerms terms, CancellationToken token) =>
         terms.MayDivert && (node.Serving.Diverts || !CoversRemoteResponses) && !node.View.Leader.IsNone
-            ? WaitAsync(Raise(terms), token)
+            ? WaitAsync(AsLinearizable(terms), token)
             : AfterAsync(node.Incarnation.ReleasedAsync(terms.Timeout, token));
 
     private async Task<ReadOutcome> TryReadIndexAsync(ReadTerms terms, Patience patience, CancellationToken token)
@@ -205,18 +211,26 @@ internal sealed class ReadBarrier(LocalNode node)
 /// <summary>What a read asks of the <see cref="ReadBarrier"/>.</summary>
 /// <param name="Consistency">How recent the store must be.</param>
 /// <param name="Timeout">How long the read may wait.</param>
-/// <param name="MayDivert">Whether it can go to another member.</param>
-/// <param name="Patience">Set for a linearizable read that takes the store as it is, if no quorum confirms it.</param>
+/// <param name="MayDivert">Whether the read may be sent to another member.</param>
+/// <param name="Patience">
+/// If set, the read waits only this long for a quorum, and then uses the local store as it is.
+/// </param>
 internal readonly record struct ReadTerms(
     ReadConsistency Consistency, TimeSpan Timeout, bool MayDivert = false, Patience? Patience = null)
 {
-    /// <summary>What its result shows.</summary>
+    /// <summary>
+    /// What the read's result depends on, such as its keys. A read lease can serve it only if no unapplied entry
+    /// changes that.
+    /// </summary>
     public ReadScope Scope { get; init; }
 }
 
-/// <summary>How long a read that needs no quorum waits for one, from when the store last applied an entry.</summary>
+/// <summary>
+/// How long a read waits for a quorum's confirmation before it uses the local store without one. The time starts again
+/// whenever the store applies an entry.
+/// </summary>
 internal sealed record Patience(TimeSpan WithLeader, TimeSpan WithoutLeader)
 {
-    /// <summary>Whether the node logs that it has stopped waiting.</summary>
+    /// <summary>Whether the node logs a warning if the time runs out.</summary>
     public bool WarnsAtEnd { get; init; }
 }

@@ -23,7 +23,9 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
 
     private TimeSpan Duration => node.Clock() - _beganAt;
 
-    /// <summary>Begins or ends the diversion, as the serving state says.</summary>
+    /// <summary>
+    /// Starts or stops sending reads to other members, according to <see cref="ServingState.Diverts"/>.
+    /// </summary>
     public void Follow(NodeIncarnation incarnation)
     {
         lock (_gate)
@@ -66,16 +68,20 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
     }
 
     /// <summary>
-    /// Makes a call on the other members. Its caller leaves at the last response. If the sequence ends instead, the
-    /// local store meets the terms, and serves the rest.
+    /// Runs a call on another member, and yields its responses. The caller stops enumerating at the call's last
+    /// response. If the sequence ends before that, the local store is now recent enough, and the caller must read the
+    /// rest from it.
     /// </summary>
     /// <remarks>
-    /// If no member responds soon, it also waits for the store, and takes what comes first. So a read that would have
-    /// succeeded here does not depend on them.
+    /// If no member responds soon, this also waits for the local store, and uses whichever is ready first. So a read
+    /// that would have succeeded locally does not depend on the other members.
     /// </remarks>
     /// <param name="terms">The read's terms, with what is left of its time.</param>
     /// <param name="call">The call, which must be linearizable.</param>
-    /// <param name="canResume">Whether the store can continue the call. If not, the call outlasts the period.</param>
+    /// <param name="canResume">
+    /// Whether the local store can continue the call. If not, the call stays on the other member after the diversion
+    /// has ended.
+    /// </param>
     /// <param name="token">Cancels it.</param>
     public async IAsyncEnumerable<TResponse> CallAsync<TResponse>(
         ReadTerms terms,
@@ -91,7 +97,7 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
             period = _period;
         }
 
-        terms = node.Barrier.Raise(terms) with { MayDivert = false };
+        terms = node.Barrier.AsLinearizable(terms) with { MayDivert = false };
         using (OtherMembers.Use? use = period.Others?.TryUse(terms.Timeout))
         {
             if (use is not null)

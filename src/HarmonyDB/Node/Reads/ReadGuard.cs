@@ -19,8 +19,10 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
     public void CheckRead(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd) =>
         ThrowIf(DenialOf(Rights, key.Span, rangeEnd.Span));
 
-    /// <summary>The same for a request.</summary>
-    /// <returns>The request itself, or one that reads no other keys if any of those is denied.</returns>
+    /// <summary>Checks the permission for a range request.</summary>
+    /// <returns>
+    /// The request. If the client may not read one of the keys that it asks for in advance, a copy without those keys.
+    /// </returns>
     public RangeRequest CheckRead(RangeRequest request)
     {
         CallerRights rights = Rights;

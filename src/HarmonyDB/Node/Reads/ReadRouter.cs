@@ -114,7 +114,10 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         static (response, _) => response,
         token);
 
-    /// <summary>Makes any other linearizable read, with <paramref name="readHere"/> or as a remote call.</summary>
+    /// <summary>
+    /// Runs a linearizable read that has no method of its own here: locally with <paramref name="readHere"/>, or as a
+    /// remote call.
+    /// </summary>
     public Task<TResult> CallAsync<TRequest, TResult>(
         RemoteMethod<TRequest, TResult> method, TRequest request, Func<TResult> readHere, CancellationToken token) =>
         RouteAsync(
@@ -221,8 +224,9 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
     }
 
     /// <summary>
-    /// Waits at the barrier, and returns the responses that other members give before the store takes over. Usually
-    /// there are none. The caller leaves at the last response of its call.
+    /// Waits until the local store may serve a read that has several responses. Meanwhile it yields the responses of
+    /// other members, if the read is diverted; usually there are none. The caller stops enumerating at the read's last
+    /// response, and otherwise reads the rest locally.
     /// </summary>
     public IAsyncEnumerable<TResponse> BeforeLocalAsync<TResponse>(
         ReadConsistency consistency,

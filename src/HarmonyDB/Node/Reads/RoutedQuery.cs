@@ -11,8 +11,9 @@ namespace HarmonyDB.Node;
 internal static class RoutedQuery
 {
     /// <summary>
-    /// Runs a query. Its first page is linearizable, or no older than the index that its caller has seen. Once it has
-    /// begun it outlasts overload and a rebuild of the store: a live query forever, and any other for its timeout.
+    /// Runs a query. Its first page is linearizable, or no older than the index that its caller has seen. After the
+    /// first page it retries transient errors, such as overload or a rebuild of the store: a live query forever, and
+    /// any other until its timeout.
     /// </summary>
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
         LocalNode node, ReadRouter router, StreamQuery query, RequestOptions options,

@@ -4,10 +4,12 @@ using HarmonyDB.RemoteAccess;
 
 namespace HarmonyDB.Node;
 
-/// <summary>A watch of the application. While the store is behind, the other members feed it too.</summary>
+/// <summary>
+/// One watch of the application. While the local store is behind, it also receives events from another member.
+/// </summary>
 /// <remarks>
-/// It never leaves the local hub for that, so a compaction takes nothing from it. Each event comes from the source that
-/// has it first. For one enumeration.
+/// It stays subscribed to the local store meanwhile, so a compaction cannot make it miss events. Each event is
+/// delivered once, from the source that has it first. An instance is for one enumeration.
 /// </remarks>
 internal sealed class RoutedWatch(LocalNode node, NodeWatches watches, WatchRequest request, TimeSpan timeout)
 {

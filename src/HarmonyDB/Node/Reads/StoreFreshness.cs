@@ -17,7 +17,10 @@ internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
     private long _invalidations;
     private int _isRenewing;
 
-    /// <summary>Whether a snapshot that begins next has this node's writes, and all older than the bound.</summary>
+    /// <summary>
+    /// Whether a read that begins now would see all of this node's own writes, and all other writes that are older than
+    /// the allowed staleness.
+    /// </summary>
     public bool IsCurrent => _proof is { } proof
         && proof.Incarnation == node.Incarnation && proof.Incarnation.Serving.IsReadable
         && proof.Epoch == Epoch
@@ -73,6 +76,8 @@ internal sealed class StoreFreshness(LocalNode node, TimeProvider time)
         }
     }
 
-    /// <summary>The state at the start of a linearizable read that has succeeded.</summary>
+    /// <summary>
+    /// Records when a successful linearizable read began. The store has every write that was committed before then.
+    /// </summary>
     private sealed record Proof(NodeIncarnation Incarnation, long Epoch, long Timestamp, DateTimeOffset TimeOfDay);
 }

@@ -36,12 +36,12 @@ internal static class StoreReads
         try
         {
             TResult result = read(transaction);
-            return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : result;
+            return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.EndedError() : result;
         }
         catch (Exception e) when (e is ObjectDisposedException
             || (e is StoreDamagedException or KeyspaceCorruptException && incarnation.Ended.IsCancellationRequested))
         {
-            throw incarnation.IsOver(e);
+            throw incarnation.EndedError(e);
         }
         catch (StoreDamagedException e)
         {
@@ -79,7 +79,7 @@ internal static class StoreReads
     {
         if (incarnation.FoundCorrupt.IsCancellationRequested)
         {
-            return incarnation.IsOver(damage);
+            return incarnation.EndedError(damage);
         }
 
         bool wasKnown = node.View.Damage is not null;

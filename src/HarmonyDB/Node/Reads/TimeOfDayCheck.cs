@@ -1,12 +1,13 @@
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Ends a lease by the time of day too, since the monotonic clock stops while the machine is suspended. Pure. One
+/// Checks a lease against the wall clock too, since the monotonic clock stops while the machine is suspended. Pure. One
 /// thread observes, and any may check.
 /// </summary>
 /// <remarks>
-/// A suspend makes the time of day gain on the monotonic clock. So a lease is dated with the smallest lead that was
-/// seen while any running lease can have begun.
+/// The lead is the wall clock minus the monotonic clock, and a suspend increases it. The end of a lease is converted to
+/// wall-clock time with the smallest lead since any running lease can have begun. So a lease from before a suspend ends
+/// on time.
 /// </remarks>
 internal sealed class TimeOfDayCheck
 {

@@ -4,8 +4,9 @@ namespace HarmonyDB.Node;
 
 /// <summary>Finds out whether an address is another name of this node, also behind a proxy.</summary>
 /// <remarks>
-/// Akka.Remote drops a message for another name than its own, so no actor can respond. But it looks up the message's
-/// sender first. The probe sends a message that nobody answers, so only this node's own receipt looks up its sender.
+/// Akka.Remote drops a message that is addressed to another name than its own, so no actor can respond to it. But it
+/// resolves the message's sender first. The probe is the sender of a message that gets no reply. So if the probe is
+/// resolved, this node has received its own message.
 /// </remarks>
 internal sealed class AliasProbe : MinimalActorRef, IDisposable
 {

@@ -8,8 +8,9 @@ namespace HarmonyDB.Node;
 
 /// <summary>Keeps the first seed node from founding a second Akka.Cluster. On other nodes it does nothing.</summary>
 /// <remarks>
-/// Akka.Cluster founds one if no seed node responds within a few seconds. But without passive connections a response
-/// needs a connection in the other direction, which fails for as long as DNS has this node's old address.
+/// The first seed node founds a cluster if no other seed node responds within a few seconds. With passive connections
+/// off, the response needs a new connection back to this node. That fails for as long as DNS still has this node's old
+/// address.
 /// </remarks>
 internal sealed class FirstSeed : IExtension
 {
@@ -34,7 +35,10 @@ internal sealed class FirstSeed : IExtension
         }
     }
 
-    /// <summary>From the first call until <see cref="Release"/>, the node joins a cluster but founds none.</summary>
+    /// <summary>
+    /// Returns the system's instance. From the first call until <see cref="Release"/>, the node may join a cluster, but
+    /// does not found one.
+    /// </summary>
     public static FirstSeed Hold(ActorSystem system) => new Provider().Apply(system);
 
     /// <summary>Adds what a data directory knows of the other members.</summary>
@@ -49,7 +53,7 @@ internal sealed class FirstSeed : IExtension
         _actor?.Tell(new FirstSeedActor.Members(addresses, voters, members.Except(others).Any(own => !own.IsLearner)));
     }
 
-    /// <summary>Leaves the decision to <see cref="FoundingRule"/>.</summary>
+    /// <summary>Allows the node to found a cluster, once <see cref="FoundingRule"/> agrees.</summary>
     public void Release(NodeLog log) => _actor?.Tell(new FirstSeedActor.Release(log));
 
     private sealed class Provider : ExtensionIdProvider<FirstSeed>

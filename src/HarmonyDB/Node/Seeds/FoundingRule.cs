@@ -28,10 +28,13 @@ internal static class FoundingRule
     /// <summary>How long a silent node delays a start. Twice the time for which Kubernetes caches a name.</summary>
     public static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>Whether a majority of the voters is in no cluster. The other nodes then do not matter.</summary>
-    /// <remarks>A lone voter needs one answer too: without any, it may only be cut off.</remarks>
+    /// <summary>
+    /// Whether a majority of the voters is known to be in no Akka.Cluster. This node may then found one, whatever the
+    /// other nodes do.
+    /// </summary>
+    /// <remarks>Even a sole voter needs one response, since without any it may just be partitioned.</remarks>
     /// <param name="contacts">The states of the other seed nodes and members.</param>
-    /// <param name="voters">Those of all voters, with <see cref="ContactState.Self"/> for this node.</param>
+    /// <param name="voters">The states of all voters, with <see cref="ContactState.Self"/> for this node.</param>
     public static bool HasMajority(IReadOnlyCollection<ContactState> contacts, IReadOnlyList<ContactState> voters)
     {
         int self = voters.Contains(ContactState.Self) ? 1 : 0;
@@ -40,7 +43,9 @@ internal static class FoundingRule
             && 2 * inNone > self + voters.Count(state => state != ContactState.Self);
     }
 
-    /// <summary>Whether it may found one without that majority, since no other node seems to have one.</summary>
+    /// <summary>
+    /// Whether this node may found an Akka.Cluster without such a majority, because no other node seems to be in one.
+    /// </summary>
     /// <param name="contacts">The states of the other seed nodes and members.</param>
     /// <param name="hasOtherVoters">Whether the node's directory names another voter.</param>
     /// <param name="waited">The time since the start, or since a node was last known to be in a cluster.</param>

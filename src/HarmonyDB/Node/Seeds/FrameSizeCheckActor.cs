@@ -13,7 +13,7 @@ namespace HarmonyDB.Node;
 /// <remarks>Akka.Remote does not show a peer's settings, so it looks for an actor that each of our nodes has.</remarks>
 internal sealed class FrameSizeCheckActor : ReceiveActor, IWithTimers
 {
-    /// <summary>A node with this role says that it has the settings.</summary>
+    /// <summary>The Akka.Cluster role with which a node declares that it has HarmonyDB's remoting settings.</summary>
     public const string Role = "harmony-remoting";
 
     // A node may start its database only after it has joined.

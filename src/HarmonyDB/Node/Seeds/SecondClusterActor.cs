@@ -11,8 +11,14 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Asks the voters for <see cref="SecondClusterRule"/>, and downs this node if the rule says so.</summary>
-/// <remarks>It sends strings to a wildcard, so nodes of earlier releases see nothing of it.</remarks>
+/// <summary>
+/// Asks the voters which Akka.Cluster they are in, and downs this node if <see cref="SecondClusterRule"/> finds most of
+/// them in another one.
+/// </summary>
+/// <remarks>
+/// Its messages are strings sent to a wildcard path, so nodes of earlier releases drop them without an error or a dead
+/// letter.
+/// </remarks>
 internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
 {
     /// <summary>Its name under <c>/system</c>.</summary>
@@ -61,11 +67,11 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private IEnumerable<string> Nodes => _cluster.State.Members.Select(node => Spell(node.Address));
+    private IEnumerable<string> Nodes => _cluster.State.Members.Select(node => Normalize(node.Address));
 
-    private IEnumerable<string> Unreachable => _cluster.State.Unreachable.Select(node => Spell(node.Address));
+    private IEnumerable<string> Unreachable => _cluster.State.Unreachable.Select(node => Normalize(node.Address));
 
-    private string[] Seeds => [.. _cluster.Settings.SeedNodes.Select(Spell)];
+    private string[] Seeds => [.. _cluster.Settings.SeedNodes.Select(Normalize)];
 
     private Referral? Referred => _clock.Elapsed < _referral.Until ? _referral.Of : null;
 
@@ -76,7 +82,7 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
     protected override void PreStart() =>
         Timers.StartPeriodicTimer("tick", ClockTick.Instance, SecondClusterRule.AnswerLifetime / 2);
 
-    private static string Spell(Address node) => VoterSets.Spell($"{node.Host}:{node.Port}");
+    private static string Normalize(Address node) => VoterSets.Normalize($"{node.Host}:{node.Port}");
 
     // Returns whether this node is in an Akka.Cluster.
     private bool Observe()
@@ -110,7 +116,7 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
                 _referral = (referral, _clock.Elapsed + ReferralLifetime);
                 break;
             case { Answer: { } answer } when !MustStay
-                && _rule.Hear(Spell(Sender.Path.Address), answer, message.AskedAt) is { } all:
+                && _rule.Hear(Normalize(Sender.Path.Address), answer, message.AskedAt) is { } all:
                 DownSelf(answer.Database, all);
                 break;
             case { Answer: null } when _rule.Answer is { } own:
@@ -144,12 +150,17 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
 
     private string AddressOf(string node) => $"{_cluster.SelfAddress.Protocol}://{Context.System.Name}@{node}";
 
-    /// <summary>A database that has started on this node. Without data, it has no view.</summary>
+    /// <summary>
+    /// A database that has started on this node. Its view is null if the node holds none of its data.
+    /// </summary>
     internal sealed record Database(
         string Name, bool DownsSelf, Func<ulong> ClusterId, Func<ReplicaView?> View, NodeLog Log)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>A question, the same with its answer, or the voters that a node of this cluster should ask.</summary>
+    /// <summary>
+    /// One of three messages: a question, the question returned with its answer, or a referral. A node that downs
+    /// itself sends the referral to its Akka.Cluster, to say which voters the others should ask.
+    /// </summary>
     private sealed record Message(TimeSpan AskedAt = default, SideReport? Answer = null, Referral? Referral = null);
 
     private sealed record Referral(ulong Database, string[] Voters);

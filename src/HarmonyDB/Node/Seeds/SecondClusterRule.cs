@@ -2,15 +2,19 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Node;
 
-/// <summary>What a node in an Akka.Cluster says of itself. It travels to other nodes as JSON.</summary>
-/// <param name="Database">The cluster id of the database that decides; 0 if it is not known yet.</param>
+/// <summary>
+/// A node's report of which Akka.Cluster it is in, and who it thinks the voters are. It is sent as JSON.
+/// </summary>
+/// <param name="Database">The cluster id of the database whose voters count; 0 if it is not known yet.</param>
 /// <param name="Node">The uid of its ActorSystem.</param>
-/// <param name="Nodes">Those of all nodes in its Akka.Cluster, which has no id of its own.</param>
+/// <param name="Nodes">
+/// The uids of all nodes in its Akka.Cluster. They identify it, since it has no id of its own.
+/// </param>
 /// <param name="Member">Its member id.</param>
 /// <param name="Voters">The voters' member ids in its log's last configuration; null if it has none.</param>
 internal sealed record SideReport(ulong Database, long Node, long[] Nodes, string Member, VoterSets? Voters)
 {
-    /// <summary>The report of a node with that replica, or without data.</summary>
+    /// <summary>Creates a node's report from its replica's view, which is null for a node without data.</summary>
     public static SideReport Of(ulong database, long node, long[] nodes, ReplicaView? view) => new(
         database,
         node,
@@ -25,8 +29,9 @@ internal sealed record SideReport(ulong Database, long Node, long[] Nodes, strin
 
 /// <summary>Decides whether most voters are in another Akka.Cluster than this node. Pure.</summary>
 /// <remarks>
-/// Two sides never both conclude that. A majority must name itself as the voters, which an outdated one cannot: a
-/// majority of it has the next configuration. And answers expire before a voter that has changed gives new ones.
+/// The two sides of a split never both reach that conclusion. Only voters that report the same configuration are
+/// counted together. An outdated configuration cannot get a majority that way, because most of its voters have replaced
+/// it. And a voter whose configuration changes gives no new answers until its old ones have expired.
 /// </remarks>
 internal sealed class SecondClusterRule
 {
@@ -41,19 +46,28 @@ internal sealed class SecondClusterRule
     /// <summary>This node's answer; null if it gives none now.</summary>
     public SideReport? Answer => _own?.Voters is not null && _now - _changedAt > 2 * AnswerLifetime ? _own : null;
 
-    /// <summary>Chooses the database whose voters count, alike on nodes that add theirs in another order.</summary>
-    /// <param name="ofResolver">The split brain resolver's; null if all have a list of members.</param>
+    /// <summary>
+    /// Chooses the database whose voters count. All nodes choose the same one, in whatever order they started their
+    /// databases.
+    /// </summary>
+    /// <param name="ofResolver">
+    /// The database that the split brain resolver uses; null if all databases have a list of members.
+    /// </param>
     /// <param name="databases">The names of this node's databases.</param>
     public static string? Decider(string? ofResolver, IEnumerable<string> databases) =>
         ofResolver ?? databases.Min(StringComparer.Ordinal);
 
-    /// <summary>With all its seed nodes on its own side, a node could come back there after each restart.</summary>
+    /// <summary>
+    /// Whether all seed nodes are on this node's side of the split. Downing the node would then be useless, since it
+    /// could rejoin the same side after each restart.
+    /// </summary>
     public static bool WouldRejoin(string[] seeds, IEnumerable<string> side) =>
         seeds.Length > 0 && seeds.All(side.Contains);
 
     /// <summary>
-    /// A member that serves keeps a stray volume from serving while the other voters join.
-    /// <see cref="ServingGate"/> stops the member if its database loses that contest.
+    /// Whether this node must stay up because another database or a copy may be present. While this member serves, a
+    /// node on a stray volume cannot start serving before the other voters have joined. <see cref="ServingGate"/> stops
+    /// this member if the other database wins.
     /// </summary>
     public static bool MayHoldBackARival(ReplicaView? view) => view is { IsHeld: false, Readiness.MayHaveRival: true };
 
@@ -69,20 +83,23 @@ internal sealed class SecondClusterRule
         }
 
         // The configuration of copied directories has the originals' addresses. Their leader is in their own cluster.
-        bool isLeaderOutside = !nodes.Contains(VoterSets.Spell(leader));
+        bool isLeaderOutside = !nodes.Contains(VoterSets.Normalize(leader));
         string[] outside =
         [
             .. configuration.Members
                 .Where(member => view.Progress.Any(seen => seen.MemberId == member.Id.Value && !seen.IsDown))
                 .Select(member => view.AddressOf(member.Id) ?? (isLeaderOutside ? member.RaftAddress : null))
-                .OfType<string>().Select(VoterSets.Spell).Except(nodes),
+                .OfType<string>().Select(VoterSets.Normalize).Except(nodes),
         ];
 
         // Listed members may be in different Akka.Clusters on purpose, but then they are not each other's seed nodes.
         return view.Routes is not null || outside.Intersect(seeds).Any() ? outside : [];
     }
 
-    /// <summary>Takes this node's state, or null while it is in no cluster. Call it before each other use.</summary>
+    /// <summary>
+    /// Updates this node's own report, which is null while it is in no Akka.Cluster. Call it before each use of
+    /// <see cref="Answer"/> or <see cref="Hear"/>.
+    /// </summary>
     public void Observe(SideReport? own, TimeSpan now)
     {
         _changedAt = (own?.Database, own?.VotersKey()) == (_own?.Database, _own?.VotersKey()) ? _changedAt : now;
@@ -90,7 +107,7 @@ internal sealed class SecondClusterRule
         _now = now;
     }
 
-    /// <summary>Takes an answer.</summary>
+    /// <summary>Records a voter's answer.</summary>
     /// <returns>The addresses of a majority of the voters in one other Akka.Cluster; null if none is known.</returns>
     public string[]? Hear(string address, SideReport report, TimeSpan askedAt)
     {

@@ -4,8 +4,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// A replica's life until its directory is a member's. It creates a cluster or adopts a peer's configuration, and then
-/// makes the first append and the identity file durable, in that order. Pure.
+/// Runs a replica while its data directory is uninitialized. It creates a cluster or adopts a peer's configuration, and
+/// then makes the first append and the identity file durable, in that order. Pure.
 /// </summary>
 /// <param name="emit">Receives the effects.</param>
 /// <param name="identity">This node's identity, which is blank.</param>
@@ -40,24 +40,27 @@ internal sealed class BlankNode(
         }
     }
 
-    /// <summary>The membership mode has taken Akka.Cluster's view.</summary>
+    /// <summary>Handles a new view of Akka.Cluster, after the membership mode has processed it.</summary>
     public void See(ClusterView view, TimeSpan now)
     {
         rejoin?.Found([.. view.Nodes.Select(node => node.Name)]);
         TryCreateCluster(now);
     }
 
-    /// <summary>The membership mode has taken a Hello message.</summary>
+    /// <summary>Handles a Hello message, after the membership mode has processed it.</summary>
     public void Heard(Hello hello, TimeSpan now)
     {
         rejoin?.Heard(hello.Sender);
         TryCreateCluster(now);
     }
 
-    /// <summary>The membership mode has taken a response.</summary>
+    /// <summary>Handles the response to a Hello message, after the membership mode has processed it.</summary>
     public void Heard(HelloResponse response) => rejoin?.Heard(response);
 
-    /// <summary>Acts on the verdict on a response that has not stopped the node.</summary>
+    /// <summary>
+    /// Adopts the response's configuration if the verdict says so, and otherwise tries to create a cluster. Not called
+    /// if the verdict stops the node.
+    /// </summary>
     public void Follow(BootstrapVerdict verdict, HelloResponse response, TimeSpan now)
     {
         if (verdict.Adopts && Adopted is null)
@@ -87,7 +90,10 @@ internal sealed class BlankNode(
             identity with { ClusterId = configuration.ClusterId, MemberId = self.Id.Value, Replaces = default }));
     }
 
-    /// <summary>Tells the operator and the other founders that this node now runs as the given member.</summary>
+    /// <summary>
+    /// Logs that this node is now the given member. After a bootstrap it also sends the configuration to the other
+    /// founders.
+    /// </summary>
     public void Announce(NodeIdentity self)
     {
         HelloResponse adopted = Adopted!;

@@ -5,10 +5,11 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Responds to Hello messages. A leader first gives a blank sender the place that waits for it, if there is one. Pure.
+/// Responds to Hello messages. If the sender is uninitialized and a member was added for it, or it replaces a corrupt
+/// member, a leader first proposes that change. Pure.
 /// </summary>
 /// <param name="parts">The replica's parts.</param>
-/// <param name="membership">Has the objections of a blank node.</param>
+/// <param name="membership">Says why this node, while uninitialized, will not bootstrap with the sender.</param>
 /// <param name="configuration">Returns the configuration in force, which a proposal changes at once.</param>
 /// <param name="frame">Wraps a Raft message for sending.</param>
 internal sealed class HelloResponder(
@@ -19,7 +20,9 @@ internal sealed class HelloResponder(
 {
     private ClusterConfiguration? Configuration => configuration();
 
-    /// <summary>Responds, unless the configuration is uncommitted. A blank replica has no Raft node.</summary>
+    /// <summary>
+    /// Responds, unless the configuration is uncommitted. The Raft node is null while this replica is uninitialized.
+    /// </summary>
     public void Respond(Hello hello, NodeIdentity self, RaftNode? node, TimeSpan now)
     {
         // Send only a committed configuration: an uncommitted member id may be reassigned to another directory.

@@ -18,7 +18,7 @@ internal sealed class ListedMembership(
 
     public bool IsHeld => _restoreCheck is not null;
 
-    public Readiness Readiness { get; private set; } = Readiness.Plain;
+    public Readiness Readiness { get; private set; } = Readiness.Listed;
 
     public IReadOnlyDictionary<MemberId, string>? Routes => null;
 
@@ -83,7 +83,7 @@ internal sealed class ListedMembership(
     public void Joined()
     {
         _bootstrap.Joined();
-        Readiness = Readiness.Plain;
+        Readiness = Readiness.Listed;
     }
 
     public void AddressedByLeader(ReplicaState state, TimeSpan now)

@@ -3,8 +3,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Holds a freshly restored member with a list of members out of Raft until it has asked the listed addresses. A member
-/// that was restored alone has a quorum by itself, and would otherwise serve beside another cluster. Pure.
+/// Keeps a freshly restored member out of Raft until it has asked the other listed members which cluster they are in. A
+/// member that was restored alone has a quorum by itself, and could otherwise serve beside another cluster. Pure.
 /// </summary>
 internal sealed class RestoreCheck
 {

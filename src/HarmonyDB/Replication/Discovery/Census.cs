@@ -96,7 +96,9 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     public bool HasResponded(CensusEntry entry) =>
         entry.Report is { } report && report.HeardBirthId == Self?.Identity?.BirthId;
 
-    /// <summary>Whether this node has joined, and every other node has responded or is no longer awaited.</summary>
+    /// <summary>
+    /// Whether this node has joined, and every other node has responded or has been silent for too long.
+    /// </summary>
     public bool IsComplete(TimeSpan now) =>
         Self is not null && Others.All(entry => HasResponded(entry) || now - entry.SeenAt >= SilenceTimeout);
 
@@ -179,12 +181,12 @@ internal sealed class CensusEntry(ClusterNode node, TimeSpan seenAt)
         return null;
     }
 
-    /// <summary>Whether it runs a member's data directory, or a copy of it.</summary>
+    /// <summary>Whether this node runs the given member's data directory, or a copy of it.</summary>
     public bool Holds(ulong clusterId, ClusterMember member) => Identity is { } identity && (identity.IsBlank
         ? identity.BirthId == member.BirthId
         : identity.ClusterId == clusterId && identity.MemberId == member.Id.Value);
 
-    /// <summary>Whether it is known to run another data directory than a member's.</summary>
+    /// <summary>Whether this node has reported a data directory that is not the given member's.</summary>
     public bool HoldsOtherThan(ulong clusterId, ClusterMember member) =>
         Identity is not null && !Holds(clusterId, member);
 }

@@ -5,9 +5,9 @@ namespace HarmonyDB.Replication;
 
 /// <summary>What a leader should change about the members, most urgent first. Pure.</summary>
 /// <remarks>
-/// A voter loses its vote only to a spare, or because fewer voters are wanted. It stays a member then, so it needs no
-/// snapshot if it returns. Missing nodes never lower the number of voters: that is how both sides of a partition would
-/// come to count as whole. The leader rejects a change that would leave too few voters that respond.
+/// A voter loses its vote only to a spare (a learner that has caught up), or because fewer voters are wanted. It stays
+/// a member then, so it needs no snapshot if it returns. Missing nodes never lower the number of voters, or both sides
+/// of a partition could end up with a majority. The leader rejects a change that would leave too few responding voters.
 /// </remarks>
 internal static class MemberPlanner
 {

@@ -67,7 +67,10 @@ internal sealed class PresenceTracker(Census census, MemberRoutes routes, TimeSp
     /// <summary>Whether the leader has heard a member lately, as far as is known.</summary>
     public bool Responds(ClusterMember member) => !_silentSince.ContainsKey(member.Id);
 
-    /// <summary>The node of the Akka.Cluster that runs a member, or may; null if there is none.</summary>
+    /// <summary>
+    /// The node of the Akka.Cluster that runs a member, or that is at its address and may run it; null if there is
+    /// none.
+    /// </summary>
     public CensusEntry? NodeOf(ClusterMember member, ulong clusterId) =>
         routes.Addresses.TryGetValue(member.Id, out string? address) && routes.MayBeAt(address, member, clusterId)
             ? census.At(address)

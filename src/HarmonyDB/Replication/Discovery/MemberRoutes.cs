@@ -49,7 +49,10 @@ internal sealed class MemberRoutes(Census census)
         return true;
     }
 
-    /// <summary>A member has announced that it stops, so a successor need not wait for it to fall silent.</summary>
+    /// <summary>
+    /// Records that a member has announced its stop. Its directory may then be accepted at a new address without
+    /// waiting for the old one to fall silent.
+    /// </summary>
     public void Left(MemberId member) => _heardAt.Remove(member);
 
     /// <summary>Whether a member may still run at an address.</summary>

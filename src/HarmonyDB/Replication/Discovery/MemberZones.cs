@@ -23,7 +23,10 @@ internal sealed class MemberZones(Census census, PresenceTracker presence)
         }
     }
 
-    /// <summary>A warning if one zone has a majority of the voters, and the nodes allow better; else null.</summary>
+    /// <summary>
+    /// A warning if one zone has a majority of the voters, although the available nodes would allow spreading them;
+    /// otherwise null.
+    /// </summary>
     public string? NeedlessMajority(ClusterConfiguration? configuration)
     {
         if (Known.IsEmpty || configuration is null)

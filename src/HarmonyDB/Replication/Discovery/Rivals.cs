@@ -22,7 +22,10 @@ internal static class Rivals
            select contest,
     ];
 
-    /// <summary>Whether a majority of a node's voters is in the Akka.Cluster, or was while it served.</summary>
+    /// <summary>
+    /// Whether a majority of the voters of a node's database is in the Akka.Cluster, or was there while the node
+    /// served.
+    /// </summary>
     public static bool HasMajority(Census census, CensusEntry node)
     {
         NodeReport report = node.Report!;
@@ -36,12 +39,18 @@ internal static class Rivals
             : report.IsEstablished || 2 * report.Voters.Intersect(present).Count() > report.Voters.Count;
     }
 
-    /// <summary>Whether a node holds nothing but the backup that another database was restored from, too.</summary>
+    /// <summary>
+    /// Whether a node was restored from the same backup as the winner and has not been used since, so that it has no
+    /// data of its own.
+    /// </summary>
     public static bool IsRedundant(NodeReport node, NodeReport winner) =>
         node.IsUnusedRestore && node.Lineage == winner.Lineage;
 
-    /// <summary>A node with the same data directory as this one and a better claim to it; else null.</summary>
-    public static CensusEntry? Original(Census census) => census.Self is { Identity: { } own } self
+    /// <summary>
+    /// Finds another node that runs the same data directory as this one and takes precedence, which makes this node the
+    /// copy; null if there is none.
+    /// </summary>
+    public static CensusEntry? FindOriginal(Census census) => census.Self is { Identity: { } own } self
         ? census.Responding.FirstOrDefault(entry => entry.Identity!.BirthId == own.BirthId
             && entry is { IsLeaving: false, Node.IsReachable: true }
             && census.HasResponded(entry)
@@ -206,9 +215,11 @@ internal static class Rivals
 }
 
 /// <summary>The decision between this node's database and another.</summary>
-/// <param name="Own">The node that speaks for this database.</param>
-/// <param name="Other">The node that speaks for the other.</param>
-/// <param name="Rival">A node of the other; each has a contest.</param>
+/// <param name="Own">The node whose report represents this database.</param>
+/// <param name="Other">The node whose report represents the other database.</param>
+/// <param name="Rival">
+/// The node of the other database that this contest is about. There is one contest for each.
+/// </param>
 /// <param name="Outcome">The outcome for this database.</param>
 /// <param name="Reason">Why, as the end of a sentence.</param>
 internal sealed record Contest(

@@ -36,8 +36,10 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
     /// <summary>The replica knows a leader.</summary>
     public void LeaderKnown() => _hasServed = true;
 
-    /// <summary>A member that serves has addressed this node where the configuration has it.</summary>
-    /// <remarks>That member has compared the cluster ids, so this node need not wait for Akka.Cluster.</remarks>
+    /// <summary>Records that a serving member has contacted this node at its configured address.</summary>
+    /// <remarks>
+    /// That member has already compared the cluster ids, so this node need not wait for Akka.Cluster.
+    /// </remarks>
     public void VouchedFor(ReplicaState state) =>
         _wasVouchedFor |= state.Self is not null && !state.HasMoved && !IsSoleVoter(state);
 
@@ -57,7 +59,7 @@ internal sealed class ServingGate(ReplicaOptions options, Census census, MemberR
         }
 
         _upSince ??= self.Node.Status == ClusterNodeStatus.Joining ? null : now;
-        if (Rivals.Original(census) is { } original)
+        if (Rivals.FindOriginal(census) is { } original)
         {
             Yield(original, Rivals.CopyMessage(state.Identity, original), state, now);
             return;

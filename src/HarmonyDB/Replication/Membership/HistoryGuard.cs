@@ -29,7 +29,10 @@ internal sealed class HistoryGuard(Action<ReplicaEffect> emit, Retirement retire
     private TimeSpan _nextProbe;
     private TimeSpan _nextNotice;
 
-    /// <summary>The report for an outgoing frame; null in the steady state, which therefore costs nothing.</summary>
+    /// <summary>
+    /// The history report to attach to an outgoing frame. Null once the peer's history is known to match, so normal
+    /// operation sends none.
+    /// </summary>
     public HistoryReport? Attachment(RaftMessage message, RaftNode node)
     {
         bool isMatching = message is not MemberRemoved && (node.Role == Role.Leader
@@ -88,7 +91,7 @@ internal sealed class HistoryGuard(Action<ReplicaEffect> emit, Retirement retire
 
     /// <summary>
     /// Whether to send Hello messages to the members now. Raft does not respond to a peer with another history, or
-    /// after it has lost entries, so only these tell both sides of it.
+    /// after this member has lost entries. So only Hello messages let both sides find out.
     /// </summary>
     public bool IsProbeDue(RaftNode node, TimeSpan now)
     {

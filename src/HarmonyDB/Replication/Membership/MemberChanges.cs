@@ -109,7 +109,8 @@ internal sealed class MemberChanges
     }
 
     /// <summary>
-    /// Binds an uninitialized directory to the unbound member at its address, once and through the log (R9).
+    /// Assigns an uninitialized data directory to the member that was added for its address and has no directory yet.
+    /// That happens once, through the log (R9).
     /// </summary>
     public static void Bind(NodeIdentity folder, RaftNode node, ClusterConfiguration current)
     {
@@ -164,7 +165,9 @@ internal sealed class MemberChanges
         }
     }
 
-    /// <summary>Proposes the first of the planner's changes that leaves a quorum, and that Raft accepts.</summary>
+    /// <summary>
+    /// Proposes the first of the planned changes that keeps a responding quorum, and that Raft accepts.
+    /// </summary>
     public void Suggest(IEnumerable<PlannedChange> plan, RaftNode node, ClusterConfiguration current, TimeSpan now)
     {
         foreach (PlannedChange change in plan)

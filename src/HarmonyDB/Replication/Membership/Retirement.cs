@@ -4,10 +4,13 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Decides whether a data directory stops being a member for good. Nothing else in the replica records a removal or a
-/// refusal, or gives up files. Pure.
+/// Decides whether a data directory permanently stops being a member. No other part of the replica records a removal or
+/// a refusal, or discards files. Pure.
 /// </summary>
-/// <remarks>Each step needs the word of a live quorum, and no other quorum may count on this member.</remarks>
+/// <remarks>
+/// Each step must be backed by a leader that currently has a quorum. While this member knows a leader, it must be that
+/// one, since its quorum may depend on this member.
+/// </remarks>
 /// <param name="emit">Receives the effects.</param>
 /// <param name="rejoinsWhenRemoved">Whether a node that was removed while it was away joins as a new member.</param>
 internal sealed class Retirement(Action<ReplicaEffect> emit, bool rejoinsWhenRemoved)
@@ -18,13 +21,13 @@ internal sealed class Retirement(Action<ReplicaEffect> emit, bool rejoinsWhenRem
     /// <summary>What was decided; null while the directory is a member.</summary>
     public RetirementStep? Step { get; private set; }
 
-    /// <summary>Whether a step on this word would be taken.</summary>
+    /// <summary>Whether this quorum may retire the member: it exists, and the member follows no other leader.</summary>
     public static bool Accepts(LiveQuorum? quorum, ReplicaState state) =>
         quorum is not null && (!state.HasLeader || quorum == state.OwnQuorum);
 
-    /// <summary>Takes a step, if it is the first and a live quorum backs it.</summary>
+    /// <summary>Takes a step, unless one was already taken or no live quorum backs it.</summary>
     /// <param name="step">The step.</param>
-    /// <param name="quorum">The quorum that calls for it; null if the peer that does has none.</param>
+    /// <param name="quorum">The quorum of the peer that calls for the step; null if that peer has none.</param>
     /// <param name="state">This replica.</param>
     /// <param name="reason">The reason, for the operator.</param>
     /// <returns>Whether it was taken.</returns>
@@ -54,8 +57,11 @@ internal sealed class Retirement(Action<ReplicaEffect> emit, bool rejoinsWhenRem
         state,
         $"Member {state.Identity.MemberId:x} was removed from cluster {state.Identity.ClusterId:x16}.");
 
-    /// <summary>This node leads, or its leader has accepted a Hello message: it was a member while it ran.</summary>
-    /// <remarks>A heartbeat is no proof: it may have waited for a connection since before the removal.</remarks>
+    /// <summary>
+    /// Records that this node was a member at some time since it started: it leads, or its leader has accepted its
+    /// Hello message. If it is removed after that, it stops instead of rejoining.
+    /// </summary>
+    /// <remarks>A heartbeat is no proof: it may have been queued since before the removal.</remarks>
     public void MembershipConfirmed() => _wasConfirmed = true;
 
     /// <summary>The removal is durable, so the node stops or rejoins.</summary>
@@ -84,7 +90,9 @@ internal enum RetirementStep
     Evict,
 }
 
-/// <summary>A leader that has a quorum, as it or one of its followers has just reported.</summary>
+/// <summary>
+/// Identifies a leader that has a quorum now, according to a recent report from it or one of its followers.
+/// </summary>
 /// <param name="ClusterId">Its cluster.</param>
 /// <param name="Term">Its term; zero if the report does not say.</param>
 internal readonly record struct LiveQuorum(ulong ClusterId, Term Term)

@@ -5,7 +5,10 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Replication;
 
-/// <summary>Has read leases in the configuration while all members announce that they want them. Pure.</summary>
+/// <summary>
+/// Turns read leases on in the replicated configuration while all members announce that they want them, and off
+/// otherwise. Pure.
+/// </summary>
 /// <param name="emit">Receives the effects.</param>
 /// <param name="own">The leases of this member's settings; null if it wants none.</param>
 internal sealed class ReadLeaseSwitch(Action<ReplicaEffect> emit, ReadLeaseTerms? own)

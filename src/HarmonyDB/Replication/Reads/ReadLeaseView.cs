@@ -14,7 +14,7 @@ internal enum LeaseVerdict
     /// <summary>An entry that the store lacks may change the result.</summary>
     Unapplied,
 
-    /// <summary>The lease has ended by the time of day alone.</summary>
+    /// <summary>The lease has expired by the wall clock but not by the monotonic clock, as after a suspend.</summary>
     Clock,
 
     /// <summary>The store does not keep up with the log.</summary>
@@ -24,9 +24,11 @@ internal enum LeaseVerdict
 /// <summary>A read lease as its holder's readers see it. Pure.</summary>
 internal sealed record ReadLeaseView(HeldLease Lease, UnappliedWrites Writes)
 {
-    /// <summary>Decides on a read, which took this view after its call began.</summary>
-    /// <param name="read">What it depends on.</param>
-    /// <param name="applied">An index that its snapshot will have.</param>
+    /// <summary>
+    /// Decides whether the lease can serve a read. The caller must have obtained this view after the read's call began.
+    /// </summary>
+    /// <param name="read">What the read's result depends on.</param>
+    /// <param name="applied">An index that the store has applied.</param>
     /// <param name="now">The monotonic clock, read after the view was taken.</param>
     public LeaseVerdict Judge(in ReadScope read, ulong applied, TimeSpan now) =>
         now >= Lease.Until ? LeaseVerdict.NoLease

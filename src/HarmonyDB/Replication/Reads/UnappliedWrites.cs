@@ -15,7 +15,10 @@ internal sealed class UnappliedWrites(ulong first, Footprint[] footprints)
 
     private ulong End => first + (ulong)footprints.Length;
 
-    /// <summary>With entries that replace the log from their first index on, and without the applied ones.</summary>
+    /// <summary>
+    /// Returns a copy with new entries, which overwrite any from their first index on. Entries that are applied are
+    /// dropped.
+    /// </summary>
     public UnappliedWrites With(IReadOnlyList<Entry> entries, LogIndex applied)
     {
         ulong from = entries[0].Index.Value;

@@ -99,8 +99,10 @@ internal sealed class SnapshotSending
             .Aggregate(new LogIndex(ulong.MaxValue), LogIndex.Min);
     }
 
-    /// <summary>Has the core request a snapshot in place of a peer's entries, if a transfer can begin now.</summary>
-    public void Prefer(LogRead read, CatchUpCost cost, RaftNode node)
+    /// <summary>
+    /// Asks the Raft core to send a peer a snapshot instead of the entries that it lacks, if a transfer can begin now.
+    /// </summary>
+    public void PreferSnapshot(LogRead read, CatchUpCost cost, RaftNode node)
     {
         if (_transfers.Count < TransfersMaximum && !IsStoreDamaged
             && read.From > _replaysThrough.GetValueOrDefault(read.Peer)
@@ -303,7 +305,7 @@ internal sealed class SnapshotSending
                 bool isQuiet = now - transfer.HeardAt >= WaitLimit;
                 transfer.SentAt = now;
                 transfer.ResendAfter = isQuiet ? ProbeAfter : ResendAfter;
-                transfer.WentBackTo = null;
+                transfer.ResentFrom = null;
                 transfer.Window.Repeat(isProbe: isQuiet);
                 Continue(transfer, node, now);
             }
@@ -420,9 +422,9 @@ internal sealed class SnapshotSending
         }
 
         // A receiver drops all chunks after a missing one, and reports the same gap for each.
-        if (response.IsGap && transfer.WentBackTo != bytes)
+        if (response.IsGap && transfer.ResentFrom != bytes)
         {
-            transfer.WentBackTo = bytes;
+            transfer.ResentFrom = bytes;
             if (!window.TryGoBack(bytes))
             {
                 Fail(transfer, node, "the receiver has lost too much of it");
@@ -517,8 +519,11 @@ internal sealed class SnapshotSending
         /// <summary>Whether the receiver accepts chunks of an earlier term, unlike one of release 0.2.0.</summary>
         public bool OutlivesTerm { get; set; }
 
-        /// <summary>The gap that was last responded to.</summary>
-        public long? WentBackTo { get; set; }
+        /// <summary>
+        /// The offset from which chunks were last resent after the receiver reported a gap. Further reports of the same
+        /// gap are ignored.
+        /// </summary>
+        public long? ResentFrom { get; set; }
 
         /// <summary>When the receiver last made progress.</summary>
         public TimeSpan ProgressAt { get; set; } = now;
