@@ -5,7 +5,7 @@ namespace HarmonyDB.Replication;
 
 /// <summary>
 /// Membership from Akka.Cluster, for one replica: when it may take part in Raft, where the other members are, when a
-/// database is bootstrapped, and what its leader changes. Pure; docs/internals/architecture.md has the reasons.
+/// database is bootstrapped, and what its leader changes. Pure; DESIGN.md has the reasons.
 /// </summary>
 internal sealed class ClusterDiscovery : IMembershipMode
 {
