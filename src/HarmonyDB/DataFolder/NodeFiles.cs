@@ -548,7 +548,7 @@ internal sealed class NodeFiles : IDisposable
         HarmonySettings settings, Disk disk, string directory, Func<Guid> newBirthId)
     {
         StoredIdentity? identity = IdentityFile.Read(disk, directory);
-        if (identity is null && disk.FileExists(SnapshotFile.UnfinishedPath(directory)))
+        if (identity is null && disk.FileExists(UnfinishedMarks.RestorePath(directory)))
         {
             throw new DataFolderException($"A snapshot restore to '{directory}' was interrupted. Empty the directory, "
                 + "and restore it again.");

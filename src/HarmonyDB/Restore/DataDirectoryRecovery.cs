@@ -111,9 +111,6 @@ public static class DataDirectoryRecovery
         return files.Describe(stored: null);
     }
 
-    /// <summary>The file that keeps nodes off a directory whose recovery has begun.</summary>
-    internal static string UnfinishedPath(string directory) => Path.Combine(directory, "recover.pending");
-
     internal static RecoveredMember Recover(
         Disk disk, string dataDirectory, NewClusterOptions options, CancellationToken cancellationToken)
     {
@@ -137,7 +134,7 @@ public static class DataDirectoryRecovery
         // From here on the store may hold entries that the old cluster never committed, so the old member must not
         // start.
         SpaceReserve.GiveUp(disk, files.Directory);
-        disk.Open(UnfinishedPath(files.Directory), DiskFileMode.OpenOrCreate).Dispose();
+        disk.Open(UnfinishedMarks.RecoverPath(files.Directory), DiskFileMode.OpenOrCreate).Dispose();
         disk.FlushDirectory(files.Directory);
 
         Store store = files.ApplyLog(done => options.Progress?.Invoke((1 + done) / 2), cancellationToken);
@@ -151,7 +148,7 @@ public static class DataDirectoryRecovery
         cluster.Found(store, files.Log, new KeyspaceStateMachine(store).ClusterVersion);
         IdentityFile.Write(disk, files.Directory, cluster.Identity);
         RefusalMark.Clear(disk, files.Directory);
-        disk.Delete(UnfinishedPath(files.Directory));
+        disk.Delete(UnfinishedMarks.RecoverPath(files.Directory));
         disk.FlushDirectory(files.Directory);
 
         SnapshotContent content = SnapshotFile.Describe(store, store.Statistics.FileBytes);

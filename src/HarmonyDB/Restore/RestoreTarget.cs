@@ -8,9 +8,6 @@ namespace HarmonyDB.DataFolder;
 /// </summary>
 internal sealed class RestoreTarget : IDisposable
 {
-    /// <summary>The mark of an unfinished restore: without it, such a directory could look like a new one.</summary>
-    public const string MarkName = "restore.pending";
-
     private const string LockName = "lock";
 
     private static readonly string[] ContentNames =
@@ -43,7 +40,7 @@ internal sealed class RestoreTarget : IDisposable
             // Another restore may have finished since the first look.
             RefuseContent(isLocked: true);
             _isMarked = true;
-            disk.Open(SnapshotFile.UnfinishedPath(directory), DiskFileMode.OpenOrCreate).Dispose();
+            disk.Open(UnfinishedMarks.RestorePath(directory), DiskFileMode.OpenOrCreate).Dispose();
             disk.FlushDirectory(directory);
             Delete(ContentNames);
         }
@@ -58,7 +55,7 @@ internal sealed class RestoreTarget : IDisposable
     public void Finish(StoredIdentity identity)
     {
         // Until the identity is there, a store and a log without one keep nodes off the directory.
-        _disk.Delete(SnapshotFile.UnfinishedPath(_directory));
+        _disk.Delete(UnfinishedMarks.RestorePath(_directory));
         IdentityFile.Write(_disk, _directory, identity);
         _isMarked = false;
         _created.Clear();
@@ -71,7 +68,7 @@ internal sealed class RestoreTarget : IDisposable
         try
         {
             // Not through the disk, which rejects everything after a failed flush. The marker is deleted last.
-            Delete(_isMarked ? ["identity", .. ContentNames, MarkName] : []);
+            Delete(_isMarked ? ["identity", .. ContentNames, UnfinishedMarks.RestoreName] : []);
             _lock?.Dispose();
             Delete(_isMarked ? [LockName] : []);
             _created.FindAll(Directory.Exists).ForEach(Directory.Delete);
@@ -85,11 +82,17 @@ internal sealed class RestoreTarget : IDisposable
 
     private void RefuseContent(bool isLocked)
     {
-        string[] allowed = File.Exists(SnapshotFile.UnfinishedPath(_directory)) ? [.. ContentNames, MarkName, LockName]
-            : isLocked ? [LockName] : [];
-
         // "rm -r data/*" leaves this file.
-        allowed = [.. allowed, GitIgnoreFile.Name];
+        List<string> allowed = [GitIgnoreFile.Name];
+        if (File.Exists(UnfinishedMarks.RestorePath(_directory)))
+        {
+            allowed.AddRange([.. ContentNames, UnfinishedMarks.RestoreName, LockName]);
+        }
+        else if (isLocked)
+        {
+            allowed.Add(LockName);
+        }
+
         if (Directory.Exists(_directory)
             && Directory.EnumerateFileSystemEntries(_directory).Any(path => !allowed.Contains(Path.GetFileName(path))))
         {

@@ -152,7 +152,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
         Assert.False(Directory.Exists(_folder.File("n2")));
 
         new SystemDisk().CreateDirectory(_folder.File("n2"));
-        await File.WriteAllTextAsync(SnapshotFile.UnfinishedPath(_folder.File("n2")), "");
+        await File.WriteAllTextAsync(UnfinishedMarks.RestorePath(_folder.File("n2")), "");
         DataFolderException refusal = await Assert.ThrowsAsync<DataFolderException>(() => StartAsync("n2"));
         Assert.Contains("restore it again", refusal.Message, StringComparison.Ordinal);
     }

@@ -121,7 +121,7 @@ public sealed class DataDirectoryRecoveryTests
 
         Assert.Contains("cannot rebuild the store", error.Message, StringComparison.Ordinal);
         Assert.Equal(identity, Read(disk, IdentityPath));
-        Assert.False(disk.FileExists(DataDirectoryRecovery.UnfinishedPath(DataDirectory)));
+        Assert.False(disk.FileExists(UnfinishedMarks.RecoverPath(DataDirectory)));
     }
 
     [Fact]

@@ -46,7 +46,7 @@ internal sealed class StartupRecovery
     /// <exception cref="DataFolderException">A file that this node cannot do without is corrupt.</exception>
     public (SegmentedLog Log, OpenStore Store) Open(ref StoredIdentity identity)
     {
-        if (_disk.FileExists(DataDirectoryRecovery.UnfinishedPath(Folder)))
+        if (_disk.FileExists(UnfinishedMarks.RecoverPath(Folder)))
         {
             throw new DataFolderException(
                 $"The recovery of '{Folder}' was interrupted. Finish it: harmony recover --data-dir '{Folder}'");

@@ -217,9 +217,6 @@ public static class SnapshotFile
         }
     }
 
-    /// <summary>Where the mark of an unfinished restore is.</summary>
-    internal static string UnfinishedPath(string directory) => Path.Combine(directory, RestoreTarget.MarkName);
-
     // A small buffer: etcd's pages are not read in the order of the file.
     private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.Read);
 
