@@ -58,7 +58,7 @@ public sealed class RemoteClientActorTests
     [InlineData(false)]
     public void Range_IsBinary_OnlyForAMemberThatHasSaidSo(bool hasBinaryReads)
     {
-        var channel = new MemberChannel("a", ActorRefs.Nobody, ActorRefs.Nobody);
+        var channel = new MemberChannel("a", "a", ActorRefs.Nobody, ActorRefs.Nobody);
         channel.Receive(new MemberFrames { Sequence = 1, State = new() { HasBinaryReads = hasBinaryReads } });
         byte[] request = RemoteMethod.Encode(new RangeRequest("key"u8.ToArray()) { Limit = 7 });
         var opening = new ClientFrame { IsBinary = true, Request = ByteString.CopyFrom(request) };

@@ -12,6 +12,9 @@ internal interface IMemberTransport
     /// <summary>What takes the frames for an address.</summary>
     ICanTell Locate(string address);
 
+    /// <summary>What error messages call the member at an address.</summary>
+    string NameOf(string address);
+
     /// <summary>The channel that ends at the leader which <paramref name="cluster"/> names; null for none.</summary>
     MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster);
 

@@ -6,9 +6,10 @@ namespace HarmonyDB.RemoteAccess;
 /// <summary>The end of a channel to one member, on a node without data.</summary>
 /// <remarks>For <see cref="RemoteClientActor"/>'s thread.</remarks>
 /// <param name="address">The member's <c>host:port</c>.</param>
+/// <param name="name">What error messages call the member.</param>
 /// <param name="member">Its <see cref="RemoteServerActor"/>.</param>
 /// <param name="self">Receives the member's messages.</param>
-internal sealed class MemberChannel(string address, ICanTell member, IActorRef self)
+internal sealed class MemberChannel(string address, string name, ICanTell member, IActorRef self)
 {
     private readonly Dictionary<ulong, RemoteCall> _calls = [];
     private readonly Queue<ClientFrame> _unsent = new();
@@ -31,9 +32,6 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
     /// <summary>Whether another member could take over all of its calls.</summary>
     public bool CanMove =>
         _calls.Values.All(call => call.Method.IsIdempotent && call.Method != RemoteMethods.Snapshot);
-
-    // For messages: the address of a link is only its number.
-    private string Name => (member as ServerLink)?.Endpoint ?? address;
 
     /// <summary>Whether the member belongs to a cluster, and knows a leader.</summary>
     public bool KnowsLeader(MemberState cluster) => State is { Leader: not 0 } && State.ClusterId == cluster.ClusterId;
@@ -123,7 +121,7 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
         foreach (RemoteCall call in _calls.Values.Where(call => call.Method.IsIdempotent).ToArray())
         {
             TryContinue(new ClientFrame { Call = call.Opening.Call, Cancels = true });
-            call.Lose(Name);
+            call.Lose(name);
         }
     }
 
@@ -134,7 +132,7 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
     {
         foreach (RemoteCall call in _calls.Values)
         {
-            call.Lose(Name);
+            call.Lose(name);
         }
 
         _calls.Clear();

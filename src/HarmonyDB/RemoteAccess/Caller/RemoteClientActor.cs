@@ -196,7 +196,8 @@ internal sealed class RemoteClientActor : ReceiveActor
         {
             if (!_channels.TryGetValue(address, out MemberChannel? channel))
             {
-                _channels.Add(address, channel = new MemberChannel(address, Transport.Locate(address), Self));
+                channel = new MemberChannel(address, Transport.NameOf(address), Transport.Locate(address), Self);
+                _channels.Add(address, channel);
             }
 
             channel.Tick(RemoteClientSettings.MaxMissedKeepAlives);
@@ -309,3 +310,7 @@ internal sealed class RemoteClientActor : ReceiveActor
 
 /// <summary>From a caller to <see cref="RemoteClientActor"/>: a later frame of its call.</summary>
 internal sealed record ContinueCall(ClientFrame Frame) : ILocalMessage;
+
+/// <summary>From a link to <see cref="RemoteClientActor"/>: it has another stream, or none.</summary>
+/// <param name="Link">The link's name.</param>
+internal sealed record StreamChanged(string Link) : ILocalMessage;

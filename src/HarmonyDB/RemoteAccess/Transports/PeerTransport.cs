@@ -17,6 +17,9 @@ internal sealed class PeerTransport(
     public ICanTell Locate(string address) => locate(address);
 
     /// <inheritdoc/>
+    public string NameOf(string address) => address;
+
+    /// <inheritdoc/>
     public MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster) =>
         channels.GetValueOrDefault(cluster.LeaderAddress);
 

@@ -231,7 +231,3 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
         _caller.Tell(new StreamChanged(name), this);
     }
 }
-
-/// <summary>From a link to <see cref="RemoteClientActor"/>: it has another stream, or none.</summary>
-/// <param name="Link">The link's name.</param>
-internal sealed record StreamChanged(string Link) : ILocalMessage;

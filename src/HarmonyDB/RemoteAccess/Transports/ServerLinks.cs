@@ -70,6 +70,10 @@ internal sealed class ServerLinks : IMemberTransport
     public ICanTell Locate(string address) => _links[address];
 
     /// <inheritdoc/>
+    /// <remarks>The address of a link is only its number.</remarks>
+    public string NameOf(string address) => _links[address].Endpoint;
+
+    /// <inheritdoc/>
     /// <remarks>An endpoint says nothing of the member behind it.</remarks>
     public MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster) =>
         channels.Values.FirstOrDefault(c => c.KnowsLatestLeader(cluster) && c.State!.Member == cluster.Leader);

@@ -329,15 +329,3 @@ internal sealed class ClusterDiscovery : IMembershipMode
         }
     }
 }
-
-/// <summary>The settings of <see cref="ClusterDiscovery"/>.</summary>
-/// <param name="ExpectedVoters">How many members are to vote.</param>
-/// <param name="ReplaceAfter">How long a member may be silent before it is removed.</param>
-internal sealed record DiscoveryOptions(int ExpectedVoters, TimeSpan ReplaceAfter)
-{
-    /// <summary>This node's failure domain; empty if it has none.</summary>
-    public string Zone { get; init; } = "";
-
-    /// <summary>Whether the node is never ready before it has joined Akka.Cluster.</summary>
-    public bool ReadyNeedsJoin { get; init; }
-}
