@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using HarmonyDB.Server;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Testing;
@@ -7,40 +6,35 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-public sealed partial class ArchitectureTests
+/// <summary>Checks how the folders of the server, the program and the client use each other.</summary>
+public sealed class ArchitectureTests
 {
+    private static readonly Dictionary<string, ProjectFolders> Projects = new()
+    {
+        ["Server"] = Read("HarmonyDB.Server", typeof(HarmonyServer), folderOfOtherTypes: null),
+        ["Cli"] = Read("HarmonyDB.Cli", typeof(HarmonyCommandLine), folderOfOtherTypes: "Commands"),
+        ["Client"] = Read("HarmonyDB.Client", typeof(EtcdClient), folderOfOtherTypes: "Protos"),
+    };
+
+    // The top-level folders, top to bottom; "" is the project's root.
     [Theory]
-    [InlineData(
-        typeof(HarmonyServer), "", "Http", "Json", "WebConsole", "Services", "Grpc", "Rpc", "Metrics", "Connections")]
-    [InlineData(
-        typeof(HarmonyCommandLine), "", "Playground", "Import", "Commands", "CommandLine", "Input", "Output", "Errors")]
-    public void Folders_ReferenceOnlyFoldersBelowThem(Type inRoot, params string[] layers)
-    {
-        using var module = ModuleDefinition.ReadModule(inRoot.Assembly.Location);
-        Assert.Equal("", TypeUsage.UpwardReferences(module, inRoot.Namespace!, layers));
-    }
+    [InlineData("Server", "", "Http", "Json", "WebConsole", "Services", "Grpc", "Rpc", "Metrics", "Connections")]
+    [InlineData("Cli", "", "Playground", "Import", "Commands", "CommandLine", "Input", "Output", "Errors")]
+    [InlineData("Client", "", "Streams", "EtcdApi", "Watch", "Transport", "Options", "Errors", "Wire", "Protos")]
+    public void Folders_ReferenceOnlyFoldersBelowThem(string project, params string[] layers) =>
+        AssertNone(Projects[project].UpwardReferences(layers));
 
-    // The client's namespaces are older than its folders, so the source says which folder a type is in.
-    [Fact]
-    public void ClientFolders_ReferenceOnlyFoldersBelowThem()
-    {
-        string[] layers = ["", "Streams", "EtcdApi", "Watch", "Transport", "Options", "Errors", "Wire"];
-        string[] generated = ["Journal", "Etcd", "Mvcc"];
-        string project = Path.Combine(ConfigurationTests.RepositoryRoot(), "src", "HarmonyDB.Client");
-        Dictionary<string, string> folders = [];
-        foreach (string folder in layers)
-        {
-            foreach (Match type in Directory.GetFiles(Path.Combine(project, folder), "*.cs")
-                .SelectMany(file => Declaration().Matches(File.ReadAllText(file))))
-            {
-                folders[type.Groups[1].Value] = folder;
-            }
-        }
+    [Theory]
+    [InlineData("Server")]
+    [InlineData("Cli")]
+    [InlineData("Client")]
+    public void SiblingFolders_FormNoCycle(string project) => AssertNone(Projects[project].SiblingCycles());
 
-        using var module = ModuleDefinition.ReadModule(typeof(EtcdClient).Assembly.Location);
-        Assert.Equal("", TypeUsage.UpwardReferences(module, "HarmonyDB.Server", [.. layers, .. generated], folders));
-    }
+    private static ProjectFolders Read(string project, Type inProject, string? folderOfOtherTypes) => new(
+        ModuleDefinition.ReadModule(inProject.Assembly.Location),
+        Path.Combine(ConfigurationTests.RepositoryRoot(), "src", project),
+        folderOfOtherTypes);
 
-    [GeneratedRegex(@"^(?:public|internal) (?:[a-z]+ )+([A-Z]\w*)", RegexOptions.Multiline)]
-    private static partial Regex Declaration();
+    // Assert.Equal would print only the beginning of the list.
+    private static void AssertNone(string violations) => Assert.True(violations.Length == 0, violations);
 }

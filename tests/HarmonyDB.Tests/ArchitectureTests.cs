@@ -1,3 +1,4 @@
+using HarmonyDB.Testing;
 using Mono.Cecil;
 using Xunit;
 using static HarmonyDB.Testing.TypeUsage;
@@ -10,28 +11,29 @@ public sealed class ArchitectureTests
     // The top-level folders of src/HarmonyDB, top to bottom; "" is the project's root.
     private static readonly string[] Layers =
     [
-        "Coordination", "", "Node", "RemoteAccess", "Streams", "Actors", "Requests", "Archive", "DataFolder",
+        "Coordination", "", "Node", "RemoteAccess", "Streams", "Actors", "Requests", "Archive", "Restore", "DataFolder",
         "Housekeeping", "Remoting", "Configuration", "Telemetry", "Replication",
         "Leases", "Watches", "Keyspace", "Messages", "Dispatch",
     ];
 
-    private static readonly ModuleDefinition Module = ModuleDefinition.ReadModule(typeof(HarmonyDb).Assembly.Location);
+    private static readonly ProjectFolders Folders = new(
+        ModuleDefinition.ReadModule(typeof(HarmonyDb).Assembly.Location),
+        Path.Combine(RepositoryTests.Root, "src", "HarmonyDB"),
+        folderOfOtherTypes: "Messages");
 
     [Fact]
-    public void Folders_ReferenceOnlyFoldersBelowThem()
-    {
-        // A public type keeps its namespace when its file moves.
-        Dictionary<string, string> moved =
-            new() { [nameof(NodeStopReason)] = "Node", ["ArchiveOptions"] = "Configuration" };
+    public void Folders_ReferenceOnlyFoldersBelowThem() => AssertNone(Folders.UpwardReferences(Layers));
 
-        Assert.Equal("", UpwardReferences(Module, "HarmonyDB", Layers, moved));
-    }
+    [Fact]
+    public void SiblingFolders_FormNoCycle() => AssertNone(Folders.SiblingCycles());
 
     // The analyzer has one list for a whole project, so it can enforce this list only in HarmonyDB.Raft.
     [Theory]
-    [InlineData("HarmonyDB.Replication")]
-    [InlineData("HarmonyDB.Keyspace")]
-    public void PureFolders_UseNoClockThreadIoOrRandomness(string pureNamespace)
+    [InlineData("Housekeeping")]
+    [InlineData("Replication")]
+    [InlineData("Leases")]
+    [InlineData("Keyspace")]
+    public void PureFolders_UseNoClockThreadIoOrRandomness(string folder)
     {
         HashSet<string> banned =
         [
@@ -40,13 +42,28 @@ public sealed class ArchitectureTests
         ];
 
         IEnumerable<string> violations =
-            from type in Module.GetTypes()
-            where Outermost(type).Namespace == pureNamespace
-            from symbol in UsedTypes(type).SelectMany(used => new[] { used.FullName, used.Namespace })
+            from type in Folders.TypesIn(folder)
+            from symbol in UsedTypes(type).SelectMany(used => NamespacesOf(used).Append(used.FullName))
                 .Concat(UsedMembers(type).Select(m => $"{m.DeclaringType?.FullName}.{m.Name.Replace("get_", "")}"))
             where banned.Contains(symbol)
             select $"{type.FullName} uses {symbol}";
 
-        Assert.Equal("", string.Join('\n', violations.Distinct()));
+        Assert.NotEmpty(Folders.TypesIn(folder));
+        AssertNone(string.Join('\n', violations.Distinct()));
     }
+
+    // A type's namespace and all that contain it. System.IO.Hashing only computes, despite its name.
+    private static IEnumerable<string> NamespacesOf(TypeReference type)
+    {
+        string[] parts = Outermost(type).Namespace.Split('.');
+        if (parts is ["System", "IO", "Hashing"])
+        {
+            return [];
+        }
+
+        return Enumerable.Range(1, parts.Length).Select(length => string.Join('.', parts[..length]));
+    }
+
+    // Assert.Equal would print only the beginning of the list.
+    private static void AssertNone(string violations) => Assert.True(violations.Length == 0, violations);
 }
