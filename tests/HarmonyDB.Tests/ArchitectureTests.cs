@@ -29,6 +29,7 @@ public sealed class ArchitectureTests
 
     // The analyzer has one list for a whole project, so it can enforce this list only in HarmonyDB.Raft.
     [Theory]
+    [InlineData("DataFolder/Checkpoints")]
     [InlineData("Housekeeping")]
     [InlineData("Replication")]
     [InlineData("Leases")]
