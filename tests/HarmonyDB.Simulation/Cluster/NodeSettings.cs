@@ -38,6 +38,7 @@ internal static class NodeSettings
             Self = Shared.Self with { Name = name, RaftAddress = AddressOf(number) },
             Discovery = Shared.Discovery with { IsOn = seed.Akka is not null },
             LogSegmentBytes = seed.LogSegmentBytes,
+            Store = Shared.Store with { CheckpointInterval = TimeSpan.FromTicks(seed.CheckpointTicks) },
         };
     }
 

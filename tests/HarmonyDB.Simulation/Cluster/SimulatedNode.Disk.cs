@@ -145,7 +145,10 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>Has the replica get an event next, as from another actor.</summary>
-    internal void Post(Action<Replica> report) => Schedule(_simulation.Now, EventKind.Request, payload: report);
+    internal void Post(Action<Replica> report) => Post(_simulation.Now, report);
+
+    /// <summary>The same, at a later time.</summary>
+    internal void Post(long time, Action<Replica> report) => Schedule(time, EventKind.Request, payload: report);
 
     /// <summary>Its data directory records its member.</summary>
     internal void Identified(StoredIdentity identity)
@@ -277,7 +280,7 @@ internal sealed partial class SimulatedNode
         Post(replica =>
         {
             replica.StoreDamageChanged(damage);
-            _store!.Apply(replica);
+            _store!.Apply();
         });
     }
 
@@ -360,7 +363,7 @@ internal sealed partial class SimulatedNode
         var options = Options(restore.Identity) with { ReadLeases = _simulation.Settings.DrawReadLeases(_random) };
         _replica = new Replica(options, restore, _random.Fork(), Clock.At(_simulation.Now));
         _log = new SimulatedLogDevice(_simulation, this, _files, _random);
-        _store = new SimulatedStore(_simulation, this, _files, _random);
+        _store = new SimulatedStore(_simulation, this, _files, _settings.Store, _random);
         _snapshots = new SimulatedSnapshots(_simulation, this, _files, _random);
         _broker = new BrokerHost(_simulation, this, _settings, _random);
         _store.Begin();

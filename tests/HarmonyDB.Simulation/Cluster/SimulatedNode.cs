@@ -305,10 +305,10 @@ internal sealed partial class SimulatedNode : IDisposable
                 _log!.Done(_replica!);
                 break;
             case EventKind.Apply:
-                _store!.Apply(_replica!);
+                _store!.Apply();
                 break;
             case EventKind.Checkpoint:
-                _store!.Checkpoint(_replica!);
+                _store!.Tick(happening.Argument);
                 break;
             case EventKind.Reader:
                 _store!.Read();
@@ -316,14 +316,11 @@ internal sealed partial class SimulatedNode : IDisposable
             case EventKind.SnapshotDone:
                 _snapshots!.Done(_replica!);
                 break;
-            case EventKind.Swapped:
-                _replica!.StoreSwapped();
-                break;
             case EventKind.LogSpace:
                 _log!.LookForSpace(_replica!);
                 break;
             case EventKind.StoreSpace:
-                _store!.LookForSpace(_replica!);
+                _store!.Retry(happening.Argument);
                 break;
             case EventKind.Request:
                 _replica!.SetTime(Clock.At(_simulation.Now));
@@ -380,7 +377,7 @@ internal sealed partial class SimulatedNode : IDisposable
                     Repair(repair);
                     return;
                 case SwapStoreEffect swap:
-                    _store!.Swap(swap);
+                    Post(_ => _store!.Swap(swap));
                     break;
                 case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect:
                 case WriteSnapshotEffect or ResumeSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -9,40 +10,54 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Does what StorageActor does: applies what gathered in one transaction, and makes the store durable from time to
-/// time. While the disk is full nothing is applied.
+/// Takes the place of StorageActor: executes the decisions of <see cref="CheckpointPolicy"/>, with simulated timers and
+/// delays.
 /// </summary>
-internal sealed class SimulatedStore : IDisposable
+internal sealed class SimulatedStore : ICheckpointHost, IDisposable
 {
-    private const long SpaceTicks = 500 * TimeSpan.TicksPerMillisecond;
+    // The argument of a retry that no later request cancels.
+    private const long AlwaysDue = 0;
+    private const int CheckpointMillisecondsMaximum = 50;
     private const int ReaderMillisecondsMaximum = 2000;
 
     private readonly ClusterSimulation _simulation;
     private readonly SimulatedNode _node;
     private readonly NodeFiles _files;
     private readonly SimulatedRandom _random;
+    private readonly CheckpointPolicy _policy;
     private EntryApplier _applier;
     private HeldReader? _reader;
     private bool _scheduled;
-    private bool _isFull;
-    private bool _isApplyStalled;
-    private bool _looksForSpace;
+    private long _tickToken;
+    private long _retryToken;
 
     /// <summary>Creates it over an open directory.</summary>
-    public SimulatedStore(ClusterSimulation simulation, SimulatedNode node, NodeFiles files, SimulatedRandom random)
+    public SimulatedStore(
+        ClusterSimulation simulation, SimulatedNode node, NodeFiles files, StoreSettings settings,
+        SimulatedRandom random)
     {
         _simulation = simulation;
         _node = node;
         _files = files;
         _random = random;
         _applier = new EntryApplier(files.Keyspace);
+        _policy = new CheckpointPolicy(settings, this);
     }
+
+    ulong ICheckpointHost.AppliedIndex => _files.Keyspace.AppliedIndex;
+
+    ulong ICheckpointHost.DurableIndex => _files.Store.DurableMark;
+
+    ulong ICheckpointHost.OlderDurableIndex => _files.Store.OlderDurableMark;
+
+    bool ICheckpointHost.IsReserveHeld => _files.Reserve.IsHeld;
+
+    long ICheckpointHost.VolumeBytes => _files.VolumeBytes;
 
     /// <summary>Begins to make checkpoints, and to be read.</summary>
     public void Begin()
     {
-        _node.Schedule(
-            _simulation.Now + _random.Between(1, _simulation.Settings.CheckpointTicks), EventKind.Checkpoint);
+        _policy.Start();
         _node.Schedule(_simulation.Now + _random.Ticks(0, ReaderMillisecondsMaximum), EventKind.Reader);
     }
 
@@ -109,105 +124,83 @@ internal sealed class SimulatedStore : IDisposable
     }
 
     /// <summary>Applies what waits, and reports it.</summary>
-    public void Apply(Replica replica)
+    public void Apply() => _policy.Apply();
+
+    /// <summary>Replaces the store with a snapshot, as soon as the policy allows it.</summary>
+    public void Swap(SwapStoreEffect swap) => _policy.Swap(swap);
+
+    /// <summary>Handles <see cref="EventKind.Checkpoint"/>, unless the timer was restarted since.</summary>
+    public void Tick(long token)
     {
-        _scheduled = false;
+        if (token == _tickToken)
+        {
+            _policy.Tick();
+        }
+    }
+
+    /// <summary>Handles <see cref="EventKind.StoreSpace"/>, unless the timer was restarted since.</summary>
+    public void Retry(long token)
+    {
+        if (token == AlwaysDue || token == _retryToken)
+        {
+            _policy.Retry();
+        }
+    }
+
+    ApplyAttempt ICheckpointHost.ApplyWaiting()
+    {
         if (_files.Findings.IsStalled || !_applier.AnyWaiting)
         {
-            _isApplyStalled = false;
-            return;
+            _scheduled = false;
+            return new(ApplyOutcome.NothingToApply);
         }
 
+        // After a failure _scheduled stays set, so that new entries wait for the policy's retry.
         List<AppliedEntry> applied;
+        long bytes;
+        int versionBefore = _files.Keyspace.ClusterVersion;
         try
         {
-            applied = _applier.ApplyWaiting(out _);
+            applied = _applier.ApplyWaiting(out bytes);
         }
         catch (StoreDamagedException damage)
         {
             _files.Findings.Confirm(damage, stalls: true);
-            _node.Schedule(_simulation.Now + SpaceTicks, EventKind.Apply);
-            return;
+            return new(ApplyOutcome.PageDamaged);
         }
         catch (DiskFullException)
         {
-            _isApplyStalled = true;
-            IsFull(replica);
-            return;
+            return new(ApplyOutcome.DiskFull);
         }
 
-        _isApplyStalled = false;
-        if (applied.Count == 0)
-        {
-            return;
-        }
-
+        _scheduled = false;
         if (_applier.AnyWaiting)
         {
             ScheduleApply();
         }
 
+        if (applied.Count == 0)
+        {
+            return new(ApplyOutcome.NothingToApply);
+        }
+
         _node.Checks?.Applied(_node, _files.Keyspace);
-        replica.Applied(applied);
+        _node.Replica!.Applied(applied);
+        return ApplyAttempt.Of(applied, bytes, versionBefore, _files.Keyspace.ClusterVersion);
     }
 
-    /// <summary>Puts a snapshot in the place of the store. What waits to be applied is in it.</summary>
-    public void Swap(SwapStoreEffect swap)
+    // The checkpoint is written at once, and the policy learns the result after a delay.
+    void ICheckpointHost.StartCheckpoint()
     {
-        _files.SwapStore(swap);
-        _node.Disk.StoreReplaced();
-        _applier = new EntryApplier(_files.Keyspace);
-        _simulation.Faults.Count(FaultKind.Snapshot);
-        _node.Checks?.Applied(_node, _files.Keyspace);
-        _node.Schedule(_simulation.Now, EventKind.Swapped);
-    }
-
-    /// <summary>Makes the store durable, and checks all of it now and then.</summary>
-    public void Checkpoint(Replica replica)
-    {
-        TryCheckpoint(replica);
-        if (_node.CanRead)
-        {
-            _files.CatchUp.CaughtUp(_files.Store.DurableMark);
-            _files.CatchUp.Settle(_files.Store.DurableMark);
-        }
-
-        _files.BoundQuarantine();
-        if (_simulation.IsHealed && _node.Disk.IsDamaged)
-        {
-            _node.CheckStore();
-        }
-
-        _node.Schedule(_simulation.Now + _simulation.Settings.CheckpointTicks, EventKind.Checkpoint);
-    }
-
-    /// <summary>Tries again what found the disk full.</summary>
-    public void LookForSpace(Replica replica)
-    {
-        _looksForSpace = false;
-        Apply(replica);
-        if (TryCheckpoint(replica) && _isFull && !_isApplyStalled)
-        {
-            _isFull = false;
-            replica.SpaceChanged(DiskPart.Store, isFull: false);
-        }
-    }
-
-    private bool TryCheckpoint(Replica replica)
-    {
-        if (_files.Store.DurableMark == _files.Keyspace.AppliedIndex)
-        {
-            return true;
-        }
-
+        long doneAt = _simulation.Now + _random.Ticks(0, CheckpointMillisecondsMaximum);
         try
         {
             _files.Store.Checkpoint();
         }
         catch (DiskFullException)
         {
-            IsFull(replica);
-            return false;
+            _node.Post(doneAt, _ => _policy.CheckpointFoundDiskFull());
+            return;
         }
 
         _node.Disk.StoreCheckpointed();
@@ -216,29 +209,94 @@ internal sealed class SimulatedStore : IDisposable
             _node.CheckStore();
         }
 
-        replica.StoreCheckpointed(new LogIndex(_files.Store.OlderDurableMark));
+        _node.Post(doneAt, _ =>
+        {
+            SettleCatchUp();
+            _policy.CheckpointSucceeded();
+        });
+    }
+
+    bool ICheckpointHost.TryReleaseOlderCheckpoint()
+    {
+        try
+        {
+            _files.Store.MakeRoom();
+        }
+        catch (DiskFullException)
+        {
+            return false;
+        }
+
+        _node.Disk.StoreCheckpointed();
         return true;
     }
 
-    private void IsFull(Replica replica)
+    bool ICheckpointHost.TrySwapStore(SwapStoreEffect swap)
     {
-        bool anyGivenUp = _files.Reserve.GiveUp();
-        if (anyGivenUp)
+        try
         {
-            // LogActor finds out by itself.
-            _node.Log!.LookForSpaceSoon();
+            _files.SwapStore(swap);
+            return true;
+        }
+        catch (DiskFullException)
+        {
+            return false;
+        }
+    }
+
+    void ICheckpointHost.FinishSwap()
+    {
+        _node.Disk.StoreReplaced();
+        _applier = new EntryApplier(_files.Keyspace);
+        _simulation.Faults.Count(FaultKind.Snapshot);
+        _node.Checks?.Applied(_node, _files.Keyspace);
+        _node.Replica!.StoreSwapped();
+    }
+
+    bool ICheckpointHost.TryReleaseReserve()
+    {
+        if (!_files.Reserve.GiveUp())
+        {
+            return false;
         }
 
-        if (!_looksForSpace)
-        {
-            _looksForSpace = true;
-            _node.Schedule(_simulation.Now + (anyGivenUp ? 0 : SpaceTicks), EventKind.StoreSpace);
-        }
+        // LogActor finds out by itself.
+        _node.Log!.LookForSpaceSoon();
+        return true;
+    }
 
-        if (!_isFull)
+    void ICheckpointHost.DeleteObsoleteFiles()
+    {
+        SettleCatchUp();
+        _files.DeleteReplacedStores();
+        _files.BoundQuarantine();
+
+        // This stands in for the scrub, which finds the damage that is left when the faults have ended.
+        if (_simulation.IsHealed && _node.Disk.IsDamaged)
         {
-            _isFull = true;
-            replica.SpaceChanged(DiskPart.Store, isFull: true);
+            _node.CheckStore();
+        }
+    }
+
+    void ICheckpointHost.TickAfter(TimeSpan delay) =>
+        _node.Schedule(_simulation.Now + delay.Ticks, EventKind.Checkpoint, ++_tickToken);
+
+    void ICheckpointHost.RetryAfter(TimeSpan delay) =>
+        _node.Schedule(_simulation.Now + delay.Ticks, EventKind.StoreSpace, ++_retryToken);
+
+    void ICheckpointHost.RetrySoon() => _node.Schedule(_simulation.Now, EventKind.StoreSpace, AlwaysDue);
+
+    void ICheckpointHost.ReportCheckpoint() =>
+        _node.Replica!.StoreCheckpointed(new LogIndex(_files.Store.OlderDurableMark));
+
+    void ICheckpointHost.ReportDiskFull(bool isFull) => _node.Replica!.SpaceChanged(DiskPart.Store, isFull);
+
+    private void SettleCatchUp()
+    {
+        if (_node.CanRead)
+        {
+            _files.CatchUp.CaughtUp(_files.Store.DurableMark);
+            _files.CatchUp.Settle(_files.Store.DurableMark);
         }
     }
 

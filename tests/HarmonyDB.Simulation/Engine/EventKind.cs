@@ -18,7 +18,7 @@ internal enum EventKind
     /// <summary>A node's store applies what waits.</summary>
     Apply,
 
-    /// <summary>A node's store becomes durable.</summary>
+    /// <summary>The checkpoint interval of a node's store has passed.</summary>
     Checkpoint,
 
     /// <summary>A reader of a node's store comes or goes.</summary>
@@ -26,9 +26,6 @@ internal enum EventKind
 
     /// <summary>A node has written or read a part of a snapshot, or checked one.</summary>
     SnapshotDone,
-
-    /// <summary>A node's store was replaced by a snapshot.</summary>
-    Swapped,
 
     /// <summary>A node's log looks whether there is space on the disk again.</summary>
     LogSpace,
