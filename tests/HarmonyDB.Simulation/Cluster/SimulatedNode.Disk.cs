@@ -214,6 +214,11 @@ internal sealed partial class SimulatedNode
 
     private void EndProcess()
     {
+        if (IsUp)
+        {
+            WentDownAt = _simulation.Now;
+        }
+
         EndIncarnation();
         Akka = null;
         _leavesSince = null;
