@@ -5,6 +5,7 @@ using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
 using Akka.Persistence.Query;
+using Akka.Persistence.Sql.Hosting;
 using Akka.Persistence.Sql.Query;
 using Akka.Remote.Hosting;
 using Akka.Streams.Dsl;
@@ -25,6 +26,7 @@ internal sealed class Demo(NpgsqlDataSource database, string directory)
           sharding { snapshot-after = 3, retry-interval = 500ms }
           sharding { waiting-for-state-timeout = 60s, updating-state-timeout = 60s }
         }
+        akka.persistence.query.journal.sql.journal-sequence-retrieval.ask-timeout = 60s
         """;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
@@ -60,15 +62,18 @@ internal sealed class Demo(NpgsqlDataSource database, string directory)
         }
     }
 
+    private static Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> OnPostgres(string postgres) =>
+        akka => akka.WithSqlPersistence(postgres, LinqToDB.ProviderName.PostgreSQL);
+
     private async Task MoveInAndOutAsync(string oldPostgres, string newPostgres)
     {
         string data = Path.Combine(directory, "data");
-        await using (AkkaHost app = await StartAsync("PostgreSQL", akka => akka.WithPostgres(oldPostgres)))
+        await using (AkkaHost app = await StartAsync("PostgreSQL", OnPostgres(oldPostgres)))
         {
             await AddItemsAsync(app.System, carts: 8);
         }
 
-        Check(await Move.InAsync(new(oldPostgres, data)), "The copy is incomplete.");
+        Check(await Move.InAsync(new(oldPostgres, data)) == 0, "The copy is incomplete.");
 
         string archive = Directory.CreateDirectory(Path.Combine(directory, "archive")).FullName;
         long savedOffset;
@@ -85,9 +90,9 @@ internal sealed class Demo(NpgsqlDataSource database, string directory)
         // A member's directory opens only in its cluster, so the tool reads a restored copy.
         string restored = Path.Combine(directory, "restored");
         await new HarmonyArchive(new() { Url = archive, Unencrypted = true }).RestoreAsync(restored, new());
-        await Move.OutAsync(new(newPostgres, restored));
+        Check(await Move.OutAsync(new(newPostgres, restored)) == 0, "The way back has failed.");
 
-        await using (AkkaHost app = await StartAsync("PostgreSQL", akka => akka.WithPostgres(newPostgres)))
+        await using (AkkaHost app = await StartAsync("PostgreSQL", OnPostgres(newPostgres)))
         {
             object? translated = await database.CreateCommand(
                     $"SELECT coalesce(max(ordering), 0) FROM harmony_offsets WHERE harmony_offset <= {savedOffset}")

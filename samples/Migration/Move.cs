@@ -1,142 +1,88 @@
-using Akka.Actor;
-using Akka.Persistence;
-using Akka.Persistence.Query;
-using Akka.Persistence.Sql.Query;
-using Akka.Serialization;
-using HarmonyDB.Client;
-using HarmonyDB.Hosting;
+using Akka.Configuration;
+using HarmonyDB.Configuration;
 using HarmonyDB.Persistence;
+using Npgsql;
 
 namespace HarmonyDB.Samples.Migration;
 
-/// <summary>The tool: a single local node with both journals, and without the application's actors or types.</summary>
+/// <summary>The tool: it gives <see cref="HarmonyMove"/> the settings of one journal and its snapshot store.</summary>
 internal static class Move
 {
-    /// <summary>Copies what the directory lacks, and verifies it. False if PostgreSQL has changed meanwhile.</summary>
-    public static async Task<bool> InAsync(MoveOptions options)
-    {
-        await using SqlTables tables = await OpenSourceAsync(options);
-        string before = await tables.FingerprintAsync();
-        await using AkkaHost tool = await StartAsync(options, tables.Layout, await SerializersAsync(tables));
-        JournalCopyProgress totals = await (await PrepareAsync(tool.System, tables)).RunAsync(ShowProgress);
-        Console.WriteLine($"{(Console.IsOutputRedirected ? "" : "\r")}Copied to HarmonyDB: {totals}");
-        try
-        {
-            await CompareAsync(tool, tables);
-            return true;
-        }
-        catch (InvalidDataException)
-        {
-            if (before == await tables.FingerprintAsync())
-            {
-                throw;
-            }
-
-            Console.WriteLine("PostgreSQL has changed meanwhile. Stop the application, and run this again.");
-            return false;
-        }
-    }
+    /// <summary>Copies what the directory lacks, and verifies it. Returns the exit code.</summary>
+    public static Task<int> InAsync(MoveOptions options) => RunAsync(options, []);
 
     /// <summary>Copies one of the directory's journals into empty tables, and verifies it.</summary>
-    public static async Task OutAsync(MoveOptions options)
-    {
-        Preconditions.RequireDatabase(options.Directory);
-        await using var tables = new SqlTables(options.Postgres, SqlLayout.Read(options));
-        await Preconditions.RequireSchemasAsync(tables);
-        await using AkkaHost tool = await StartAsync(options, tables.Layout, [], createsTables: true);
-        IHarmonyDb database = HarmonyDb.Connect(tool.System);
-        await Preconditions.CheckJournalsAsync(database, options.Journal);
-
-        // The plugins create their tables before they serve a recovery.
-        await tool.System.ActorOf(Props.Create<EmptyActor>()).Ask<string>("recovered?", TimeSpan.FromMinutes(1));
-        await tables.SurveyAsync();
-        await PostgresExport.RunAsync(StreamsOf(tool), options, tables.Layout);
-        await CompareAsync(tool, tables);
-        if (await database.RangeAsync(new(new byte[1], new byte[1]) { CountOnly = true }) is { Count: > 0 } keys)
-        {
-            Console.WriteLine($"Not copied: {keys.Count} keys, such as those of collections and read models.");
-        }
-    }
+    public static Task<int> OutAsync(MoveOptions options) => RunAsync(options, ["back"]);
 
     /// <summary>Compares the two, and changes neither.</summary>
-    public static async Task VerifyAsync(MoveOptions options)
+    public static Task<int> VerifyAsync(MoveOptions options) => RunAsync(options, ["verify"]);
+
+    private static Task<int> RunAsync(MoveOptions options, List<string> args)
     {
-        Preconditions.RequireDatabase(options.Directory);
-        await using SqlTables tables = await OpenSourceAsync(options);
-        await using AkkaHost tool = await StartAsync(options, tables.Layout, await SerializersAsync(tables));
-        await Preconditions.CheckJournalsAsync(HarmonyDb.Connect(tool.System), options.Journal ?? "");
-        if (await Preconditions.TypesWithoutSerializerAsync(tables) is not [])
+        args.AddRange("--data-dir", options.Directory);
+        args.AddRange(options.Journal is null ? [] : ["--only", "sql", "--journal", $"sql={options.Journal}"]);
+        args.AddRange(options.Skipped is [] ? [] : ["--skip", string.Join(',', options.Skipped)]);
+        args.AddRange(options.Compress ? ["--compress"] : []);
+        return HarmonyMove.RunAsync(SettingsOf(options), args);
+    }
+
+    // The chosen plugins under the name "sql", with the connection string of the command line.
+    private static Config SettingsOf(MoveOptions options)
+    {
+        Config file = options.ConfigFile is null ? Config.Empty : HarmonyConfig.Load(options.ConfigFile);
+        if (options.Plugin is not (null or "sql") && !file.HasPath($"akka.persistence.journal.{options.Plugin}"))
         {
-            await (await PrepareAsync(tool.System, tables)).VerifyAsync();
+            throw new InvalidOperationException($"The file of --config has no journal {options.Plugin}.");
         }
 
-        await CompareAsync(tool, tables);
-    }
-
-    private static async Task<SqlTables> OpenSourceAsync(MoveOptions options)
-    {
-        var tables = new SqlTables(options.Postgres, SqlLayout.Read(options));
-        await tables.SurveyAsync();
-        await Preconditions.CheckSourceAsync(tables, options.Skipped);
-        return tables;
-    }
-
-    private static async Task CompareAsync(AkkaHost tool, SqlTables tables) => Console.WriteLine(
-        $"Equal, as verified against the tables: {await new TableComparison(tables, StreamsOf(tool)).RunAsync()}");
-
-    private static IEventStreams StreamsOf(AkkaHost tool) =>
-        HarmonyPersistence.Get(tool.System).Streams(HarmonyPersistence.JournalId);
-
-    private static void ShowProgress(JournalCopyProgress done) =>
-        Console.Write(Console.IsOutputRedirected ? "" : $"\r{done.Events:N0} events, {done.PersistenceIds:N0} ids");
-
-    // The ids of the application's own serializers.
-    private static ValueTask<int[]> SerializersAsync(SqlTables tables) => tables.WithPayloads.ToAsyncEnumerable()
-        .SelectMany(each => tables.RowsAsync($"SELECT DISTINCT {each.Table[each.Serializer]} FROM {each.Table}"))
-        .Select(row => row[0]).OfType<int>().Where(id => id is < 0 or >= 100).Distinct().ToArrayAsync();
-
-    private static Task<AkkaHost> StartAsync(
-        MoveOptions options, SqlLayout layout, int[] serializers, bool createsTables = false) =>
-        AkkaHost.StartAsync(akka => serializers
-            .Aggregate(akka, (all, id) => all.WithCustomSerializer($"own{id}", [], system => new StandIn(system, id)))
-            .WithPostgres(options.Postgres, layout, createsTables)
-            .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (options.Directory, "cluster.auto-upgrade = off"))
-            .WithHarmonyPersistence(
-                new HarmonyJournalOptions(false) { JournalName = options.Journal, Compress = options.Compress },
-                new HarmonySnapshotOptions(false) { JournalName = options.Journal, Compress = options.Compress }));
-
-    private static async Task<JournalCopy> PrepareAsync(ActorSystem system, SqlTables tables)
-    {
-        // The read journal waits only 5 s for the journal's start, so wait for an empty replay first.
-        await Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(SqlPlugins.Journal)
-            .Ask<object>(replyTo => new ReplayMessages(1, 0, 0, "none", replyTo), TimeSpan.FromMinutes(1), default);
-        var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
-        return new JournalCopy(system, new JournalCopyOptions(queries, SqlPlugins.Journal)
+        Config journal = SectionOf(file, "journal", options.Plugin);
+        Config snapshots = SectionOf(file, "snapshot-store", options.Plugin);
+        string given = PlaceOf(options.Postgres)!;
+        string configured = PlaceOf(journal.GetString("connection-string")) ?? given;
+        Console.Write(configured == given ? "" : $"This run uses {given}, and the file has {configured}.\n");
+        if ((PlaceOf(snapshots.GetString("connection-string")) ?? configured) != configured)
         {
-            SnapshotPluginId = tables.Layout.Snapshots is null ? null : SqlPlugins.SnapshotStore,
+            throw new InvalidOperationException(
+                "The snapshot store's connection-string is not the journal's. Use WithHarmonyMove in the application.");
+        }
 
-            // The read journal omits ids whose events are all deleted.
-            AdditionalPersistenceIds = await tables.StreamsAsync().Select(stream => stream.Id).ToListAsync(),
-            VerifyEvents = await Preconditions.TypesWithoutSerializerAsync(tables) is not [],
-        });
+        if (file.GetString("akka.persistence.snapshot-store.plugin") is [_, ..] other && !IsSql(file, other)
+            && !other.Contains("harmony", StringComparison.Ordinal))
+        {
+            Console.WriteLine($"Not copied: the snapshots of {other}, which is another plugin.");
+        }
+
+        Config connection = HarmonyConfig.Parse($"""
+            connection-string = {System.Text.Json.JsonSerializer.Serialize(options.Postgres)}
+            provider-name = PostgreSQL, auto-initialize = on
+            """);
+        return HarmonyConfig.Parse("akka.persistence.snapshot-store.plugin = akka.persistence.snapshot-store.sql")
+            .WithFallback(AsPlugin(connection.WithFallback(journal), "journal"))
+            .WithFallback(AsPlugin(connection.WithFallback(snapshots), "snapshot-store"));
     }
 
-    // JournalCopy keeps the bytes of every serializer whose id it knows.
-    private sealed class StandIn(ExtendedActorSystem system, int id) : Serializer(system)
+    // A journal without a snapshot store of its own shares the default one.
+    private static Config SectionOf(Config file, string kind, string? plugin)
     {
-        public override int Identifier => id;
+        if (plugin is not null && file.GetConfig($"akka.persistence.{kind}.{plugin}") is { IsEmpty: false } own)
+        {
+            return own;
+        }
 
-        public override bool IncludeManifest => false;
-
-        public override object FromBinary(byte[] bytes, Type type) => ToBinary(bytes);
-
-        public override byte[] ToBinary(object obj) => throw new NotSupportedException($"Add the serializer {id}.");
+        string path = file.GetString($"akka.persistence.{kind}.plugin") is [_, ..] chosen && IsSql(file, chosen)
+            ? chosen
+            : $"akka.persistence.{kind}.sql";
+        return file.GetConfig(path) ?? Config.Empty;
     }
 
-    private sealed class EmptyActor : ReceivePersistentActor
-    {
-        public EmptyActor() => CommandAny(message => Sender.Tell(message));
+    private static bool IsSql(Config file, string path) =>
+        path.EndsWith(".sql", StringComparison.Ordinal) || file.HasPath($"{path}.provider-name");
 
-        public override string PersistenceId { get; } = $"{Guid.NewGuid()}";
-    }
+    private static Config AsPlugin(Config section, string kind) =>
+        section.Root.AtKey("sql").Root.AtKey(kind).Root.AtKey("persistence").Root.AtKey("akka");
+
+    private static string? PlaceOf(string? connection) =>
+        connection is [_, ..] && new NpgsqlConnectionStringBuilder(connection) is var parts
+            ? $"{parts.Host}:{parts.Port}/{parts.Database}/{parts.SearchPath}"
+            : null;
 }

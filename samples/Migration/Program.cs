@@ -11,13 +11,11 @@ try
             await Demo.RunAsync(postgres);
             return 0;
         case ["in", ..] when options is not null:
-            return await Move.InAsync(options) ? 0 : 1;
+            return await Move.InAsync(options);
         case ["out", ..] when options is not null:
-            await Move.OutAsync(options);
-            return 0;
+            return await Move.OutAsync(options);
         case ["verify", ..] when options is not null:
-            await Move.VerifyAsync(options);
-            return 0;
+            return await Move.VerifyAsync(options);
         case ["--help" or "-h"]:
             Console.WriteLine(MoveOptions.Usage);
             return 0;

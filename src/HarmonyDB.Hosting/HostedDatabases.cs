@@ -130,6 +130,10 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <param name="user">The call that needs it.</param>
     public void Require(string? name, string user) => _required.Add((name, user));
 
+    /// <summary>Whether a database's options rule out that it is embedded.</summary>
+    public bool RequiresConnectionString(string? name) =>
+        _databases.Exists(options => options.Name == name && options.RequiresConnectionString);
+
     /// <summary>Reports a problem at the start if a database has a connection string in force.</summary>
     public void RefuseConnected(string? name, string problem) => _ifConnected.Add((name, problem));
 

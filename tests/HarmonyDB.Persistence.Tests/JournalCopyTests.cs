@@ -140,7 +140,7 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         await source.WriteAsync("cart", 1, "old");
         await source.SaveAsync("cart", 1, "deleted later");
         await source.SaveAsync("cursor", 0, "only a snapshot");
-        string[] ids = await RunQueryOfTheManualAsync(nodes);
+        string[] ids = await AllIdsAsync(nodes);
         await new JournalCopy(source.System, options with { AdditionalPersistenceIds = ids }).RunAsync();
         await source.WriteAsync("cart", 2, "2", "3", "4");
         await source.DeleteAsync("cart", 4);
@@ -313,14 +313,12 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         await command.ExecuteNonQueryAsync();
     }
 
-    private static async Task<string[]> RunQueryOfTheManualAsync(TestNodes nodes)
+    private static async Task<string[]> AllIdsAsync(TestNodes nodes)
     {
-        using var manual = new StreamReader(typeof(Plugins).Assembly.GetManifestResourceStream("migrating.md")!);
-        string line = (await manual.ReadToEndAsync()).Split('\n')
-            .Single(each => each.Contains("// SELECT persistence_id", StringComparison.Ordinal));
         await using var database = new SqliteConnection($"Data Source={nodes.Root}/source.db;Pooling=False");
         await database.OpenAsync();
-        await using var query = new SqliteCommand(line.Split("//")[1], database);
+        await using var query = new SqliteCommand(
+            "SELECT persistence_id FROM journal UNION SELECT persistence_id FROM snapshot", database);
         await using SqliteDataReader rows = await query.ExecuteReaderAsync();
         return [.. rows.Cast<System.Data.IDataRecord>().Select(row => row.GetString(0))];
     }

@@ -1,26 +1,27 @@
 using Akka.Actor;
-using Akka.Persistence;
 using Akka.Persistence.Query;
-using Akka.Persistence.Sql.Query;
 using HarmonyDB.Client;
 using HarmonyDB.Persistence;
+using Microsoft.Extensions.Hosting;
 
 namespace Guides;
 
 /// <summary>Examples of docs/guide/migrating.md.</summary>
 internal static class MigrationExamples
 {
-    public static async Task CopyAsync(ActorSystem system, string[] ids)
+    public static async Task MoveAsync(HostApplicationBuilder builder, string[] args)
     {
-        // The read journal waits only 5 s for the journal's start, so wait for an empty replay first.
-        await Akka.Persistence.Persistence.Instance.Apply(system).JournalFor("akka.persistence.journal.sql")
-            .Ask<object>(replyTo => new ReplayMessages(1, 0, 0, "none", replyTo), TimeSpan.FromMinutes(1), default);
-        var sql = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
-        var copy = new JournalCopy(system, new JournalCopyOptions(sql, "akka.persistence.journal.sql")
+        var app = builder.Build().WithHarmonyMove(args);
+
+        await app.RunAsync();
+    }
+
+    public static async Task CopyAsync(ActorSystem system, IReadJournal readJournal, string[] idsWithoutEvents)
+    {
+        var copy = new JournalCopy(system, new JournalCopyOptions(readJournal, "akka.persistence.journal.mongodb")
         {
-            SnapshotPluginId = "akka.persistence.snapshot-store.sql",
-            // SELECT persistence_id FROM journal UNION SELECT persistence_id FROM snapshot
-            AdditionalPersistenceIds = ids,
+            SnapshotPluginId = "akka.persistence.snapshot-store.mongodb",
+            AdditionalPersistenceIds = idsWithoutEvents,
         });
         JournalCopyProgress totals = await copy.RunAsync(progress => Console.WriteLine(progress));
     }

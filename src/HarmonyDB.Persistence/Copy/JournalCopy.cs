@@ -14,7 +14,10 @@ namespace HarmonyDB.Persistence;
 /// <remarks>
 /// The target is its own checkpoint: a run that was interrupted, or whose source has grown, is continued by another
 /// run. The source is only read. The ActorSystem needs the application's serializers, and the types of the payloads
-/// that cannot keep their bytes. Make one run at a time.
+/// that cannot keep their bytes. Make one run at a time. A later run deletes the snapshots that the source has deleted.
+/// Tags are those that the source's queries return, without empty ones. Where offsets are kept, the application's first
+/// event gets one at least 2^40 beyond the copied ones. A read journal may wait only briefly for its journal's start,
+/// so recover any id first.
 /// </remarks>
 public sealed class JournalCopy
 {
@@ -194,7 +197,8 @@ public sealed class JournalCopy
                 .ConfigureAwait(false);
         Offset after = keepsOffsets && position > 0 ? Offset.Sequence(position) : Offset.NoOffset();
         var totals = new JournalCopyProgress(0, 0, 0, 0, keepsOffsets);
-        var events = new EventCopy(source, _journal, position, keepsOffsets);
+        var importer = new EventImporter(_journal, position);
+        var events = new EventCopy(source, _journal, importer, keepsOffsets);
         await foreach (EventEnvelope[] batch in source.EventsAsync(after, cancellationToken)
             .Chunk(CopySource.EventsAtOnce).ConfigureAwait(false))
         {
@@ -203,7 +207,7 @@ public sealed class JournalCopy
             progress?.Invoke(totals);
         }
 
-        return (totals, keepsOffsets && await events.TryReserveOffsetsAsync(cancellationToken).ConfigureAwait(false));
+        return (totals, keepsOffsets && await importer.TryReserveOffsetsAsync(cancellationToken).ConfigureAwait(false));
     }
 
     // A query that fails does not say on which event. A replay of what is left to copy does.

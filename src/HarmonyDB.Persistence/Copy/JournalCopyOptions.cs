@@ -21,7 +21,8 @@ public sealed record JournalCopyOptions(IReadJournal Queries, string JournalPlug
 
     /// <summary>
     /// Ids that the read journal does not list. Many plugins, Akka.Persistence.Sql among them, omit an id that has no
-    /// events, although it has a snapshot. Ids that are listed may be repeated here.
+    /// events, although it has a snapshot. Ids that are listed may be repeated here. For that plugin, the package
+    /// HarmonyDB.Persistence.Sql finds them itself.
     /// </summary>
     public IEnumerable<string> AdditionalPersistenceIds { get; init; } = [];
 

@@ -52,14 +52,20 @@ public sealed class ApplicationFailoverTests(ApplicationFailoverTests.Members me
         Assert.Equal(1, await VersionAsync([2]));
     }
 
-    [Fact]
-    public async Task SlowLink_CarriesALargeWriteOnce()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task SlowLink_CarriesALargeWriteOnce_WhicheverLinkOpensFirst(int secondsOfFirstConnection)
     {
         var node = new AuthNode { MaxRequestBytes = 900 << 10 };
         await node.StartAsync();
         try
         {
-            using var link = new Balancer(node.Url) { TimePerByte = TimeSpan.FromMicroseconds(3) };
+            using var link = new Balancer(node.Url)
+            {
+                TimePerByte = TimeSpan.FromMicroseconds(3),
+                FirstConnectionDelay = TimeSpan.FromSeconds(secondsOfFirstConnection),
+            };
             await using var app = new ConnectedApplication(link.Url, user: null);
 
             await app.Database.PutAsync(new(new byte[] { 3 }, new byte[900_000]));

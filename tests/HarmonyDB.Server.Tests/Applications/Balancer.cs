@@ -30,6 +30,9 @@ internal sealed class Balancer : IDisposable
     /// <summary>How long each byte takes towards a client.</summary>
     public TimeSpan TimePerResponseByte { get; init; }
 
+    /// <summary>How long the first connection waits for its server, so that later ones overtake it.</summary>
+    public TimeSpan FirstConnectionDelay { get; init; }
+
     /// <summary>A connection is closed before it carries more than this towards a server.</summary>
     public int MaxConnectionBytes { get; init; } = int.MaxValue;
 
@@ -87,6 +90,7 @@ internal sealed class Balancer : IDisposable
         using var server = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         client.NoDelay = true;
         _open.Enqueue(client);
+        await Task.Delay(number == 1 ? FirstConnectionDelay : TimeSpan.Zero);
         Uri[] targets = Targets;
         await server.ConnectAsync(IPAddress.Loopback, targets[number % targets.Length].Port);
         long carried = 0;

@@ -27,6 +27,8 @@ public sealed class OperationTableTests
 
     private static readonly string[] OfVersion7 = ["auth.13", "auth.14"];
 
+    private static readonly string[] OfVersion8 = ["stream.repair", "stream.import_repair"];
+
     private static readonly string[] AdmittedOnAFullDisk =
     [
         "delete_range", "txn", "compact", "lease_revoke", "stream.delete_through", "stream.purge",
@@ -45,6 +47,7 @@ public sealed class OperationTableTests
         int expected = OfVersion1.Contains(operation.Name) ? ClusterVersion.V1
             : OfVersion2.Contains(operation.Name) ? ClusterVersion.V2
             : OfVersion7.Contains(operation.Name) ? ClusterVersion.V7
+            : OfVersion8.Contains(operation.Name) ? ClusterVersion.V8
             : ClusterVersion.V4;
         Assert.Equal(expected, ClusterVersion.RequiredBy(operation.Command));
     });

@@ -5,28 +5,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 sample=$PWD/samples/Migration/bin/${CONFIGURATION:-Release}/net10.0/Migration.dll
+source tests/scripts/samples/postgres.sh
 
-if ! initdb=$(compgen -G '/usr/lib/postgresql/*/bin/initdb' | sort -V | tail -n 1); then
-  echo "skipped: postgresql is not installed"
-  exit 77
-fi
-
-work=$(mktemp -d)
-cd "$work"
-
-# PostgreSQL does not run as root.
-as_owner=()
-if [ "$(id -u)" -eq 0 ]; then
-  chown postgres .
-  as_owner=(runuser -u postgres --)
-fi
-
-pg_ctl() { "${as_owner[@]}" "${initdb%/*}/pg_ctl" --pgdata data --silent --timeout 300 "$@"; }
-trap 'pg_ctl stop --mode immediate || true; rm -rf "$work"' EXIT
-pg_ctl init -o '--auth trust --username demo --encoding UTF8 --no-sync'
-pg_ctl start --log log -o "-c listen_addresses='' -c unix_socket_directories=$work -c fsync=off"
-
-dotnet "$sample" demo "Host=$work;Username=demo;Database=postgres"
+dotnet "$sample" demo "$postgres"
 
 # refuses TEXT ARGUMENTS...: the tool fails with that error, before it copies anything.
 refuses() {
@@ -36,9 +17,6 @@ refuses() {
   [ "$status" -eq 3 ] && grep -q "$1" error
 }
 
-sql() { "${initdb%/*}/psql" --quiet --no-psqlrc --tuples-only --no-align -h "$work" -U demo postgres -c "$1"; }
-
-postgres="Host=$work;Username=demo;Database=postgres"
 mkdir empty
 refuses 'not a data directory' out "$postgres" empty
 refuses 'no table "journal"' in "$postgres" new

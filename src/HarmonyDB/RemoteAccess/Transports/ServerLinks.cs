@@ -30,6 +30,7 @@ internal sealed class ServerLinks : IMemberTransport
     private readonly NodeLog _log;
     private (string Endpoint, string Text)[] _rejections = [];
     private ulong _cluster;
+    private string _leaderLink = "";
     private volatile string? _problem;
     private volatile string? _compactionCause;
     private bool _hasWarnedOfCompaction;
@@ -74,9 +75,24 @@ internal sealed class ServerLinks : IMemberTransport
     public string NameOf(string address) => _links[address].Endpoint;
 
     /// <inheritdoc/>
-    /// <remarks>An endpoint says nothing of the member behind it.</remarks>
-    public MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster) =>
-        channels.Values.FirstOrDefault(c => c.KnowsLatestLeader(cluster) && c.State!.Member == cluster.Leader);
+    /// <remarks>
+    /// An endpoint says nothing of the member behind it, so several links may end at the leader. The one in use stays,
+    /// because a change of links resends the batches in flight.
+    /// </remarks>
+    public MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster)
+    {
+        if (channels.TryGetValue(_leaderLink, out MemberChannel? used) && EndsAtLeader(used))
+        {
+            return used;
+        }
+
+        MemberChannel? found = channels.Values.FirstOrDefault(EndsAtLeader);
+        _leaderLink = found?.Address ?? "";
+        return found;
+
+        bool EndsAtLeader(MemberChannel channel) =>
+            channel.KnowsLatestLeader(cluster) && channel.State!.Member == cluster.Leader;
+    }
 
     /// <inheritdoc/>
     /// <remarks>An endpoint may lead to another database.</remarks>

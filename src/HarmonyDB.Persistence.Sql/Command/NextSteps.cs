@@ -1,0 +1,104 @@
+using HarmonyDB.Configuration;
+
+namespace HarmonyDB.Persistence.Sql;
+
+/// <summary>What the user does after a run that has verified everything.</summary>
+internal static class NextSteps
+{
+    /// <summary>The lines that end a move in.</summary>
+    public static IEnumerable<string> AfterIn(MovePlan plan)
+    {
+        HarmonyPlace place = plan.Place;
+        yield return "Everything is verified, and the SQL tables did not change during this run. Next:";
+        yield return "1. If the application is still running, stop all its nodes and run this again.";
+        yield return "2. Replace WithSqlPersistence with these calls. Pass them your event adapters, and set";
+        yield return "   'serializer' in their sections if the SQL plugins have it.";
+        yield return $"     .WithHarmonyDb({DatabaseOptions(place)})";
+        foreach (string call in PersistenceCalls(plan))
+        {
+            yield return $"     {call}";
+        }
+
+        foreach (Route route in plan.Routes.Where(route => route.IsDefault))
+        {
+            yield return $"   Where the code names {route.Plugin.Path}, use akka.persistence.{route.Plugin.Kind}.harmony.";
+        }
+
+        yield return "3. Query with ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier). Saved offsets";
+        yield return "   stay valid.";
+        if (place.ConnectionString is null)
+        {
+            yield return "4. In an Akka.Cluster, give the directory to one node, and start all nodes with the role";
+            yield return "   'harmony' and AllowBootstrap = false. Set ExpectedMembers if there are not three.";
+        }
+
+        yield return "Keep the SQL tables until the application has run on HarmonyDB.";
+    }
+
+    /// <summary>The lines that end a move back.</summary>
+    public static IEnumerable<string> AfterBack(MovePlan plan)
+    {
+        yield return "Everything is verified, and HarmonyDB did not change during this run. Next:";
+        yield return "1. Start the application with the SQL plugins, and without WithHarmonyPersistence.";
+        yield return "2. Events have new offsets. Translate each saved one, here 4711:";
+        foreach (Route route in plan.DistinctRoutes.Where(route => route.Plugin.IsJournal))
+        {
+            string schema = route.Tables.Name.Schema is [_, ..] name ? $"{name}." : "";
+            yield return $"     SELECT coalesce(max(ordering), 0) FROM {schema}{JournalExport.OffsetsOf(route.Journal)} "
+                + "WHERE harmony_offset <= 4711";
+        }
+    }
+
+    private static string DatabaseOptions(HarmonyPlace place)
+    {
+        string location = place.ConnectionString is null
+            ? $"db.DataDirectory = {HoconText.Quote(place.Directory)}"
+            : "db.RequireConnectionString(builder.Configuration[\"Harmony:ConnectionString\"])";
+        return place.Database is null
+            ? $"db => {location}"
+            : $"db => {{ db.Name = {HoconText.Quote(place.Database)}; {location}; }}";
+    }
+
+    // A plugin that is not the default one keeps its identifier, and so its path.
+    private static IEnumerable<string> PersistenceCalls(MovePlan plan)
+    {
+        foreach (IGrouping<string, Route> pair in plan.Routes.GroupBy(IdentifierOf))
+        {
+            bool isUsual = plan.Place.Database is null && pair.Count() == 2
+                && pair.All(route => !route.Compress && route.Journal == (route.IsDefault ? "" : pair.Key));
+            if (!isUsual)
+            {
+                Route? journal = pair.FirstOrDefault(route => route.Plugin.IsJournal);
+                Route? snapshots = pair.FirstOrDefault(route => !route.Plugin.IsJournal);
+                yield return ".WithHarmonyPersistence(";
+                yield return $"    {Options(nameof(HarmonyJournalOptions), journal, plan.Place)},";
+                yield return $"    {Options(nameof(HarmonySnapshotOptions), snapshots, plan.Place)})";
+            }
+            else if (pair.First().IsDefault)
+            {
+                yield return ".WithHarmonyPersistence()";
+            }
+            else
+            {
+                string identifier = HoconText.Quote(pair.Key);
+                yield return $".WithHarmonyPersistence(pluginIdentifier: {identifier}, isDefaultPlugin: false)";
+            }
+        }
+    }
+
+    private static string IdentifierOf(Route route) =>
+        route.IsDefault ? PluginSettings.DefaultIdentifier : route.Plugin.Identifier;
+
+    private static string Options(string type, Route? route, HarmonyPlace place)
+    {
+        if (route is null)
+        {
+            return "null";
+        }
+
+        string arguments = route.IsDefault ? "" : $"false, {HoconText.Quote(route.Plugin.Identifier)}";
+        string database = place.Database is null ? "" : $", Database = {HoconText.Quote(place.Database)}";
+        string compress = route.Compress ? ", Compress = true" : "";
+        return $"new {type}({arguments}) {{ JournalName = {HoconText.Quote(route.Journal)}{database}{compress} }}";
+    }
+}

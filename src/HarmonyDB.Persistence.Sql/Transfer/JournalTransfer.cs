@@ -1,0 +1,231 @@
+using System.Diagnostics;
+using HarmonyDB.Client;
+using LinqToDB.Async;
+using static HarmonyDB.Persistence.Sql.MoveOutput;
+
+namespace HarmonyDB.Persistence.Sql;
+
+/// <summary>Moves the events and sequence numbers of one journal. An event's position is its ordering.</summary>
+internal sealed class JournalTransfer : Transfer
+{
+    private const int WritesAtOnce = 256;
+
+    // How long an insert into a running journal may take, from getting its ordering to its commit.
+    private static readonly TimeSpan CommitTime = TimeSpan.FromSeconds(5);
+
+    private readonly JournalTables _tables;
+    private readonly MoveContext _context;
+    private readonly JournalReader _reader;
+    private readonly JournalExport _export;
+    private JournalFigures _figures = new(0, 0, 0);
+    private long _surveyedAt;
+    private long _newEvents;
+    private long _newestTimestamp;
+
+    public JournalTransfer(JournalTables tables, string journalName, MoveContext context)
+        : base(tables, tables.Open(mapping => JournalExport.MapOffsets(mapping, tables, journalName)))
+    {
+        _tables = tables;
+        _context = context;
+        _reader = new JournalReader(tables, Connection, context.Serializers, context.Token)
+        {
+            ChecksTags = !context.IsBack,
+        };
+        _export = new JournalExport(tables, Connection, context);
+    }
+
+    /// <summary>The numbers of the tables' ids, as of the survey.</summary>
+    public Dictionary<string, IdNumbers> Numbers { get; private set; } = [];
+
+    private CancellationToken Token => _context.Token;
+
+    /// <inheritdoc/>
+    public override async Task SurveyAsync(IEnumerable<string> journalIds)
+    {
+        _figures = await _reader.FiguresAsync().ConfigureAwait(false);
+        _surveyedAt = Stopwatch.GetTimestamp();
+        Numbers = await _reader.NumbersAsync().ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public override async Task<bool> HasChangedAsync() =>
+        await _reader.FiguresAsync().ConfigureAwait(false) != _figures;
+
+    /// <inheritdoc/>
+    public override async Task<bool> HasRowsAsync()
+    {
+        var queries = new JournalQueries(Connection);
+        return await queries.Rows.AnyAsync(Token).ConfigureAwait(false)
+            || (_tables.HasTagTable && await queries.TagRows.AnyAsync(Token).ConfigureAwait(false))
+            || (_tables.HasMetadata && await queries.MetadataRows.AnyAsync(Token).ConfigureAwait(false));
+    }
+
+    /// <inheritdoc/>
+    public override async Task<string> CheckAsync(PluginStore? store)
+    {
+        if (await _reader.IgnoresCaseAsync(Numbers.Keys).ConfigureAwait(false))
+        {
+            _context.Output.Line(
+                $"Note: {_tables.Name} ignores the case of persistence ids, and HarmonyDB does not. The application "
+                + "must spell each id and tag as it is stored.");
+        }
+
+        long position = store is null ? 0 : await CheckTargetAsync(store).ConfigureAwait(false);
+        Dictionary<string, long> lastNumbers = [];
+        long bytes = 0;
+        await foreach (List<SqlEvent> page in NewEventsAsync(position).ConfigureAwait(false))
+        {
+            foreach (SqlEvent next in page)
+            {
+                CheckOrder(next, lastNumbers.GetValueOrDefault(next.Id));
+                lastNumbers[next.Id] = next.SequenceNumber;
+                bytes += next.Payload.Bytes.Length;
+                _newestTimestamp = Math.Max(_newestTimestamp, next.Timestamp);
+            }
+
+            _newEvents += page.Count;
+            _context.Output.Progress("Checking", _newEvents, _figures.Events);
+        }
+
+        string events = Count(_newEvents, position > 0 ? "new event" : "event");
+        return $"{events}, {Size(bytes)}, {Count(Numbers.Count, "persistence id")}";
+    }
+
+    /// <inheritdoc/>
+    public override async Task<Comparison> MoveInAsync(PluginStore store)
+    {
+        await WaitForCommitsAsync().ConfigureAwait(false);
+        var importer = new EventImporter(store, (await store.StatisticsAsync(Token).ConfigureAwait(false)).Position);
+        bool compress = store.Serializer.Compresses();
+        long copied = 0;
+        await foreach (List<SqlEvent> page in NewEventsAsync(importer.Position).ConfigureAwait(false))
+        {
+            IEnumerable<StoredEvent> events = page.Select(e =>
+                new StoredEvent(e.Id, e.Ordering, e.SequenceNumber, e.Timestamp, e.Tags, e.Payload.Encode(compress)));
+            await importer.StoreAsync(events, Token).ConfigureAwait(false);
+            copied += page.Count;
+            _context.Output.Progress("Copying", copied, _newEvents);
+        }
+
+        if (!await importer.TryReserveOffsetsAsync(Token).ConfigureAwait(false))
+        {
+            throw new MoveException(
+                "HarmonyDB is below cluster version 3, so saved offsets could skip new events. Upgrade it, and run "
+                + "this again.");
+        }
+
+        await CopyNumbersAsync(store).ConfigureAwait(false);
+        return await new JournalComparison(_reader, store, _context, _figures) { KeepsOffsets = true }
+            .RunAsync(Numbers).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public override Task<Comparison> CompareAsync(PluginStore store) =>
+        new JournalComparison(_reader, store, _context, _figures).RunAsync(Numbers);
+
+    /// <inheritdoc/>
+    protected override Task PrepareBackAsync(PluginStore store) => _export.CreateOffsetsAsync();
+
+    /// <inheritdoc/>
+    protected override Task FillAsync(PluginStore store) => _export.FillAsync(store);
+
+    private IAsyncEnumerable<List<SqlEvent>> NewEventsAsync(long position) =>
+        _reader.PagesAsync(position > 0 ? position : long.MinValue, _figures.LastOrdering, Token);
+
+    private void CheckOrder(SqlEvent next, long lastNumber)
+    {
+        if (next.Ordering is < 1 or > EventImporter.MaxPosition)
+        {
+            throw new MoveException(
+                $"In {_tables.Name}, {next} has the ordering {next.Ordering}. Give it one from 1 to 2^62.");
+        }
+
+        if (next.SequenceNumber <= lastNumber)
+        {
+            throw new MoveException(
+                $"In {_tables.Name}, {next} (ordering {next.Ordering}) comes after number {lastNumber}. Remove rows "
+                + "that exist twice, and give the events of an id orderings in the order of their numbers.");
+        }
+    }
+
+    // Whatever else has written to the target would be lost. Returns the target's position.
+    private async Task<long> CheckTargetAsync(PluginStore store)
+    {
+        // An application that still runs has moved on since the survey, but an earlier run cannot have.
+        foreach (StreamInfo stream in (await store.StreamsAsync(Token).ConfigureAwait(false)).Values)
+        {
+            IdNumbers own = Numbers.GetValueOrDefault(stream.Name) ?? new(stream.Name, 0, null, null);
+            if (stream.HighestSequenceNumber > own.Highest)
+            {
+                throw IsUsed($"event {stream.HighestSequenceNumber} of '{stream.Name}'");
+            }
+
+            if (stream.DeletedThrough > own.DeletedThrough)
+            {
+                throw IsUsed($"a delete of '{stream.Name}' through event {stream.DeletedThrough}");
+            }
+        }
+
+        if (await store.PagesAsync(new EventQuery { Last = 1 }, Token).FirstOrDefaultAsync(Token).ConfigureAwait(false)
+            is [var last] && last.SequenceNumber > Numbers[last.Stream].DeletedThrough)
+        {
+            List<SqlEvent>? same = await _reader.PagesAsync(last.Position - 1, last.Position, Token)
+                .FirstOrDefaultAsync(Token).ConfigureAwait(false);
+            if (same is not [var original] || JournalComparison.DifferenceOf(original, last) is not null)
+            {
+                throw IsUsed($"event {last.SequenceNumber} of '{last.Stream}'");
+            }
+        }
+
+        return (await store.StatisticsAsync(Token).ConfigureAwait(false)).Position;
+
+        MoveException IsUsed(string what) => new(
+            $"HarmonyDB has {what}, which is not from {_tables.Name}. If the application already uses HarmonyDB, the "
+            + "move is over. Otherwise move into an empty journal, such as in a new --data-dir.");
+    }
+
+    // A row with a lower ordering may still commit, and could not be stored behind the later ones.
+    private Task WaitForCommitsAsync()
+    {
+        TimeSpan sinceSurvey = Stopwatch.GetElapsedTime(_surveyedAt);
+        TimeSpan sinceWrite = TimeSpan.FromTicks(DateTime.UtcNow.Ticks - Math.Max(0, _newestTimestamp));
+        TimeSpan rest = CommitTime - (sinceSurvey > sinceWrite ? sinceSurvey : sinceWrite);
+        bool hasGaps = _figures.Rows < _figures.LastOrdering;
+        return hasGaps && rest > TimeSpan.Zero ? Task.Delay(rest, Token) : Task.CompletedTask;
+    }
+
+    private async Task CopyNumbersAsync(PluginStore store)
+    {
+        Dictionary<string, StreamInfo> streams = await store.StreamsAsync(Token).ConfigureAwait(false);
+        long done = 0;
+        await Parallel.ForEachAsync(Numbers.Values, StoreCalls.InParallel(WritesAtOnce, Token), async (own, token) =>
+        {
+            StreamInfo stored = streams.GetValueOrDefault(own.Id) ?? new(own.Id, 0, 0);
+            _context.Output.Progress("Copying deletes", Interlocked.Increment(ref done), Numbers.Count);
+
+            // Its newer events are left to the next run.
+            if (own.LastLive > stored.HighestSequenceNumber)
+            {
+                return;
+            }
+
+            if (own.Highest > stored.HighestSequenceNumber)
+            {
+                var raise = new AppendRequest(own.Id, [])
+                {
+                    FirstSequenceNumber = own.Highest,
+                    LastSequenceNumber = own.Highest,
+                };
+                await store.CallAsync(StoreCalls.Operation, own.Id, s => s.AppendAsync(raise, token), token)
+                    .ConfigureAwait(false);
+            }
+
+            if (own.DeletedThrough > stored.DeletedThrough)
+            {
+                await store.CallAsync(
+                        StoreCalls.Operation, own.Id, s => s.DeleteAsync(own.Id, own.DeletedThrough, token), token)
+                    .ConfigureAwait(false);
+            }
+        }).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,63 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence.Sql;
+
+/// <summary>The reads that a move makes in a journal of HarmonyDB.</summary>
+internal static class StoreCalls
+{
+    /// <summary>The name of the move's calls in the plugins' metrics.</summary>
+    public const string Operation = "copy";
+
+    /// <summary>Enough calls at once for their writes to share a commit.</summary>
+    public static ParallelOptions InParallel(int calls, CancellationToken token) =>
+        new() { MaxDegreeOfParallelism = calls, CancellationToken = token };
+
+    public static Task<JournalStatistics> StatisticsAsync(this PluginStore store, CancellationToken token) =>
+        store.CallAsync(Operation, "", streams => streams.StatisticsAsync(token), token);
+
+    public static IAsyncEnumerable<IReadOnlyList<StoredEvent>> PagesAsync(
+        this PluginStore store, EventQuery query, CancellationToken token) =>
+        store.ReadAsync((streams, stop) => streams.ReadAsync(query, stop), isLive: false, token);
+
+    public static ValueTask<Dictionary<string, StreamInfo>> StreamsAsync(
+        this PluginStore store, CancellationToken token) => store
+        .ReadAsync((streams, stop) => streams.ListAsync(follow: false, stop), isLive: false, token)
+        .ToDictionaryAsync(stream => stream.Name, cancellationToken: token);
+
+    /// <summary>Lists the snapshots of all streams.</summary>
+    public static async Task<List<(SnapshotHead Head, long Bytes)>> SnapshotsAsync(
+        this PluginStore store, CancellationToken token)
+    {
+        List<(SnapshotHead, long)> all = [];
+        if ((await store.StatisticsAsync(token).ConfigureAwait(false)).Snapshots == 0)
+        {
+            return all;
+        }
+
+        await Parallel.ForEachAsync(store.ListAsync(token), InParallel(64, token), async (id, stop) =>
+        {
+            List<SnapshotInfo> ofId = await store
+                .ReadAsync((streams, end) => streams.ListSnapshotsAsync(id, new(), end), isLive: false, stop)
+                .ToListAsync(stop).ConfigureAwait(false);
+            lock (all)
+            {
+                all.AddRange(ofId.Select(s => (new SnapshotHead(id, s.SequenceNumber, s.Timestamp), s.Bytes)));
+            }
+        }).ConfigureAwait(false);
+        return all;
+    }
+
+    /// <summary>Loads the snapshot with a head's id and number; null if there is none.</summary>
+    public static Task<StreamSnapshot?> LoadAsync(this PluginStore store, SnapshotHead head, CancellationToken token) =>
+        store.CallAsync(Operation, head.Id, s => s.LoadSnapshotAsync(head.Id, Exactly(head), token), token);
+
+    public static SnapshotCriteria Exactly(SnapshotHead head) =>
+        new() { MinSequenceNumber = head.SequenceNumber, MaxSequenceNumber = head.SequenceNumber };
+
+    /// <summary>Encodes a payload as the journal's plugin would.</summary>
+    public static byte[] Encode(this StoredPayload payload, bool compress) =>
+        compress ? payload.Compress() : payload.Encode();
+
+    /// <summary>Whether both have the same serializer, manifest of that serializer, and bytes.</summary>
+    public static bool HasContentOf(this StoredPayload one, StoredPayload other) => RawPayload.Of(other).IsStoredAs(one);
+}

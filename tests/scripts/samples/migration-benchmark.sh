@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Times samples/Migration on a new PostgreSQL: a first run, and a last one with 1,000 new events.
+#
+#   dotnet build -c Release && tests/scripts/samples/migration-benchmark.sh [EVENTS [OTHER/Migration.dll...]]
+#
+# Events have 200 bytes and one tag. Each persistence id has 100 of them, and a snapshot of 1,000 bytes. Further
+# arguments are other builds of the sample, which move the same tables.
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+events=${1:-1000000}
+ids=$(((events + 99) / 100))
+builds=("$PWD/samples/Migration/bin/${CONFIGURATION:-Release}/net10.0/Migration.dll" "${@:2}")
+source tests/scripts/samples/postgres.sh
+
+sql "
+  CREATE TABLE journal (
+    ordering bigserial PRIMARY KEY, created bigint NOT NULL, deleted boolean NOT NULL,
+    persistence_id varchar(255) NOT NULL, sequence_number bigint NOT NULL, message bytea NOT NULL,
+    manifest varchar(500), identifier integer, writer_uuid varchar(128), UNIQUE (persistence_id, sequence_number));
+  CREATE TABLE tags (
+    ordering_id bigint, tag varchar(64), persistence_id varchar(255), sequence_nr bigint,
+    PRIMARY KEY (ordering_id, tag));
+  CREATE TABLE snapshot (
+    persistence_id varchar(255), sequence_number bigint, created bigint NOT NULL, snapshot bytea,
+    manifest varchar(500), serializer_id integer, PRIMARY KEY (persistence_id, sequence_number));
+  INSERT INTO snapshot
+    SELECT 'cart-' || n, 1, 1, repeat(md5(n::text), 32)::varchar(1000)::bytea, 'state', 7001
+    FROM generate_series(0, $ids - 1) n"
+
+# add_events FIRST LAST
+add_events() {
+  sql "
+    INSERT INTO journal
+      SELECT n, n, false, 'cart-' || (n - 1) % $ids, (n - 1) / $ids + 1,
+        repeat(md5(n::text), 7)::varchar(200)::bytea, 'event', 7001, md5((n % $ids)::text)
+      FROM generate_series($1, $2) n;
+    INSERT INTO tags SELECT ordering, 'cart', persistence_id, sequence_number FROM journal WHERE ordering >= $1"
+  sql 'VACUUM ANALYZE'
+}
+
+# run_all TITLE: prints each build's time, and its peak of memory that no file backs.
+run_all() {
+  local index process started peak now
+  for index in "${!builds[@]}"; do
+    started=$(date +%s%3N) peak=0
+    dotnet "${builds[index]}" in "$postgres" "data-$index" >output 2>&1 &
+    process=$!
+    while now=$(awk '/^RssAnon/ { print $2 }' "/proc/$process/status" 2>/dev/null) && [ -n "$now" ]; do
+      peak=$((now > peak ? now : peak))
+      sleep 0.1
+    done
+    wait "$process" || { cat output; exit 1; }
+    echo "$1: $(($(date +%s%3N) - started)) ms, $((peak / 1024)) MiB, ${builds[index]}"
+  done
+}
+
+add_events 1 "$events"
+run_all "first run, $events events"
+add_events $((events + 1)) $((events + 1000))
+run_all "last run, 1000 new events"
