@@ -14,8 +14,10 @@ internal sealed class LogRemains : IDisposable
     // A truncation and one entry.
     private const int MinReplacementBytes = 64;
 
+    private static readonly Comparer<Place> ByIndex = Comparer<Place>.Create((a, b) => a.Index.CompareTo(b.Index));
+
     private readonly List<Segment> _segments = [];
-    private readonly List<(ulong Index, ulong Term, Segment Segment, long Offset)> _entries = [];
+    private readonly List<Place> _entries = [];
 
     // The damaged bytes since the last entry.
     private long _skippedBytes;
@@ -104,6 +106,20 @@ internal sealed class LogRemains : IDisposable
                 }
             }
         }
+    }
+
+    /// <summary>Reads one entry that <see cref="After"/> has returned.</summary>
+    /// <exception cref="IOException">It can no longer be read.</exception>
+    public LogEntry ReadAgain(ulong index)
+    {
+        Place entry = _entries[_entries.BinarySearch(default(Place) with { Index = index }, ByIndex)];
+        using SegmentReader reader = ReaderOf(entry.Segment);
+        if (!reader.TryRead(entry.Offset, out LogRecord record) || record.Index != index)
+        {
+            throw new IOException($"'{entry.Segment.File.Path}' has changed while it was read.");
+        }
+
+        return new LogEntry(record.Index, record.Term, record.Kind, record.Payload.ToArray());
     }
 
     /// <inheritdoc/>
@@ -208,7 +224,7 @@ internal sealed class LogRemains : IDisposable
             {
                 case RecordType.Entry:
                     EndAt(record.Index - 1, record.Term);
-                    _entries.Add((record.Index, record.Term, segment, offset));
+                    _entries.Add(new Place(record.Index, record.Term, segment, offset));
                     LastIndex = record.Index;
                     _skippedBytes = 0;
                     break;
@@ -253,4 +269,6 @@ internal sealed class LogRemains : IDisposable
         LastIndex = index;
         LastTerm = term;
     }
+
+    private readonly record struct Place(ulong Index, ulong Term, Segment Segment, long Offset);
 }

@@ -32,12 +32,17 @@ internal sealed class UploadParts
 
     private static ReadOnlyMemory<byte> Join(SortedDictionary<long, Chunk> chunks, ReadOnlySpan<byte> end)
     {
-        using var content = new MemoryStream();
-        for (long i = 0; content.Length < StreamLayout.MaxSnapshotBytes && chunks.TryGetValue(i, out Chunk chunk); i++)
+        List<Chunk> leading = [];
+        long bytes = 0;
+        while (bytes < StreamLayout.MaxSnapshotBytes && chunks.TryGetValue(leading.Count, out Chunk chunk))
         {
-            content.Write(chunk.Read());
+            leading.Add(chunk);
+            bytes += chunk.Length;
         }
 
+        // A buffer that grew by doubling would take up to three times as much.
+        using var content = new MemoryStream((int)Math.Min(bytes + end.Length, Array.MaxLength));
+        leading.ForEach(chunk => content.Write(chunk.Read()));
         content.Write(end);
         return content.GetBuffer().AsMemory(0, (int)content.Length);
     }
