@@ -5,8 +5,9 @@ namespace HarmonyDB.Faults.Day;
 /// <summary>Prints the calls of each operation, and the figures with their targets.</summary>
 internal static class DayFigures
 {
-    public static void Print(Phase[] phases, Audit audit, int? downLogLines, double? memoryGrowth)
+    public static void Print(Timeline timeline, Audit audit, int? downLogLines, double? memoryGrowth)
     {
+        Phase[] phases = timeline.Phases;
         Console.WriteLine();
         foreach (IGrouping<string, Phase> same in phases.GroupBy(phase => phase.Name))
         {
@@ -14,6 +15,8 @@ internal static class DayFigures
                 + $"requests {Tally.Sum(same.Select(p => p.Requests))}");
         }
 
+        PrintLongestCall(timeline, PhaseKind.Planned, "outside faults");
+        PrintLongestCall(timeline, PhaseKind.Crash, "on the survivors of a crash");
         Console.WriteLine();
         ILookup<PhaseKind, Phase> byKind = phases.ToLookup(phase => phase.Kind);
         Tally planned = Tally.Sum(byKind[PhaseKind.Planned].Select(phase => phase.Calls));
@@ -44,6 +47,15 @@ internal static class DayFigures
             {
                 figures.Add(name, measured, unit);
             }
+        }
+    }
+
+    private static void PrintLongestCall(Timeline timeline, PhaseKind kind, string where)
+    {
+        if (timeline.ExplainLongestCall(kind) is [var call, .. var events])
+        {
+            Console.WriteLine($"\n  the longest call {where}: {call}");
+            Array.ForEach(events, line => Console.WriteLine($"    {line}"));
         }
     }
 }

@@ -66,6 +66,11 @@ internal sealed class DayNode(
     /// <summary>Kills the process if it still runs, and accounts for its open calls.</summary>
     public void Kill()
     {
+        if (IsRunning)
+        {
+            timeline.Note($"{Name} is killed");
+        }
+
         Process?.Kill();
         timeline.NodeEnded(Name);
     }
@@ -79,6 +84,7 @@ internal sealed class DayNode(
     public void Send(string command)
     {
         _replies.TryRemove(command, out _);
+        timeline.Note($"{Name} is asked: {string.Join(' ', command.Split(' ').Take(2))}");
         Process!.Send(command);
     }
 
@@ -123,11 +129,7 @@ internal sealed class DayNode(
                 _replies[reply.Command] = reply;
                 break;
             case ShopStatus status:
-                if (status.Health != _status?.Health)
-                {
-                    Log($"---- {status.Health} {status.Reason}");
-                }
-
+                NoteChanges(status);
                 _status = status;
                 break;
             default:
@@ -135,6 +137,21 @@ internal sealed class DayNode(
                 Log(line);
                 CheckLog(line);
                 break;
+        }
+    }
+
+    private void NoteChanges(ShopStatus status)
+    {
+        ShopStatus? before = _status;
+        if (status.Health != before?.Health)
+        {
+            Log($"---- {status.Health} {status.Reason}");
+            timeline.Note($"{Name} is {status.Health} {status.Reason}");
+        }
+
+        if (status.Leads != (before?.Leads ?? false))
+        {
+            timeline.Note(status.Leads ? $"{Name} leads" : $"{Name} no longer leads");
         }
     }
 

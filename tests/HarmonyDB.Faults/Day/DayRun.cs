@@ -10,7 +10,8 @@ namespace HarmonyDB.Faults.Day;
 /// <c>day</c>: an application with every feature goes through planned operations and faults. A problem is recorded, and
 /// fails the run at its end.
 /// </summary>
-internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeline, Audit audit, DayOptions options)
+internal sealed class DayRun(
+    Fleet fleet, Operations operations, Timeline timeline, Audit audit, MemoryMeter memory, DayOptions options)
 {
     private const string Mark = "closed";
 
@@ -51,10 +52,10 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
         try
         {
             using var fleet = new Fleet(nodes, timeline, options.Seed, cancellationToken);
-            using var memory = new MemoryMeter(nodes, timeline);
+            using var memory = new MemoryMeter(fleet, timeline);
             var operations = new Operations(site, fleet, timeline, options);
-            await new DayRun(fleet, operations, timeline, audit, options).RunAsync();
-            DayFigures.Print(timeline.Phases, audit, operations.DownLogLines, memory.Growth(options.Length));
+            await new DayRun(fleet, operations, timeline, audit, memory, options).RunAsync();
+            DayFigures.Print(timeline, audit, operations.DownLogLines, memory.Growth(options.Length));
         }
         finally
         {
@@ -108,7 +109,7 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
                 await TryAsync(operations.RepairAsync);
             }
 
-            timeline.Say($"done; calls {timeline.Phases[^1].Calls}; requests {timeline.Phases[^1].Requests}");
+            timeline.Print($"done; calls {timeline.Phases[^1].Calls}; requests {timeline.Phases[^1].Requests}");
             await RestAsync(Rest);
         }
 
@@ -132,6 +133,7 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
         {
             timeline.Begin("rest", PhaseKind.Planned);
             await TryAsync(() => fleet.WaitAsync(duration));
+            await TryAsync(memory.SampleAsync);
         }
     }
 
@@ -142,6 +144,7 @@ internal sealed class DayRun(Fleet fleet, Operations operations, Timeline timeli
         _closedAt = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         Array.ForEach(fleet.Wanted, node => node.Send("close"));
         await fleet.UntilAsync("the load has ended", () => fleet.Wanted.All(node => node.ReplyTo("close") is not null));
+        await memory.SampleAsync();
         await AuditAsync();
     }
 

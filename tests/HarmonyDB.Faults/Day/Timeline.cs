@@ -12,11 +12,18 @@ internal sealed class Timeline(TextWriter output, Func<long> now)
     public const double PlannedTargetSeconds = 2;
     public const double CrashTargetSeconds = 3;
 
+    private const int EventsBeforeCall = 4;
+
+    // A node reports a change of its role or health with its next status.
+    private static readonly TimeSpan StatusDelay = TimeSpan.FromSeconds(1.5);
+
     private readonly Lock _lock = new();
     private readonly List<Phase> _phases = [new("start", PhaseKind.Planned, null, now())];
     private readonly Dictionary<(string Node, long Id), CallBegan> _open = [];
     private readonly Dictionary<string, int> _succeeded = [];
     private readonly List<string> _problems = [];
+    private readonly List<(long At, string Text)> _events = [];
+    private readonly Dictionary<PhaseKind, EndedCall> _longest = [];
 
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(Phases[0].Began, now());
 
@@ -42,6 +49,7 @@ internal sealed class Timeline(TextWriter output, Func<long> now)
         lock (_lock)
         {
             _phases.Add(new Phase(name, kind, victim, now()));
+            Note($"{name} begins");
         }
     }
 
@@ -53,14 +61,56 @@ internal sealed class Timeline(TextWriter output, Func<long> now)
         }
     }
 
-    public void Say(string text) => output.WriteLine(Stamped(text));
+    /// <summary>Records an event that may explain a slow call.</summary>
+    public void Note(string text)
+    {
+        lock (_lock)
+        {
+            _events.Add((now(), text));
+        }
+    }
+
+    public void Print(string text) => output.WriteLine(Stamped(text));
+
+    /// <summary>Records a step of an operation, and prints it.</summary>
+    public void Say(string text)
+    {
+        Note(text);
+        Print(text);
+    }
+
+    /// <summary>
+    /// A line about the longest database call in operations of one kind, and one for each event around it, with the
+    /// seconds since the call began. Empty if there was no call.
+    /// </summary>
+    public string[] ExplainLongestCall(PhaseKind kind)
+    {
+        lock (_lock)
+        {
+            if (!_longest.TryGetValue(kind, out EndedCall? call))
+            {
+                return [];
+            }
+
+            var events = _events.Select(e => (Offset: Stopwatch.GetElapsedTime(call.Began.At, e.At), e.Text)).ToArray();
+            var before = events.Where(e => e.Offset < TimeSpan.Zero).TakeLast(EventsBeforeCall);
+            var during = events.Where(e => e.Offset >= TimeSpan.Zero && e.Offset <= call.Duration + StatusDelay);
+            TimeSpan began = Stopwatch.GetElapsedTime(_phases[0].Began, call.Began.At);
+            return
+            [
+                $"'{call.Began.Name}' on {call.Node} in {call.Operation}, at {began.TotalSeconds:F0} s, took "
+                    + $"{call.Duration.TotalSeconds:F2} s, with {call.End.GcPause.TotalSeconds:F2} s of GC pauses",
+                .. before.Concat(during).Select(e => $"{e.Offset.TotalSeconds,6:+0.00;-0.00} s: {e.Text}"),
+            ];
+        }
+    }
 
     public void Fail(string text)
     {
         lock (_lock)
         {
             _problems.Add(Stamped(text));
-            Say($"PROBLEM: {text}");
+            Print($"PROBLEM: {text}");
         }
     }
 
@@ -112,6 +162,10 @@ internal sealed class Timeline(TextWriter output, Func<long> now)
         Tally added = isVictim ? default : new Tally(1, end.Error is null ? 0 : 1, seconds);
         Tally tally = (call.IsRequest ? phase.Requests : phase.Calls).Plus(added);
         _phases[index] = call.IsRequest ? phase with { Requests = tally } : phase with { Calls = tally };
+        if (!isVictim && !call.IsRequest)
+        {
+            KeepIfLongest(phase.Kind, new EndedCall(node, phase.Name, call, end));
+        }
 
         Limits limits = Limits.Of(phase);
         int maxSeconds = isVictim ? Limits.AnyCallSeconds : limits.CallSeconds;
@@ -129,7 +183,15 @@ internal sealed class Timeline(TextWriter output, Func<long> now)
             ? added.Failed > 0 && phase.Kind < PhaseKind.Crash
             : added.Failed > 0 || (added.LongestSeconds > PlannedTargetSeconds && phase.Kind < PhaseKind.Fault))
         {
-            Say(text);
+            Print(text);
+        }
+    }
+
+    private void KeepIfLongest(PhaseKind kind, EndedCall call)
+    {
+        if (!_longest.TryGetValue(kind, out EndedCall? longest) || call.Duration > longest.Duration)
+        {
+            _longest[kind] = call;
         }
     }
 
@@ -150,5 +212,10 @@ internal sealed class Timeline(TextWriter output, Func<long> now)
         {
             return [.. items];
         }
+    }
+
+    private sealed record EndedCall(string Node, string Operation, CallBegan Began, CallEnded End)
+    {
+        public TimeSpan Duration => Stopwatch.GetElapsedTime(Began.At, End.At);
     }
 }

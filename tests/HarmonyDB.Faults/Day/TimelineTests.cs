@@ -135,6 +135,32 @@ public sealed class TimelineTests
         Assert.Equal(other, Assert.Single(_timeline.OpenCalls).Id);
     }
 
+    [Fact]
+    public void ExplainLongestCall_NamesItsOperationAndTheEventsAroundIt()
+    {
+        _timeline.Begin("restart", PhaseKind.Planned);
+        long request = Begin("n3", isRequest: true);
+        _timeline.Say("stop n2, the leader");
+        Pass(1);
+        long call = Begin("n1");
+        Pass(2);
+        _timeline.Note("n3 leads");
+        Pass(1);
+        End("n1", call);
+        Pass(5);
+        _timeline.Say("start n2");
+        End("n3", request);
+        End("n3", Begin("n3"));
+
+        Assert.Collection(
+            _timeline.ExplainLongestCall(PhaseKind.Planned),
+            line => Assert.Matches("^'put' on n1 in restart, at 1 s, took 3.00 s", line),
+            line => Assert.Matches("-1.00 s: restart begins", line),
+            line => Assert.Matches("-1.00 s: stop n2, the leader", line),
+            line => Assert.Matches("[+]2.00 s: n3 leads", line));
+        Assert.Empty(_timeline.ExplainLongestCall(PhaseKind.Crash));
+    }
+
     private long Begin(string node, bool isRequest = false)
     {
         _timeline.Add(node, new CallBegan(++_calls, "put", isRequest, ++_now));

@@ -8,6 +8,7 @@ internal sealed class Call
     private static long _lastId;
 
     private readonly long _id = Interlocked.Increment(ref _lastId);
+    private readonly TimeSpan _earlierPauses = GC.GetTotalPauseDuration();
 
     public Call(string name, bool isRequest = false) =>
         new CallBegan(_id, name, isRequest, Stopwatch.GetTimestamp()).Print();
@@ -15,7 +16,8 @@ internal sealed class Call
     public void End(Exception? error = null)
     {
         string? text = error is null ? null : $"{error.GetType().Name}: {error.Message}";
-        new CallEnded(_id, Stopwatch.GetTimestamp(), text).Print();
+        TimeSpan pause = GC.GetTotalPauseDuration() - _earlierPauses;
+        new CallEnded(_id, Stopwatch.GetTimestamp(), text) { GcPause = pause }.Print();
     }
 
     /// <summary>Runs the call, and passes its exception on. A cancellation by the token is no failure.</summary>

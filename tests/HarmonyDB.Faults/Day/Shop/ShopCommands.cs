@@ -71,6 +71,9 @@ internal sealed class ShopCommands(IServiceProvider services, ShopSettings setti
                 return JsonSerializer.Serialize(await Books.ReadAsync(services));
             case ["ballast"]:
                 return $"{await Ballast.CountIntactAsync(Database)}";
+            case ["live-heap"]:
+                GC.Collect();
+                return $"{GC.GetGCMemoryInfo(GCKind.FullBlocking).PromotedBytes}";
             default:
                 throw new FormatException("The command is unknown.");
         }

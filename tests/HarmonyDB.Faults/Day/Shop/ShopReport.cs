@@ -20,7 +20,11 @@ internal abstract record ShopReport
 /// <summary>A database call, or a request, which also waits for Cluster Sharding or a projection.</summary>
 internal sealed record CallBegan(long Id, string Name, bool IsRequest, long At) : ShopReport;
 
-internal sealed record CallEnded(long Id, long At, string? Error) : ShopReport;
+internal sealed record CallEnded(long Id, long At, string? Error) : ShopReport
+{
+    /// <summary>How long the garbage collector paused the node during the call.</summary>
+    public TimeSpan GcPause { get; init; }
+}
 
 internal sealed record DepositSent(string Account, long Amount) : ShopReport;
 
