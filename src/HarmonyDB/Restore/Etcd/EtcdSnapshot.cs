@@ -13,8 +13,9 @@ namespace HarmonyDB.DataFolder;
 /// </summary>
 internal sealed class EtcdSnapshot
 {
-    // Of the store's changed pages, and again of its committed pages that are not written yet.
-    private const long StoreMemoryBytes = 32 << 20;
+    // Of the store's changed pages, and again of its committed pages that are not written yet. With the replaced
+    // and the spare pages, the store takes about three times as much. More saves little time.
+    private const long StoreMemoryBytes = 8 << 20;
 
     // A key of the bucket "key": revision, '_', sub-revision, and 't' for a deletion.
     private const int RevisionBytes = 17;
