@@ -21,7 +21,8 @@ internal static class NextSteps
 
         foreach (Route route in plan.Routes.Where(route => route.IsDefault))
         {
-            yield return $"   Where the code names {route.Plugin.Path}, use akka.persistence.{route.Plugin.Kind}.harmony.";
+            yield return $"   Where the code names {route.Plugin.Path}, "
+                + $"use akka.persistence.{route.Plugin.Kind}.harmony.";
         }
 
         yield return "3. Query with ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier). Saved offsets";
@@ -44,8 +45,8 @@ internal static class NextSteps
         foreach (Route route in plan.DistinctRoutes.Where(route => route.Plugin.IsJournal))
         {
             string schema = route.Tables.Name.Schema is [_, ..] name ? $"{name}." : "";
-            yield return $"     SELECT coalesce(max(ordering), 0) FROM {schema}{JournalExport.OffsetsOf(route.Journal)} "
-                + "WHERE harmony_offset <= 4711";
+            string table = schema + JournalExport.OffsetsOf(route.Journal);
+            yield return $"     SELECT coalesce(max(ordering), 0) FROM {table} WHERE harmony_offset <= 4711";
         }
     }
 

@@ -140,8 +140,8 @@ internal sealed partial class JournalReader
             string[] tags = await TagsOfAsync(row, [.. tableTags[row.Ordering]]).ConfigureAwait(false);
 
             // The plugin gives event adapters the serializer's manifest.
-            StoredPayload payload = _serializers.PayloadOf(_tables.Plugin, row.Identifier, row.Manifest, row.Message)
-                with { Manifest = row.Manifest ?? "", WriterGuid = row.WriterUuid ?? "" };
+            StoredPayload payload = _serializers.PayloadOf(_tables.Plugin, row.Identifier, row.Manifest, row.Message);
+            payload = payload with { Manifest = row.Manifest ?? "", WriterGuid = row.WriterUuid ?? "" };
             events.Add(new SqlEvent(row.Ordering, row.PersistenceId, row.SequenceNumber, row.Timestamp, payload, tags));
         }
 

@@ -25,7 +25,8 @@ internal sealed class SnapshotReader(
     public IQueryable<SnapshotHead> Heads =>
         Rows.Select(row => new SnapshotHead(row.PersistenceId, row.SequenceNumber, row.Created));
 
-    public IQueryable<SnapshotRow> RowsOf(string[] ids) => Rows.Where(row => Enumerable.Contains(ids, row.PersistenceId));
+    public IQueryable<SnapshotRow> RowsOf(string[] ids) =>
+        Rows.Where(row => Enumerable.Contains(ids, row.PersistenceId));
 
     /// <summary>Lists all snapshots, without their payloads.</summary>
     /// <param name="journalIds">The ids of the journals, whose actors must find their snapshots after a move.</param>

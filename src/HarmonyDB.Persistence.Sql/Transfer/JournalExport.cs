@@ -89,8 +89,8 @@ internal sealed class JournalExport(JournalTables tables, DataConnection connect
         }
 
         _lastOrdering = orderings[^1];
-        IEnumerable<OffsetRow> offsets =
-            events.Zip(orderings, (stored, ordering) => new OffsetRow { Position = stored.Position, Ordering = ordering });
+        IEnumerable<OffsetRow> offsets = events.Zip(
+            orderings, (stored, ordering) => new OffsetRow { Position = stored.Position, Ordering = ordering });
         await InsertAsync(connection.GetTable<OffsetRow>(), offsets, token).ConfigureAwait(false);
         if (tables.HasTagTable)
         {

@@ -59,5 +59,6 @@ internal static class StoreCalls
         compress ? payload.Compress() : payload.Encode();
 
     /// <summary>Whether both have the same serializer, manifest of that serializer, and bytes.</summary>
-    public static bool HasContentOf(this StoredPayload one, StoredPayload other) => RawPayload.Of(other).IsStoredAs(one);
+    public static bool HasContentOf(this StoredPayload one, StoredPayload other) =>
+        RawPayload.Of(other).IsStoredAs(one);
 }

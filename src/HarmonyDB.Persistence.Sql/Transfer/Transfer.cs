@@ -19,7 +19,7 @@ internal sealed record Comparison(string Compared, string? Difference)
         $"The databases differ: {difference}. The source is unchanged. Move it again, into an empty target.");
 }
 
-/// <summary>The steps of a run for one SQL plugin and its journal in HarmonyDB. A run takes each step for all.</summary>
+/// <summary>The steps of a run for one SQL plugin and its journal in HarmonyDB.</summary>
 internal abstract class Transfer(PluginTables tables, DataConnection connection) : IAsyncDisposable
 {
     public PluginTables Tables => tables;
@@ -33,7 +33,7 @@ internal abstract class Transfer(PluginTables tables, DataConnection connection)
     /// <summary>Whether the tables were written since their survey.</summary>
     public abstract Task<bool> HasChangedAsync();
 
-    /// <summary>Checks everything that a move in would copy, and returns its size in words. It writes nothing.</summary>
+    /// <summary>Checks what a move in would copy, and returns its size in words. It writes nothing.</summary>
     /// <param name="store">The target; null if there is none yet.</param>
     public abstract Task<string> CheckAsync(PluginStore? store);
 

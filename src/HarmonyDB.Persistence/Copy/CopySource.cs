@@ -115,7 +115,14 @@ internal sealed class CopySource : IAsyncDisposable
                 Task attempt = ReadAsync(id, from, middle, max, cancellationToken);
                 await attempt.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancellationToken.ThrowIfCancellationRequested();
-                (good, bad) = attempt.IsCompletedSuccessfully ? (middle, bad) : (good, middle);
+                if (attempt.IsCompletedSuccessfully)
+                {
+                    good = middle;
+                }
+                else
+                {
+                    bad = middle;
+                }
             }
 
             // The first failure may be the cause, such as a missing serializer of the application.

@@ -17,7 +17,8 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
           tags TEXT, message BLOB, identifier INT, manifest TEXT);
         CREATE TABLE snapshot (
           persistence_id TEXT, sequence_number BIGINT, created BIGINT, snapshot BLOB, manifest TEXT, serializer_id INT);
-        INSERT INTO journal VALUES (1, 0, 'a', 1, 11, ';x;y;', x'01', 7001, 'm'), (3, 0, 'a', 2, 12, '', x'02', 7001, 'm');
+        INSERT INTO journal VALUES
+          (1, 0, 'a', 1, 11, ';x;y;', x'01', 7001, 'm'), (3, 0, 'a', 2, 12, '', x'02', 7001, 'm');
         INSERT INTO snapshot VALUES ('a', 1, 13, x'03', 's', 7001);
         """;
 
@@ -34,7 +35,8 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
         """;
 
     private const string SqlServerRows = """
-        INSERT INTO EventJournal VALUES (1, 'Cart-é', 1, 11, 1, '', x'00', NULL, 1), (2, 'Cart-é', 2, 12, 0, '', x'01', NULL, 1);
+        INSERT INTO EventJournal VALUES
+          (1, 'Cart-é', 1, 11, 1, '', x'00', NULL, 1), (2, 'Cart-é', 2, 12, 0, '', x'01', NULL, 1);
         INSERT INTO Metadata VALUES ('emptied', 7);
         INSERT INTO SnapshotStore VALUES ('Cart-é', 1, '2026-01-02 03:04:05.678901', '', x'02', 1);
         """;
@@ -57,7 +59,8 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
     [InlineData("ALTER TABLE journal DROP message; ALTER TABLE journal ADD message TEXT", "", "stored-as")]
     [InlineData("UPDATE journal SET tags = ',x,y,'", "", "another tag-separator")]
     [InlineData("CREATE TABLE tags (ordering_id INT, tag TEXT)", "", "only in the column tags")]
-    [InlineData("CREATE TABLE tags (ordering_id INT, tag TEXT); INSERT INTO tags VALUES (1, 'x;y')", "", "contains ';'")]
+    [InlineData(
+        "CREATE TABLE tags (ordering_id INT, tag TEXT); INSERT INTO tags VALUES (1, 'x;y')", "", "contains ';'")]
     [InlineData("UPDATE journal SET sequence_number = 1", "", "event 1 of 'a' (ordering 3) comes after number 1")]
     [InlineData("UPDATE journal SET ordering = ordering - 1", "", "has the ordering 0")]
     [InlineData("UPDATE snapshot SET serializer_id = NULL", "", "type 's' in akka.persistence.snapshot-store.sql")]
@@ -65,7 +68,9 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
     [InlineData("", "journal.mongo.class = \"Mongo.Journal, Mongo\"", "--skip akka.persistence.journal.mongo")]
     [InlineData("", "journal.sql.connection-string = \"Data Source=nowhere.db\"", "nowhere.db, which does not exist")]
     [InlineData(
-        "CREATE TABLE meta (PersistenceId TEXT, SequenceNr BIGINT); INSERT INTO meta VALUES ('a', 3)", "", "--skip meta")]
+        "CREATE TABLE meta (PersistenceId TEXT, SequenceNr BIGINT); INSERT INTO meta VALUES ('a', 3)",
+        "",
+        "--skip meta")]
     public async Task MoveIn_ThatWouldLoseSomething_IsRefusedBeforeItWrites(string sql, string settings, string remedy)
     {
         SqlPlace source = await SqliteAsync(sql);
@@ -171,7 +176,8 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
     {
         const string Type = "System.Version, System.Private.CoreLib";
         string json = Convert.ToHexString(Encoding.UTF8.GetBytes("\"1.2\""));
-        SqlPlace source = await SqliteAsync($"UPDATE journal SET identifier = NULL, manifest = '{Type}', message = x'{json}'");
+        SqlPlace source =
+            await SqliteAsync($"UPDATE journal SET identifier = NULL, manifest = '{Type}', message = x'{json}'");
 
         await MoveAsync(source, 0);
 
@@ -190,7 +196,8 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
             }
             """);
 
-        Assert.Contains("HarmonyJournalOptions(false, \"sharding\") { JournalName = \"\" }", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "HarmonyJournalOptions(false, \"sharding\") { JournalName = \"\" }", text, StringComparison.Ordinal);
         await WithStreamsAsync(async streams => Assert.Equal([""], await streams.ListJournalsAsync()));
     }
 
@@ -207,7 +214,8 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
         await MoveAsync(fresh, 0, SqlServerLayout, "back");
 
         Assert.Contains("ignores the case of persistence ids", text, StringComparison.Ordinal);
-        Assert.Equal(["Cart-é 2 @2 12  1  01", "Cart-é..2", $"Cart-é s1 {ticks} 02", "emptied..7"], await StoredAsync());
+        Assert.Equal(
+            ["Cart-é 2 @2 12  1  01", "Cart-é..2", $"Cart-é s1 {ticks} 02", "emptied..7"], await StoredAsync());
         Assert.Equal(new DateTime(ticks), await fresh.RunAsync("SELECT Timestamp FROM SnapshotStore"));
         Assert.Equal(7L, await fresh.RunAsync("SELECT SequenceNr FROM EventJournal WHERE IsDeleted"));
     }
@@ -254,8 +262,9 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
         await MoveAsync(await SqliteAsync(""), 0);
         await MoveAsync(source, 0, "", "back");
         await source.RunAsync("CREATE ROLE reader LOGIN; GRANT SELECT ON journal, tags TO reader");
+        SqlPlace restricted = source with { ConnectionString = $"{source.ConnectionString};Username=reader" };
 
-        string text = await MoveAsync(source with { ConnectionString = $"{source.ConnectionString};Username=reader" }, 3);
+        string text = await MoveAsync(restricted, 3);
 
         Assert.Contains("\"snapshot\" cannot be read", text, StringComparison.Ordinal);
     }
