@@ -18,7 +18,7 @@ internal readonly record struct SqlEvent(
 internal sealed partial class JournalReader
 {
     private const int FirstPageRows = 100;
-    private const int MaxPageRows = 10_000;
+    private const int MaxPageRows = 2_000;
     private const int PageBytes = 4 << 20;
     private const int RowOverheadBytes = 200;
 
