@@ -5,7 +5,7 @@ namespace HarmonyDB.Replication;
 /// <param name="IfNotReadable">The report if it fails.</param>
 internal sealed record Readiness(HealthVerdict IfReadable, HealthVerdict IfNotReadable)
 {
-    /// <summary>The readiness of a node whose members are listed in the settings. Only its read decides.</summary>
+    /// <summary>The readiness of a node with listed members, or without data. Only its read decides.</summary>
     public static Readiness Listed { get; } = new(new(HealthLevel.Healthy), new(HealthLevel.Degraded));
 
     /// <summary>The readiness of a node whose members come from Akka.Cluster, until its replica runs.</summary>

@@ -28,8 +28,8 @@ internal sealed class ArchiveSource(LocalNode node, ArchiveOptions options, Arch
     public NodeLog Log => log;
 
     /// <summary>
-    /// How long a member waits for the responsible member to do a job of the archive, before it does the job itself: 30
-    /// s by default.
+    /// How long a member waits for the responsible member to do a job of the archive, before it does the job itself:
+    /// 30 s by default.
     /// </summary>
     public TimeSpan Patience => 6 * options.UploadInterval;
 
