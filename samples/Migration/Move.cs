@@ -12,7 +12,16 @@ internal static class Move
     public static Task<int> InAsync(MoveOptions options) => RunAsync(options, []);
 
     /// <summary>Copies one of the directory's journals into empty tables, and verifies it.</summary>
-    public static Task<int> OutAsync(MoveOptions options) => RunAsync(options, ["back"]);
+    public static async Task<int> OutAsync(MoveOptions options)
+    {
+        int exitCode = await RunAsync(options, ["back"]);
+        if (exitCode != 0 && options.Journal is null)
+        {
+            Console.Error.WriteLine("This tool takes one journal at a time: --journal NAME, or --journal ''.");
+        }
+
+        return exitCode;
+    }
 
     /// <summary>Compares the two, and changes neither.</summary>
     public static Task<int> VerifyAsync(MoveOptions options) => RunAsync(options, ["verify"]);

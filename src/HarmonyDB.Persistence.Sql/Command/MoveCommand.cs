@@ -68,7 +68,11 @@ internal static class MoveCommand
         MovePlan plan = await MovePlan.ReadAsync(application, arguments, secrets, token).ConfigureAwait(false);
         var serializers = new RowSerializers(application);
         await using var serializerDisposal = serializers.ConfigureAwait(false);
-        var context = new MoveContext(output, serializers, token) { IsBack = arguments.Action == MoveAction.Back };
+        var context = new MoveContext(output, serializers, token)
+        {
+            IsBack = arguments.Action == MoveAction.Back,
+            Skipped = arguments.Skipped,
+        };
         var run = new MoveRun(plan, arguments, context);
         bool wasIdle;
         await using (run.ConfigureAwait(false))

@@ -7,6 +7,7 @@ namespace HarmonyDB.Persistence.Sql;
 internal sealed class HarmonyNode : IAsyncDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
 
     private readonly ActorSystem _system;
 
@@ -35,7 +36,14 @@ internal sealed class HarmonyNode : IAsyncDisposable
         var system = ActorSystem.Create("harmony", place.ToConfig());
         try
         {
-            return new HarmonyNode(system, HarmonyDb.Connect(system));
+            IHarmonyDb database = HarmonyDb.Connect(system);
+            if (!isEmbedded)
+            {
+                // A wrong address or password would otherwise show only after a call's whole timeout.
+                await database.WithTimeout(ConnectTimeout).StatusAsync().ConfigureAwait(false);
+            }
+
+            return new HarmonyNode(system, database);
         }
         catch (Exception e)
         {

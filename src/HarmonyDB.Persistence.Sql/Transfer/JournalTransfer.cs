@@ -167,14 +167,9 @@ internal sealed class JournalTransfer : Transfer
         }
 
         if (await store.PagesAsync(new EventQuery { Last = 1 }, Token).FirstOrDefaultAsync(Token).ConfigureAwait(false)
-            is [var last] && last.SequenceNumber > Numbers[last.Stream].DeletedThrough)
+            is [var last] && await HasOtherEventAsync(last).ConfigureAwait(false))
         {
-            List<SqlEvent>? same = await _reader.PagesAsync(last.Position - 1, last.Position, Token)
-                .FirstOrDefaultAsync(Token).ConfigureAwait(false);
-            if (same is not [var original] || JournalComparison.DifferenceOf(original, last) is not null)
-            {
-                throw IsUsed($"event {last.SequenceNumber} of '{last.Stream}'");
-            }
+            throw IsUsed($"event {last.SequenceNumber} of '{last.Stream}'");
         }
 
         return (await store.StatisticsAsync(Token).ConfigureAwait(false)).Position;
@@ -182,6 +177,21 @@ internal sealed class JournalTransfer : Transfer
         MoveException IsUsed(string what) => new(
             $"HarmonyDB has {what}, which is not from {_tables.Name}. If the application already uses HarmonyDB, the "
             + "move is over. Otherwise move into an empty journal, such as in a new --data-dir.");
+    }
+
+    // Whether the tables have another event under the same number. The application may delete it at any moment.
+    private async Task<bool> HasOtherEventAsync(StoredEvent stored)
+    {
+        List<SqlEvent>? same = await _reader.PagesAsync(stored.Position - 1, stored.Position, Token)
+            .FirstOrDefaultAsync(Token).ConfigureAwait(false);
+        if (same is [var original])
+        {
+            return JournalComparison.DifferenceOf(original, stored) is not null;
+        }
+
+        return await new JournalQueries(Connection).Rows.AnyAsync(
+            row => row.PersistenceId == stored.Stream && row.SequenceNumber == stored.SequenceNumber && !row.Deleted,
+            Token).ConfigureAwait(false);
     }
 
     // A row with a lower ordering may still commit, and could not be stored behind the later ones.

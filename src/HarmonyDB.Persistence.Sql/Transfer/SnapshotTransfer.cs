@@ -11,6 +11,7 @@ internal sealed class SnapshotTransfer : Transfer
     private const int SnapshotsAtOnce = 32;
     private const int InsertBytes = 1 << 20;
     private const int InsertRows = 1000;
+    private const string NewerSnapshots = "newer-snapshots";
 
     private readonly MoveContext _context;
     private readonly SnapshotReader _reader;
@@ -44,12 +45,10 @@ internal sealed class SnapshotTransfer : Transfer
     /// <inheritdoc/>
     public override async Task<string> CheckAsync(PluginStore? store)
     {
-        // A run deletes the snapshots that the table lacks, so it must be sure that they came from there.
         if (store is not null && await store.StreamsAsync(Token).ConfigureAwait(false) is { Count: > 0 } streams)
         {
-            return streams.Keys.Any(_ids.Contains) ? Count(_heads.Count, "snapshot") : throw new MoveException(
-                $"HarmonyDB has '{streams.Keys.First()}', and no persistence id of {Tables.Name}. Move into an empty "
-                + "journal, such as in a new --data-dir.");
+            await CheckTargetAsync(store, streams.Keys).ConfigureAwait(false);
+            return Count(_heads.Count, "snapshot");
         }
 
         long done = 0;
@@ -117,6 +116,34 @@ internal sealed class SnapshotTransfer : Transfer
         if (!await IsStoredAsync(store, snapshot, token).ConfigureAwait(false))
         {
             throw Comparison.Failure($"{snapshot.Head} has another payload or time");
+        }
+    }
+
+    // A run replaces and deletes the snapshots that the table lacks, so it must be sure that they came from there.
+    private async Task CheckTargetAsync(PluginStore store, IReadOnlyCollection<string> storedIds)
+    {
+        if (!storedIds.Any(_ids.Contains))
+        {
+            throw new MoveException(
+                $"HarmonyDB has '{storedIds.First()}', and no persistence id of {Tables.Name}. Move into an empty "
+                + "journal, such as in a new --data-dir.");
+        }
+
+        if (_context.Skipped.Contains(NewerSnapshots))
+        {
+            return;
+        }
+
+        long newest = _heads.Select(head => head.Timestamp).DefaultIfEmpty(long.MinValue).Max();
+        foreach ((SnapshotHead head, _) in await store.SnapshotsAsync(Token).ConfigureAwait(false))
+        {
+            if (head.Timestamp > newest)
+            {
+                throw new MoveException(
+                    $"HarmonyDB has {head}, which is newer than all in {Tables.Name}. If the application already uses "
+                    + "HarmonyDB, the move is over. If it has only deleted that snapshot from SQL, delete it here too "
+                    + $"with --skip {NewerSnapshots}");
+            }
         }
     }
 

@@ -7,6 +7,9 @@ internal sealed record MoveContext(MoveOutput Output, RowSerializers Serializers
 {
     /// <summary>Whether HarmonyDB is the source.</summary>
     public bool IsBack { get; init; }
+
+    /// <summary>The names after <c>--skip</c>.</summary>
+    public required IReadOnlySet<string> Skipped { get; init; }
 }
 
 /// <summary>The outcome of a comparison.</summary>

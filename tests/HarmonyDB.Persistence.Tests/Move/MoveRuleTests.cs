@@ -144,6 +144,40 @@ public sealed class MoveRuleTests(SqlServers servers) : IClassFixture<SqlServers
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task LaterRun_AfterTheApplicationHasOnlySavedASnapshot_LeavesIt_UnlessToldOtherwise(long number)
+    {
+        SqlPlace source = await SqliteAsync("");
+        await MoveAsync(source, 0);
+        byte[] state = new StoredPayload(1, "", new byte[1]).Encode();
+        await WithStreamsAsync(streams => streams.SaveSnapshotAsync("a", new(number, 20, state)));
+
+        Assert.Contains("--skip newer-snapshots", await MoveAsync(source, 3), StringComparison.Ordinal);
+        Assert.Contains($"a s{number} 20 00", await StoredAsync());
+
+        await MoveAsync(source, 0, "", "--skip", "newer-snapshots");
+        Assert.DoesNotContain($"a s{number} 20 00", await StoredAsync());
+    }
+
+    [Fact]
+    public async Task LaterRun_WhoseLastCopiedEventIsDeletedAfterItsSurvey_IsNotRefused()
+    {
+        SqlPlace source = await SqliteAsync("");
+        await MoveAsync(source, 0);
+        string unused = $$"""
+            akka.persistence.journal.unused {
+              {{ConnectionOf(source)}}
+              class = "Akka.Persistence.Sql.Journal.SqlWriteJournal", default.journal.table-name = unused
+            }
+            """;
+        using var output =
+            new LineWatcher("nothing to copy", () => source.RunAsync("UPDATE journal SET deleted = 1").Wait());
+
+        Assert.Equal(1, await HarmonyMove.RunAsync(SettingsOf(source, unused), [], output));
+    }
+
+    [Theory]
     [InlineData("INSERT INTO journal VALUES (4, 0, 'a', 3, 1, '', x'00', 1, '')")]
     [InlineData("UPDATE journal SET deleted = 1 WHERE ordering = 1")]
     [InlineData("INSERT INTO snapshot VALUES ('new', 0, 1, x'00', '', 1)")]
