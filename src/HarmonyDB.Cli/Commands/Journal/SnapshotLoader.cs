@@ -9,6 +9,8 @@ internal sealed class SnapshotLoader(IEventStreams streams)
 {
     private const int SnapshotsPerListing = 1024;
 
+    private readonly ReadsAtOnce _reads = new();
+
     /// <summary>Each stream without a snapshot, and then with each of its snapshots, newest first.</summary>
     public IAsyncEnumerable<(StreamInfo Stream, StreamSnapshot? Snapshot)> LoadAsync(
         IAsyncEnumerable<StreamInfo> wanted, CancellationToken cancellationToken) =>
@@ -57,15 +59,16 @@ internal sealed class SnapshotLoader(IEventStreams streams)
         ? ReadAhead.SelectAsync(
                 wanted.Chunk(JournalMethods.MaxSnapshotStreams),
                 _ => JournalMethods.MaxSmallSnapshotBytes,
-                async (some, token) =>
-                    some.Zip(await remote.LoadSmallSnapshotsAsync([.. some.Select(stream => stream.Name)], token)),
+                async (some, token) => some.Zip(await _reads.RunAsync(
+                    () => remote.LoadSmallSnapshotsAsync([.. some.Select(stream => stream.Name)], token),
+                    readAlone: () => Task.FromResult(new StreamSnapshot[]?[some.Length]))),
                 cancellationToken)
             .SelectMany(some => some)
         : wanted.Select(stream => (stream, (StreamSnapshot[]?)null));
 
-    private ValueTask<List<SnapshotInfo>> ListAsync(StreamInfo stream, long through, CancellationToken token) =>
-        streams.ListSnapshotsAsync(stream.Name, new() { MaxSequenceNumber = through }, token)
-            .Take(SnapshotsPerListing).ToListAsync(token);
+    private Task<List<SnapshotInfo>> ListAsync(StreamInfo stream, long through, CancellationToken token) =>
+        _reads.RunAsync(() => streams.ListSnapshotsAsync(stream.Name, new() { MaxSequenceNumber = through }, token)
+            .Take(SnapshotsPerListing).ToListAsync(token).AsTask());
 
     private async Task<StreamSnapshot?> LoadAsync(Item item, CancellationToken token)
     {
@@ -75,12 +78,12 @@ internal sealed class SnapshotLoader(IEventStreams streams)
         }
 
         var orNewer = new SnapshotCriteria { MinSequenceNumber = number };
-        StreamSnapshot? loaded =
-            await streams.LoadSnapshotAsync(item.Stream.Name, orNewer with { MaxSequenceNumber = number }, token);
+        StreamSnapshot? loaded = await _reads.RunAsync(
+            () => streams.LoadSnapshotAsync(item.Stream.Name, orNewer with { MaxSequenceNumber = number }, token));
 
         // If it was deleted meanwhile, a newer one has usually taken its place.
         return loaded is null && item.IsNewest
-            ? await streams.LoadSnapshotAsync(item.Stream.Name, orNewer, token)
+            ? await _reads.RunAsync(() => streams.LoadSnapshotAsync(item.Stream.Name, orNewer, token))
             : loaded;
     }
 
