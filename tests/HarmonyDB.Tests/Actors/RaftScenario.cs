@@ -120,6 +120,7 @@ public abstract class RaftScenario : TestKit
             // Without pre-vote one timeout is all that an election takes here; what pre-vote is for, the core's own
             // tests show.
             id => TestSettings.Raft(id) with { PreVote = false });
+        var log = new TaskCompletionSource<IActorRef>();
         var parts = new NodeParts(
             () => Props.Create(() => new Gate(LogActor.Props(_files, _settings.LogStallThreshold)))
                 .WithDispatcher(NodeDispatchers.Log),
@@ -131,7 +132,7 @@ public abstract class RaftScenario : TestKit
             _ => Props.Create(() => new Relay(ActorRefs.Nobody)),
             parts => RaftActor.Props(Settings(parts, restore, options)),
             storage => Props.Create(() => new Relay(Client.Ref)),
-            (made, _) => _log = made.Log,
+            (made, _) => log.TrySetResult(made.Log),
             reason =>
             {
                 _files.Dispose();
@@ -140,6 +141,11 @@ public abstract class RaftScenario : TestKit
         _node = Sys.ActorOf(Props.Create(() => new HarmonySupervisor(parts)));
         Client.FishForMessage(m => m is LeaderKnown);
         Raft = Client.LastSender;
+
+        // RaftActor may already run when the supervisor reports its children.
+        AwaitCondition(() => log.Task.IsCompleted);
+        _log = log.Task.Result;
+
         // No member campaigns before it has applied the configuration it knows to be committed (R14).
         AwaitCondition(() => View.Applied == View.Commit);
     }
