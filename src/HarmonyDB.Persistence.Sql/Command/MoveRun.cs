@@ -3,7 +3,7 @@ using static HarmonyDB.Persistence.Sql.MoveOutput;
 
 namespace HarmonyDB.Persistence.Sql;
 
-/// <summary>One run over all routes of a plan. Every check of every route comes before the first write.</summary>
+/// <summary>One run over all routes of a plan. All routes are checked before any data is copied.</summary>
 internal sealed class MoveRun(MovePlan plan, MoveArguments arguments, MoveContext context) : IAsyncDisposable
 {
     private readonly List<(Route Route, Transfer Transfer)> _transfers = [];

@@ -30,7 +30,7 @@ internal sealed class MoveArguments
           --compress             stores payloads compressed in HarmonyDB
           --journal PLUGIN=NAME  HarmonyDB's journal for a plugin, as in audit=orders; "sql=" is the default journal
           --only PLUGIN          takes only the journal and the snapshot store with this identifier
-          --skip NAME,...        leaves out plugins, tables or columns that a refusal has named
+          --skip NAME,...        goes on despite what a refusal has named, such as a plugin or a table
 
         Exit codes: 0 verified, 1 the source is still being written, 2 wrong arguments, 3 refused or failed.
         """;
