@@ -55,9 +55,6 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>The ActorSystem that it has made; null if it has made none so far.</summary>
-    public ActorSystem? OwnSystem => _own;
-
     /// <summary>Stops what was started: the database, and the ActorSystem if it is its own.</summary>
     /// <exception cref="TimeoutException">
     /// The database, or then the ActorSystem, has not stopped in time. Both do once they can.
@@ -103,8 +100,8 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
 
     private IHarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)
     {
-        ILoggerFactory? loggers = HostLoggers.Of(services.GetService, () => _own ?? system);
-        var host = new HostConfiguration(services.GetService, () => _own ?? system);
+        ILoggerFactory? loggers = HostLoggers.Of(services.GetService, () => system);
+        var host = new HostConfiguration(services.GetService, () => system);
         Config connection = ConnectionStrings.ToConfig(options.ConnectionString);
         Config defaults = ConnectionStrings.ToConfig(options.ConnectionString ?? host.ConnectionString)
             .SafeWithFallback(host.DefaultsOf(null));

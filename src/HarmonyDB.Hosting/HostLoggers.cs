@@ -7,28 +7,38 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>
 /// The loggers of a host that has no logging provider, such as that of <c>new HostBuilder()</c>. They write to
-/// Akka.NET's log, unless the application adds a provider later. Thread-safe.
+/// the log of the application's ActorSystem, unless the application adds a provider later. Thread-safe.
 /// </summary>
 internal sealed class HostLoggers(ILoggerFactory host, Func<ActorSystem?> system) : ILoggerFactory
 {
+    // The default hosts register this service with their providers, and ClearProviders leaves it.
+    private static readonly Type? ProviderConfiguration = Type.GetType(
+        "Microsoft.Extensions.Logging.Configuration.ILoggerProviderConfigurationFactory, "
+        + "Microsoft.Extensions.Logging.Configuration");
+
     /// <summary>The host's own loggers, or these if it has no provider; null if it has no logging at all.</summary>
     /// <param name="serviceOf">Resolves a service of the host; null if there is none.</param>
-    /// <param name="system">Returns the system to log to; null while there is none.</param>
+    /// <param name="system">Returns the application's system; null while there is none.</param>
     public static ILoggerFactory? Of(Func<Type, object?> serviceOf, Func<ActorSystem?> system)
     {
         var host = serviceOf(typeof(ILoggerFactory)) as ILoggerFactory;
 
         // Another factory, such as Serilog's, needs no provider. One that a filter has silenced stays silent.
-        return host is LoggerFactory && serviceOf(typeof(ILoggerProvider)) is null
-            ? new HostLoggers(host, system)
-            : host;
+        if (host is not LoggerFactory || serviceOf(typeof(ILoggerProvider)) is not null)
+        {
+            return host;
+        }
+
+        // An application that has removed its providers may use stdout for its results.
+        bool hadProviders = ProviderConfiguration is not null && serviceOf(ProviderConfiguration) is not null;
+        return new HostLoggers(host, hadProviders ? () => UnlessItLogsToStdout(system()) : system);
     }
 
     /// <summary>The logger for HarmonyDB's events about a handler or a job.</summary>
     public static ILogger For<T>(IServiceProvider services)
     {
         // Now, since the services may be disposed when a handler that outlives its host fails.
-        ActorSystem? system = DatabaseServices.HostSystem(services) ?? services.GetService<HarmonyDbHost>()?.OwnSystem;
+        ActorSystem? system = DatabaseServices.HostSystem(services);
         ILogger<T> registered = services.GetRequiredService<ILogger<T>>();
 
         // The application may have registered a logger of its own, which needs no provider.
@@ -47,6 +57,12 @@ internal sealed class HostLoggers(ILoggerFactory host, Func<ActorSystem?> system
     {
         // The host owns its factory.
     }
+
+    private static ActorSystem? UnlessItLogsToStdout(ActorSystem? system) =>
+        system is null || system.Settings.Loggers.Any(IsDefaultLogger) ? null : system;
+
+    private static bool IsDefaultLogger(string typeName) =>
+        typeName.StartsWith("Akka.Event.DefaultLogger", StringComparison.Ordinal);
 
     private sealed class Logger(ILogger host, Func<ActorSystem?> system, string category) : ILogger
     {

@@ -21,6 +21,45 @@ public sealed class OwnLoggerTests
         Assert.Same(own, HostLoggers.For<OwnLoggerTests>(services));
     }
 
+    [Theory]
+    [InlineData(false, false, true)]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, true)]
+    public async Task AkkasLog_GetsTheEvents_ButNotOnStdoutAfterClearProviders(
+        bool clearsProviders, bool hasOwnAkkaLogger, bool isLogged)
+    {
+        IHostBuilder builder = clearsProviders
+            ? Host.CreateDefaultBuilder().ConfigureLogging(logging => logging.ClearProviders())
+            : new HostBuilder();
+        using IHost host = builder.ConfigureServices(services => services.AddAkka("own", akka =>
+        {
+            if (hasOwnAkkaLogger)
+            {
+                akka.AddHocon("akka.loggers = [\"Akka.Event.TraceLogger, Akka\"]", HoconAddMode.Prepend);
+            }
+        })).Build();
+        await host.StartAsync();
+
+        bool isEnabled = HostLoggers.For<OwnLoggerTests>(host.Services).IsEnabled(LogLevel.Warning);
+        await host.StopAsync();
+
+        Assert.Equal(isLogged, isEnabled);
+    }
+
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task SystemThatHarmonyDbHasMade_GetsNoEvents()
+    {
+        using IHost host = new HostBuilder().ConfigureServices(services => services.AddHarmonyDb(
+            options => options.ConnectionString = $"http://127.0.0.1:{FreePorts.Take(1)[0]}")).Build();
+        await host.StartAsync();
+
+        bool isEnabled = HostLoggers.For<OwnLoggerTests>(host.Services).IsEnabled(LogLevel.Critical);
+        await host.StopAsync();
+
+        Assert.False(isEnabled);
+    }
+
     [Fact]
     [Trait("Speed", "Slow")]
     public async Task FactoryThatAkkaWasGiven_GetsTheEventsWithTheirCategory()
