@@ -1,3 +1,6 @@
+using System.Buffers;
+using System.Net;
+using System.Net.Sockets;
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
@@ -5,6 +8,7 @@ using HarmonyDB.Messages;
 using HarmonyDB.RemoteAccess;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Services;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -40,7 +44,7 @@ public sealed class ServerLinkTests : IAsyncLifetime
     [Fact]
     public async Task SilentStream_IsReplacedAfterThreeKeepAlives_ButOnlyByOneThatResponds()
     {
-        using var silent = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
         using var balancer = new Balancer(_node.Url);
         ServerLink link = await ConnectAsync(balancer);
@@ -54,6 +58,49 @@ public sealed class ServerLinkTests : IAsyncLifetime
         Tick(link, 2);
 
         await Poll.UntilAsync("another stream has taken over", () => link.Route == "link/2");
+    }
+
+    [Fact]
+    public async Task HostName_KeepsItsAddressAfterAReset_AndTakesTheNextInASearch()
+    {
+        using var first = new Balancer(_node.Url);
+        using var second = new TcpListener(IPAddress.Parse("127.0.0.2"), first.Url.Port);
+        second.Start();
+        IPAddress[] addresses = [IPAddress.Loopback, IPAddress.Parse("127.0.0.2")];
+        ServerLink link = await ConnectAsync(
+            $"db.example.com:{first.Url.Port}", new HostAddresses((_, _) => Task.FromResult(addresses)));
+
+        first.Cut();
+        await Poll.UntilAsync("a new stream", () => link.Route == "link/3");
+        link.Disconnect();
+
+        await Poll.UntilAsync("an attempt at the second address", second.Pending);
+        Assert.Equal(2, first.Accepted);
+    }
+
+    [Fact]
+    public void HostName_HasTwoLinks_HoweverManyAddressesItHas()
+    {
+        IPAddress[] addresses = [.. Enumerable.Range(1, 5).Select(i => IPAddress.Parse($"127.0.0.{i}"))];
+        var names = new HostAddresses((_, _) => Task.FromResult(addresses));
+        Assert.True(names.ResolveAsync("db", 0, default).IsCompletedSuccessfully);
+
+        var links = new ServerLinks(new() { Endpoints = ["db:2379"], Addresses = names }, new(_node.Log, null));
+
+        Assert.Equal(2, links.Addresses.Count());
+    }
+
+    [Fact]
+    public void InterruptedUpload_GivesWayToABatch()
+    {
+        var budgets = new ApplicationBudgets(responses: null!, TimeSpan.Zero, maxBatchBytes: 1 << 20);
+        budgets.Uploads.Keep(("shop", 1), new ArrayBufferWriter<byte>(700_000), TimeSpan.Zero);
+        Assert.NotNull(budgets.Uploads.Find(("shop", 1)));
+
+        Assert.True(budgets.TryEnterBatch(700_000));
+
+        Assert.Null(budgets.Uploads.Find(("shop", 1)));
+        Assert.False(budgets.TryEnterBatch(700_000));
     }
 
     [Fact]
@@ -152,16 +199,18 @@ public sealed class ServerLinkTests : IAsyncLifetime
         }
     }
 
-    private async Task<ServerLink> ConnectAsync(Balancer balancer)
+    private Task<ServerLink> ConnectAsync(Balancer balancer) => ConnectAsync($"{balancer.Url}", new HostAddresses());
+
+    private async Task<ServerLink> ConnectAsync(string endpoint, HostAddresses addresses)
     {
         var options = new EtcdClientOptions
         {
-            Endpoints = [$"{balancer.Url}"],
-            Addresses = new(),
+            Endpoints = [endpoint],
+            Addresses = addresses,
             ConnectTimeout = AuthNode.WaitLimit,
             RequestTimeout = AuthNode.WaitLimit,
         };
-        ServerLink link = _link = new("link", new(options, AddressNumber: 0, Application: 1));
+        ServerLink link = _link = new("link", new(options, Application: 1));
         link.Tell(new ClientFrames(), ActorRefs.Nobody);
         link.Tick();
         await Poll.UntilAsync("the first stream", () => link.Route == "link/1");

@@ -28,4 +28,16 @@ internal sealed class ApplicationBudgets
 
     /// <summary>The batches whose streams have ended while they arrived. They count in <see cref="Batches"/>.</summary>
     public InterruptedUploads Uploads { get; }
+
+    /// <summary>Counts a batch in <see cref="Batches"/>, if necessary in place of the interrupted ones.</summary>
+    public bool TryEnterBatch(long bytes)
+    {
+        if (Batches.TryEnter(bytes) is null)
+        {
+            return true;
+        }
+
+        Uploads.Expire(TimeSpan.MaxValue);
+        return Batches.TryEnter(bytes) is null;
+    }
 }

@@ -44,7 +44,7 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
 
         var queue = new ResponseQueue(() => Describe(node));
         using var calls = new ApplicationChannel(member, caller, queue, _budgets);
-        using var batches = new BatchRelay(node, caller, queue, _budgets.Batches);
+        using var batches = new BatchRelay(node, caller, queue, _budgets);
         using var upload = new BatchUpload(node, caller, queue, _budgets);
         stream.ObservePartialMessages(upload.ReportPart);
         Task sending = SendAsync(stream, queue);

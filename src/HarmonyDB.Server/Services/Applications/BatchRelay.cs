@@ -21,19 +21,19 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
     private readonly LocalNode _node;
     private readonly Caller _caller;
     private readonly ResponseQueue _responses;
-    private readonly MemoryBudget _budget;
+    private readonly ApplicationBudgets _budgets;
     private readonly Dictionary<ulong, (int Bytes, TimeSpan Deadline)> _inFlight = [];
     private readonly ICanTell _local;
     private (string Address, ICanTell Actor)? _remote;
     private bool _hasLoggedLimit;
 
     /// <summary>Creates the relay, and makes it reachable for other members until it is disposed.</summary>
-    public BatchRelay(LocalNode node, Caller caller, ResponseQueue responses, MemoryBudget budget)
+    public BatchRelay(LocalNode node, Caller caller, ResponseQueue responses, ApplicationBudgets budgets)
     {
         _node = node;
         _caller = caller;
         _responses = responses;
-        _budget = budget;
+        _budgets = budgets;
         _local = node.Paths.Local("client");
 
         // Akka.NET's own names repeat after a restart, so a late response could reach another application.
@@ -165,7 +165,7 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
     {
         lock (_inFlight)
         {
-            return _inFlight.Count < MaxBatches && !_inFlight.ContainsKey(batchId) && _budget.TryEnter(bytes) is null
+            return _inFlight.Count < MaxBatches && !_inFlight.ContainsKey(batchId) && _budgets.TryEnterBatch(bytes)
                 && _inFlight.TryAdd(batchId, (bytes, _node.Clock() + _node.Settings.Limits.RequestTimeout));
         }
     }
@@ -176,7 +176,7 @@ internal sealed class BatchRelay : MinimalActorRef, IDisposable
         {
             if (_inFlight.Remove(batchId, out (int Bytes, TimeSpan Deadline) batch))
             {
-                _budget.Leave(batch.Bytes);
+                _budgets.Batches.Leave(batch.Bytes);
             }
         }
     }

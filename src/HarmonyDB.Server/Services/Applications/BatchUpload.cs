@@ -98,7 +98,7 @@ internal sealed class BatchUpload(LocalNode node, Caller caller, ResponseQueue r
         {
             _rejection = BatchOutcome.NotTaken;
         }
-        else if (budgets.Batches.TryEnter(_maxBytes) is not null)
+        else if (!budgets.TryEnterBatch(_maxBytes))
         {
             _rejection = BatchOutcome.Overloaded;
         }

@@ -12,9 +12,6 @@ internal sealed partial class PasswordHasher(HashQueue queue)
     // No user has an empty name, so new passwords have a line of their own.
     private const string NewPasswords = "";
 
-    // Takes the place of the hash, so that a client that repeats a wrong password in a loop stays slow.
-    private static readonly TimeSpan RepeatDelay = TimeSpan.FromMilliseconds(100);
-
     private readonly FailedLogins _failed = new();
 
     /// <summary>The one for all servers of the process, since they share its CPUs: it uses a quarter of them.</summary>
@@ -25,6 +22,12 @@ internal sealed partial class PasswordHasher(HashQueue queue)
     public static int? CostOf(string hash) => HashForm().Match(hash) is { Success: true } match
         ? int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
         : null;
+
+    /// <summary>
+    /// Takes the place of a hash, so that a client that repeats a wrong password in a loop stays slow. It is no longer
+    /// than the hash would take, since other calls of that client may wait behind it.
+    /// </summary>
+    public static TimeSpan RepeatDelay(int cost) => TimeSpan.FromMilliseconds(32) * Math.Pow(2, cost - 10);
 
     /// <summary>Hashes a password with a new salt.</summary>
     public Task<string> HashAsync(string password, int cost, CancellationToken cancellationToken) =>
@@ -44,7 +47,7 @@ internal sealed partial class PasswordHasher(HashQueue queue)
         UInt128 attempt = _failed.IdOf(user, password, hash);
         if (_failed.Contains(attempt))
         {
-            await Task.Delay(RepeatDelay, cancellationToken);
+            await Task.Delay(RepeatDelay(CostOf(hash) ?? cost), cancellationToken);
             return false;
         }
 

@@ -47,6 +47,9 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
     private IActorRef _caller = ActorRefs.Nobody;
     private IActorRef _writer = ActorRefs.Nobody;
     private long _generation;
+
+    // The address of the next attempt: that of the last stream that responded, and after it the others in turn.
+    private int _nextAddress;
     private int _failures;
     private int _pause;
     private int _immediateRetries;
@@ -98,12 +101,20 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
         }
     }
 
-    /// <summary>Closes the stream, and opens another.</summary>
+    /// <summary>Whether both links use the same address of a host name that has several.</summary>
+    public bool SharesAddressWith(ServerLink other) => Endpoint == other.Endpoint && target.AddressCount > 1
+        && Volatile.Read(ref _current)?.AddressNumber == Volatile.Read(ref other._current)?.AddressNumber;
+
+    /// <summary>Closes the stream, and opens another to the next address.</summary>
     public void Disconnect()
     {
         lock (_gate)
         {
-            _current?.Close();
+            if (_current is not null)
+            {
+                _nextAddress = _current.AddressNumber + 1;
+                _current.Close();
+            }
         }
     }
 
@@ -144,8 +155,12 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
 
     private void Open()
     {
-        // Without a sign of a limit, only the first batch travels alone.
-        var stream = new ServerStream(_cuts > 0 ? PacedBytesAfterCut : 1);
+        // Without a sign of a limit, the first outcome ends the pacing.
+        var stream = new ServerStream(_cuts > 0 ? PacedBytesAfterCut : 1)
+        {
+            AddressNumber = _nextAddress % target.AddressCount,
+        };
+        _nextAddress = stream.AddressNumber + 1;
         _opening.Add(stream);
         _ = Task.Run(async () => Ended(
             stream,
@@ -166,6 +181,7 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
             {
                 CloseOpening();
                 _current?.Close();
+                _nextAddress = stream.AddressNumber;
                 SwitchTo(stream);
             }
 
@@ -211,7 +227,7 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
             _failures++;
             if (failure is { NeedsOperator: true })
             {
-                _pause = Math.Min(1 << Math.Min(_failures - 1, 8), MaxPauseAfterRejection);
+                _pause = Math.Min(_failures - 1, MaxPauseAfterRejection);
             }
             else if (_failures > ImmediateRetries)
             {

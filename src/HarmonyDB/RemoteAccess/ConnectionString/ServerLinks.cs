@@ -24,8 +24,6 @@ internal sealed class ServerLinks : IMemberTransport
 
     private readonly ConcurrentDictionary<string, ServerLink> _links = [];
     private readonly List<string> _names = [];
-    private readonly EtcdClientOptions _options;
-    private readonly ulong _application = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
     private readonly Queue<ulong> _rivals = [];
     private readonly NodeLog _log;
     private (string Endpoint, string Text)[] _rejections = [];
@@ -44,13 +42,12 @@ internal sealed class ServerLinks : IMemberTransport
     public ServerLinks(EtcdClientOptions options, NodeLog log)
     {
         _log = log;
-        _options = options with
+        AddLinks(options with
         {
             ConnectTimeout = OpenTimeout,
             RequestTimeout = 2 * OpenTimeout,
             Addresses = options.Addresses ?? new HostAddresses(),
-        };
-        AddLinks();
+        });
         _problem = $"No server has responded yet: {string.Join(", ", options.Endpoints)}.";
     }
 
@@ -159,7 +156,6 @@ internal sealed class ServerLinks : IMemberTransport
             channel.ConfirmAlive();
         }
 
-        AddLinks();
         LogNewRejections();
         WarnOfSizeLimit();
         if (_problem is { } problem && ++_ticksWithoutRoute == TicksUntilWarning)
@@ -168,19 +164,12 @@ internal sealed class ServerLinks : IMemberTransport
             _log.ServersUnavailable(problem);
         }
 
-        if (reachesLeader)
+        bool searches = IsSearchDue(reachesLeader);
+        foreach (MemberChannel spare in channels.Where(channel => channel != preferred))
         {
-            _ticksSinceSearch = 0;
-            _searchPause = MinSearchPause;
-        }
-        else if (++_ticksSinceSearch >= _searchPause)
-        {
-            _ticksSinceSearch = 0;
-            _searchPause = Math.Min(_searchPause + 2, MaxSearchPause);
-            IEnumerable<MemberChannel> spare = channels.Where(channel => channel != preferred);
-            foreach (MemberChannel channel in spare.Where(channel => channel is { State: not null, CanMove: true }))
+            if (spare is { State: not null, CanMove: true } && (searches || IsBeside(spare, preferred)))
             {
-                _links[channel.Address].Disconnect();
+                _links[spare.Address].Disconnect();
             }
         }
     }
@@ -232,24 +221,43 @@ internal sealed class ServerLinks : IMemberTransport
         }
     }
 
-    // A host name gets a link for each of its addresses, once they are known. A single address may be a balancer's, so
-    // it gets a second link, which looks for the leader behind it, and stands by.
-    private void AddLinks()
+    // A single endpoint may stand for all members, so it gets a second link, which looks for the leader, and stands by.
+    private void AddLinks(EtcdClientOptions options)
     {
-        int minimum = _options.Endpoints.Count == 1 ? 2 : 1;
-        foreach ((int index, string endpoint) in _options.Endpoints.Index())
+        ulong application = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        int count = options.Endpoints.Count == 1 ? 2 : 1;
+        foreach ((int index, string endpoint) in options.Endpoints.Index())
         {
-            int count = Math.Max(minimum, _options.Addresses!.CountOf(_options.UrlOf(endpoint)!));
             for (int number = 0; number < count; number++)
             {
                 string name = $"{index}.{number}";
-                if (!_links.ContainsKey(name))
-                {
-                    _links[name] = new(name, new(_options with { Endpoints = [endpoint] }, number, _application));
-                    _names.Add(name);
-                }
+                _links[name] = new(name, new(options with { Endpoints = [endpoint] }, application));
+                _names.Add(name);
             }
         }
+    }
+
+    // Until the database is known, the links stay at a name's first address: another may lead to another database.
+    private bool IsBeside(MemberChannel spare, MemberChannel? preferred) =>
+        _cluster != 0 && preferred is not null && _links[spare.Address].SharesAddressWith(_links[preferred.Address]);
+
+    private bool IsSearchDue(bool reachesLeader)
+    {
+        if (reachesLeader)
+        {
+            _ticksSinceSearch = 0;
+            _searchPause = MinSearchPause;
+            return false;
+        }
+
+        if (++_ticksSinceSearch < _searchPause)
+        {
+            return false;
+        }
+
+        _ticksSinceSearch = 0;
+        _searchPause = Math.Min(_searchPause + 2, MaxSearchPause);
+        return true;
     }
 
     private void WarnOfSizeLimit()

@@ -8,9 +8,12 @@ namespace HarmonyDB.RemoteAccess;
 
 /// <summary>Where the streams of a <see cref="ServerLink"/> go, and as whom.</summary>
 /// <param name="Options">With the link's only endpoint, and with <see cref="EtcdClientOptions.Addresses"/>.</param>
-/// <param name="AddressNumber">Which address of the endpoint's host is tried first.</param>
 /// <param name="Application">A random number by which a server recognizes the node's next stream.</param>
-internal sealed record LinkTarget(EtcdClientOptions Options, int AddressNumber, ulong Application);
+internal sealed record LinkTarget(EtcdClientOptions Options, ulong Application)
+{
+    /// <summary>How many addresses the endpoint's host had at its last lookup.</summary>
+    public int AddressCount => Options.Addresses!.CountOf(Options.UrlOf(Options.Endpoints[0])!);
+}
 
 /// <summary>One gRPC stream to a server. It has its own connection, which a balancer may give to any member.</summary>
 /// <remarks>Its <see cref="ServerLink"/> calls all members but <see cref="RunAsync"/> under its lock.</remarks>
@@ -33,6 +36,9 @@ internal sealed class ServerStream
 
     /// <summary>Sends the stream's batches.</summary>
     public BatchSender Batches { get; }
+
+    /// <summary>Which address of the endpoint's host is tried first.</summary>
+    public required int AddressNumber { get; init; }
 
     /// <summary>The keep-alives since it was created.</summary>
     public int Age { get; private set; }
@@ -87,7 +93,7 @@ internal sealed class ServerStream
         EtcdClientOptions options = target.Options;
         using var handler = new ArrivalObserver(
             ConnectionPools.CreatePool(
-                options, new TlsConnector(options.Tls ?? new()), options.Addresses!, target.AddressNumber),
+                options, new TlsConnector(options.Tls ?? new()), options.Addresses!, AddressNumber),
             () => _hasHeard = true);
         using var client = new EtcdClient(options, handler, login);
 
