@@ -82,10 +82,25 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         new WriteRequest(Write("")) { ImportRepair = RepairConversions.ToMessage(record) }, cancellationToken);
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<RepairRecord> ListRepairsAsync(long after, CancellationToken cancellationToken) =>
-        OlderMembers.ListAsync(
-            ReadAsync(new ListRepairsRequest { Journal = _journal, After = after }, cancellationToken),
-            failure => failure.InnerException is EtcdException { IsUnknownMethod: true });
+    /// <remarks>Without repairs it makes no call that an older node or a proxy could reject.</remarks>
+    public async IAsyncEnumerable<RepairRecord> ListRepairsAsync(
+        long after, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var request = new StatisticsRequest { Journal = _journal, WithRepairs = true };
+        StatisticsResponse statistics = await caller
+            .ReadOneAsync(JournalMethods.Statistics, request, StatisticsResponse.Parser, cancellationToken)
+            .ConfigureAwait(false);
+        if (!statistics.HasRepairs)
+        {
+            yield break;
+        }
+
+        var list = new ListRepairsRequest { Journal = _journal, After = after };
+        await foreach (RepairRecord record in ReadAsync(list, cancellationToken).ConfigureAwait(false))
+        {
+            yield return record;
+        }
+    }
 
     /// <inheritdoc/>
     public Task DeleteAsync(string stream, long through, CancellationToken cancellationToken = default) =>
@@ -219,7 +234,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     }
 
     /// <summary>Loads all snapshots of up to <see cref="JournalMethods.MaxSnapshotStreams"/> streams.</summary>
-    /// <returns>For each its snapshots, newest first; null if they are too large, or the node is too old.</returns>
+    /// <returns>For each its snapshots, newest first; null if they are too large, or the call is unknown.</returns>
     public async Task<StreamSnapshot[]?[]> LoadSmallSnapshotsAsync(string[] streams, CancellationToken token)
     {
         var request = new SmallSnapshotsRequest { Journal = _journal, Streams = { streams.Select(Checked) } };
@@ -230,7 +245,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
                 .ConfigureAwait(false);
             return [.. response.Streams.Select(found => found.Complete ? ToSnapshots(found.Snapshots) : null)];
         }
-        catch (HarmonyException e) when (e.InnerException is EtcdException { IsUnknownMethod: true })
+        catch (HarmonyException e) when (e.InnerException is EtcdException call
+            && (call.IsUnknownMethod || NodeProbe.MayBeOfProxy(call)))
         {
             return new StreamSnapshot[]?[streams.Length];
         }

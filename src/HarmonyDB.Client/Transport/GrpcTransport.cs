@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Client;
@@ -17,7 +16,6 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
 {
     private const int MaxChannels = 256;
 
-    private static readonly TimeSpan HeldHeadersDelay = TimeSpan.FromMilliseconds(100);
     private static readonly Metadata RequireLeader = new() { { EtcdMethods.RequireLeaderHeader, "true" } };
     private static readonly ConcurrentDictionary<string, IMethod> Methods = new();
 
@@ -31,6 +29,8 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
 
     /// <summary>The handler of the HTTP client; null if that is of another kind.</summary>
     public ConnectionPools? Pools { get; init; }
+
+    private NodeProbe Probe => field ??= new(new GrpcTransport(http, maxResponseBytes, disposed));
 
     /// <inheritdoc cref="ConnectionPools.CurrentOf"/>
     public int AddressOf(Uri endpoint) => Pools?.CurrentOf(endpoint) ?? 0;
@@ -71,10 +71,10 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
 
         if (HasPassword(path) && endpoint.Scheme == Uri.UriSchemeHttp && request.CalculateSize() > 0)
         {
-            await ProveClearTextAsync(endpoint, deadline).ConfigureAwait(false);
+            await Probe.ProveClearTextAsync(endpoint, deadline).ConfigureAwait(false);
         }
 
-        var login = path is EtcdMethods.Authenticate or EtcdMethods.HealthCheck ? null : Login;
+        var login = path == EtcdMethods.Authenticate ? null : Login;
         for (var retries = 0; ; retries++)
         {
             var ticket = login is null ? null
@@ -152,7 +152,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             Task started = stream.StartAsync(request, goesOn);
             if (path == JournalMethods.Upload)
             {
-                started = HeadersOrProbeAsync(started, endpoint, timeout, cancellationToken);
+                started = Probe.HeadersOrResponseAsync(started, endpoint, timeout, cancellationToken);
             }
 
             await started.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
@@ -218,64 +218,6 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             return new Method<OutgoingMessage, TResponse>(
                 method.Type, names[1], names[2], OutgoingMessage.Marshaller, responses);
         }
-    }
-
-    // A port that speaks TLS rejects a password only after it has crossed the network. Traefik does so with status 404,
-    // which a proxy also sends if it passes only etcd's own paths. An empty login distinguishes the two.
-    private async Task ProveClearTextAsync(Uri endpoint, CallDeadline deadline)
-    {
-        if (await ProbeAsync(endpoint, deadline).ConfigureAwait(false))
-        {
-            return;
-        }
-
-        try
-        {
-            var request = new AuthenticateRequest();
-            await CallAsync(
-                endpoint, EtcdMethods.Authenticate, request, AuthenticateResponse.Parser, isWrite: false, deadline)
-                .ConfigureAwait(false);
-        }
-        catch (EtcdException failure) when (failure.InnerException is null && IsOfNode(failure))
-        {
-            // Its rejection is the proof.
-        }
-    }
-
-    private static bool IsOfNode(EtcdException failure) => ProxyStatus.In(failure.Detail) is null;
-
-    // Waits for any response to a call that has no content and needs no login. Returns whether a node gave it.
-    private async Task<bool> ProbeAsync(Uri endpoint, CallDeadline deadline)
-    {
-        try
-        {
-            // A node responds for an unknown service at once, whatever its own state.
-            var request = new HealthCheckRequest { Service = "probe" };
-            await CallAsync(
-                endpoint, EtcdMethods.HealthCheck, request, HealthCheckResponse.Parser, isWrite: false, deadline)
-                .ConfigureAwait(false);
-            return true;
-        }
-        catch (EtcdException failure) when (failure.InnerException is null)
-        {
-            return IsOfNode(failure);
-        }
-    }
-
-    // nginx may hold the response's headers back until a message follows, and an upload has one only at its end. So a
-    // response to another call also shows that the node does not hang.
-    private async Task HeadersOrProbeAsync(Task headers, Uri endpoint, TimeSpan timeout, CancellationToken token)
-    {
-        await headers.WaitAsync(HeldHeadersDelay, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (headers.IsCompleted)
-        {
-            await headers.ConfigureAwait(false);
-            return;
-        }
-
-        _ = headers.ContinueWith(static late => late.Exception, TaskScheduler.Default);
-        using var deadline = new CallDeadline(timeout, token);
-        await ProbeAsync(endpoint, deadline).ConfigureAwait(false);
     }
 
     private CallInvoker Channel(Uri endpoint)

@@ -216,6 +216,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             Pending = s.Pending,
             Loss = loss is null ? null : new Loss { KeptThrough = loss.KeptThrough, ResumedAfter = loss.ResumedAfter },
             Journals = { request.WithJournals ? await streams.ListJournalsAsync(cancellationToken) : [] },
+            HasRepairs = request.WithRepairs && await _repairs.HasAnyAsync(request.Journal, cancellationToken),
         };
     }
 

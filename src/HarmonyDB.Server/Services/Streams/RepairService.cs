@@ -47,6 +47,10 @@ internal sealed class RepairService(IHarmonyDb database)
         };
     }
 
+    /// <summary>Whether a journal has records.</summary>
+    public ValueTask<bool> HasAnyAsync(string journal, CancellationToken cancellationToken) =>
+        StreamsOf(journal).ListRepairsAsync(0, cancellationToken).AnyAsync(cancellationToken);
+
     /// <summary>Sends a journal's records, in at least one response.</summary>
     public async Task ListAsync(ListRepairsRequest request, RpcStream<ListRepairsRequest, ListRepairsResponse> call)
     {
