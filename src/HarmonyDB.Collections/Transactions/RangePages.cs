@@ -29,11 +29,29 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
     // A caller that has come this far will probably go on.
     private const int KeysBeforeOverlap = 512;
 
+    // The memory of those two pages, with the objects for their keys.
+    private const int LargePagesBytes = 4 * MaxAheadBytes;
+
+    // After such a page, one of several times the size could exceed a call's timeout.
+    private static readonly TimeSpan SlowPage = TimeSpan.FromMilliseconds(400);
+
+    private static readonly MemoryBudget LargePages = new(Budgets.Process.MaxBytes / 32);
+
     private KeyRange _unread = range;
     private int _limit = Math.Clamp(demand.MaxKeys, 1, FirstPageKeys);
-    private long _aheadLimit = demand.TakesAll ? demand.MaxKeys : 0;
+    private long _aheadLimit = demand.TakesAll ? Math.Min(demand.MaxKeys, MaxPageKeys) : 0;
     private long _keysRead;
     private Task<RangeResult?>? _started;
+    private TimeSpan _pageTime;
+
+    // Its finalizer returns the room of a scan that was abandoned.
+    private MemoryBudget? _room;
+
+    /// <summary>The room for the large pages of all scans. One that finds none keeps to small pages.</summary>
+    public MemoryBudget Budget { get; init; } = LargePages;
+
+    /// <summary>Measures the pages' times. The application's clock may be a fake one.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>Whether another page may have keys.</summary>
     public bool HasMore { get; private set; } = !range.IsEmpty;
@@ -44,11 +62,23 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         // A read that was started early and has failed is repeated, so the caller gets the failure of its own time.
         RangeResult? result = _started is null ? null : await _started.ConfigureAwait(false);
         _started = null;
-        result ??= await transaction.ReadRangeAsync(NextRequest(), others, token).ConfigureAwait(false);
+        if (result is null)
+        {
+            long requestedAt = Clock.GetTimestamp();
+            result = await transaction.ReadRangeAsync(NextRequest(), others, token).ConfigureAwait(false);
+            _pageTime = Clock.GetElapsedTime(requestedAt);
+        }
+
         HasMore = result.More;
         if (HasMore)
         {
             PlanNext(result.KeyValues, token);
+        }
+
+        if (!HasMore)
+        {
+            _room?.Leave(LargePagesBytes);
+            _room = null;
         }
 
         return result.KeyValues;
@@ -61,6 +91,30 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         SortOrder = descending ? RangeSortOrder.Descend : RangeSortOrder.None,
         Ahead = new ReadAhead([], (int)Math.Min(_aheadLimit, MaxAheadKeys), MaxAheadBytes),
     };
+
+    private async Task<RangeResult?> TimeAsync(Task<RangeResult?> read)
+    {
+        long requestedAt = Clock.GetTimestamp();
+        RangeResult? result = await read.ConfigureAwait(false);
+        _pageTime = Clock.GetElapsedTime(requestedAt);
+        return result;
+    }
+
+    private bool MayUseLargePages()
+    {
+        if (!HasMore || _pageTime >= SlowPage)
+        {
+            return false;
+        }
+
+        if (_room is null && Budget.Bytes + LargePagesBytes <= Budget.MaxBytes)
+        {
+            MemoryBudget room = Budget.Part();
+            _room = room.TryEnter(LargePagesBytes) is null ? room : null;
+        }
+
+        return _room is not null;
+    }
 
     private void PlanNext(IReadOnlyList<KeyValue> page, CancellationToken token)
     {
@@ -77,10 +131,22 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         _unread = _unread.Past(page[^1].Key.Span, descending);
         HasMore = !_unread.IsEmpty;
         _limit = Math.Clamp(Math.Min(Growth * _limit, MaxPageBytes / largest), 1, MaxPageKeys);
-        _aheadLimit = demand.TakesAll ? MaxAheadKeys : Math.Max(MinAheadKeys, Growth * page.Count);
+        long wanted = demand.MaxKeys - _keysRead;
+        if (wanted is > 0 and <= MaxPageKeys)
+        {
+            _aheadLimit = wanted;
+            return;
+        }
+
+        if (!MayUseLargePages())
+        {
+            _aheadLimit = 0;
+            return;
+        }
+
+        _aheadLimit = Math.Max(MinAheadKeys, Growth * page.Count);
 
         // Beyond its limit, the caller has skipped keys, and nobody knows how many more it needs.
-        long wanted = demand.MaxKeys - _keysRead;
         if (wanted <= 0)
         {
             _aheadLimit = Math.Min(_aheadLimit, _keysRead);
@@ -88,10 +154,10 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         }
 
         _aheadLimit = Math.Min(_aheadLimit, wanted);
-        if (HasMore && bytes <= MaxAheadBytes && (demand.TakesAll || _keysRead >= KeysBeforeOverlap)
+        if (bytes <= MaxAheadBytes && (demand.TakesAll || _keysRead >= KeysBeforeOverlap)
             && transaction.Mode == TransactionMode.ReadOnly)
         {
-            _started = transaction.Reader.StartRange(NextRequest(), token);
+            _started = transaction.Reader.StartRange(NextRequest(), token) is { } read ? TimeAsync(read) : null;
         }
     }
 }

@@ -25,15 +25,9 @@ internal sealed class ReadRoom(long bytes, Func<bool> heapHasSpace)
 
     public long Bytes => bytes;
 
-    /// <summary>Whether what was read takes little of the budget, or the heap is far from its limit.</summary>
-    /// <remarks>An attempt's count assumes that it keeps all that it has read and decoded. Most keep less.</remarks>
-    public static bool HeapHasSpace()
-    {
-        GCMemoryInfo heap = GC.GetGCMemoryInfo();
-        return Budgets.ReadSets.Bytes < Budgets.Process.MaxBytes / 2
-            || (GC.GetTotalMemory(forceFullCollection: false) < heap.TotalAvailableMemoryBytes / 5 * 3
-                && heap.MemoryLoadBytes < heap.HighMemoryLoadThresholdBytes);
-    }
+    /// <summary>Whether what was read takes little of the budget.</summary>
+    /// <remarks>The heap's size would mislead: a body may allocate what it is counted for only later.</remarks>
+    public static bool HeapHasSpace() => Budgets.ReadSets.Bytes < Budgets.Process.MaxBytes / 2;
 
     /// <summary>Waits for room; null after a cancellation or the timeout.</summary>
     public async Task<ReadMemory?> EnterAsync(long weight, TimeSpan timeout, Ticket ticket, CancellationToken token)

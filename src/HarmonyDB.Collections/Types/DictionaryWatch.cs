@@ -28,10 +28,7 @@ internal static class DictionaryWatch
         [EnumeratorCancellation] CancellationToken token)
     {
         var reader = new WatchReader(scope.Database);
-        var tx = new Transaction(reader, TransactionMode.ReadOnly) { Time = scope.Time };
-        KeyDemand? demand = changesOnly ? KeyDemand.UpTo(0) : null;
-        ScanStep<ScannedEntry> next = await stored.OpenScanAsync(tx, null, bounds, token, demand).ConfigureAwait(false);
-        while (!changesOnly && await next().ConfigureAwait(false) is (true, var entry))
+        await foreach (ScannedEntry entry in InitialAsync().ConfigureAwait(false))
         {
             yield return Put(entry, reader.Revision) with { IsInitial = true };
         }
@@ -44,6 +41,19 @@ internal static class DictionaryWatch
             yield return change.Type == WatchEventType.Put
                 ? Put(new ScannedEntry(key, key, change.KeyValue.Value), change.Revision)
                 : new(stored.DecodeKey<TKey>(key.Span), default, IsRemoved: true, change.Revision);
+        }
+
+        // An iterator of its own, so that the watch does not keep the scan's last page.
+        async IAsyncEnumerable<ScannedEntry> InitialAsync()
+        {
+            var tx = new Transaction(reader, TransactionMode.ReadOnly) { Time = scope.Time };
+            KeyDemand? demand = changesOnly ? KeyDemand.UpTo(0) : null;
+            ScanStep<ScannedEntry> next =
+                await stored.OpenScanAsync(tx, null, bounds, token, demand).ConfigureAwait(false);
+            while (!changesOnly && await next().ConfigureAwait(false) is (true, var entry))
+            {
+                yield return entry;
+            }
         }
 
         DictionaryChange<TKey, TValue> Put(ScannedEntry entry, long revision)

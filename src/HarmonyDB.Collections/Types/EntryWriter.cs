@@ -74,8 +74,10 @@ internal static class EntryWriter
             return null;
         }
 
-        stored.ExpectsDeadline |= entry.Lease != 0;
         bool hasExpired = await stored.Keys.HasExpiredAsync(tx, entry, following ?? [], token).ConfigureAwait(false);
+
+        // Only now, since the caller's role may not read deadlines.
+        stored.ExpectsDeadline |= entry.Lease != 0;
         return hasExpired ? null : entry;
     }
 

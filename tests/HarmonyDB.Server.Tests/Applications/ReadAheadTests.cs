@@ -141,6 +141,22 @@ public sealed class ReadAheadTests(ApplicationFailoverTests.Members members)
     }
 
     [Fact]
+    public async Task RoleThatCannotReadDeadlines_StillReadsLastingEntries()
+    {
+        var definition = new DictionaryDefinition<int, int>("narrow");
+        await new HarmonyCollections(Leader.Database).Open(definition).SetAsync(1, 1);
+        await new HarmonyCollections(Leader.Database).Open(definition).SetAsync(2, 2, TimeSpan.FromHours(1));
+        const string Prefix = "/harmony/collections/narrow/";
+        using HarmonyDbClient client =
+            Connect(await Leader.AddUserAsync(AuthNode.Allow(Kind.Read, $"{Prefix}d", $"{Prefix}f")));
+        HarmonyDictionary<int, int> numbers = new HarmonyCollections(client).Open(definition);
+
+        await Assert.ThrowsAsync<AuthException>(() => numbers.TryGetAsync(2).AsTask());
+
+        Assert.Equal(1, (await numbers.TryGetAsync(1)).Value);
+    }
+
+    [Fact]
     public async Task ClientWithASmallResponseLimit_StillScans()
     {
         Shop shop = await FillAsync("small-limit", seed: 5, hasLargeValues: false);
