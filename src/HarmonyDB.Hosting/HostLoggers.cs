@@ -11,11 +11,6 @@ namespace HarmonyDB.Hosting;
 /// </summary>
 internal sealed class HostLoggers(ILoggerFactory host, Func<ActorSystem?> system) : ILoggerFactory
 {
-    // The default hosts register this service with their providers, and ClearProviders leaves it.
-    private static readonly Type? ProviderConfiguration = Type.GetType(
-        "Microsoft.Extensions.Logging.Configuration.ILoggerProviderConfigurationFactory, "
-        + "Microsoft.Extensions.Logging.Configuration");
-
     /// <summary>The host's own loggers, or these if it has no provider; null if it has no logging at all.</summary>
     /// <param name="serviceOf">Resolves a service of the host; null if there is none.</param>
     /// <param name="system">Returns the application's system; null while there is none.</param>
@@ -24,14 +19,9 @@ internal sealed class HostLoggers(ILoggerFactory host, Func<ActorSystem?> system
         var host = serviceOf(typeof(ILoggerFactory)) as ILoggerFactory;
 
         // Another factory, such as Serilog's, needs no provider. One that a filter has silenced stays silent.
-        if (host is not LoggerFactory || serviceOf(typeof(ILoggerProvider)) is not null)
-        {
-            return host;
-        }
-
-        // An application that has removed its providers may use stdout for its results.
-        bool hadProviders = ProviderConfiguration is not null && serviceOf(ProviderConfiguration) is not null;
-        return new HostLoggers(host, hadProviders ? () => UnlessItLogsToStdout(system()) : system);
+        return host is LoggerFactory && serviceOf(typeof(ILoggerProvider)) is null
+            ? new HostLoggers(host, system)
+            : host;
     }
 
     /// <summary>The logger for HarmonyDB's events about a handler or a job.</summary>
@@ -58,11 +48,17 @@ internal sealed class HostLoggers(ILoggerFactory host, Func<ActorSystem?> system
         // The host owns its factory.
     }
 
-    private static ActorSystem? UnlessItLogsToStdout(ActorSystem? system) =>
-        system is null || system.Settings.Loggers.Any(IsDefaultLogger) ? null : system;
+    // A program may use stdout for its results, unless Akka.Remote writes there anyway.
+    private static bool MayUseLogOf(ActorSystem system)
+    {
+        bool remoteLogs = system is ExtendedActorSystem { Provider: Akka.Remote.IRemoteActorRefProvider }
+            && Akka.Event.Logging.GetLogger(system, "HarmonyDB").IsInfoEnabled;
+        return remoteLogs || !system.Settings.Loggers.Any(WritesToStdout);
+    }
 
-    private static bool IsDefaultLogger(string typeName) =>
-        typeName.StartsWith("Akka.Event.DefaultLogger", StringComparison.Ordinal);
+    private static bool WritesToStdout(string logger) =>
+        logger.StartsWith("Akka.Event.DefaultLogger", StringComparison.Ordinal)
+        || logger.StartsWith("Akka.Event.StandardOutLogger", StringComparison.Ordinal);
 
     private sealed class Logger(ILogger host, Func<ActorSystem?> system, string category) : ILogger
     {
@@ -77,7 +73,11 @@ internal sealed class HostLoggers(ILoggerFactory host, Func<ActorSystem?> system
                     return host;
                 }
 
-                _akka ??= system() is { } found ? new AkkaLogger(Akka.Event.Logging.GetLogger(found, category)) : null;
+                if (_akka is null && system() is { } found)
+                {
+                    _akka = MayUseLogOf(found) ? new AkkaLogger(Akka.Event.Logging.GetLogger(found, category)) : host;
+                }
+
                 return _akka ?? host;
             }
         }

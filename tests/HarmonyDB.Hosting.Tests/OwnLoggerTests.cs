@@ -22,22 +22,18 @@ public sealed class OwnLoggerTests
     }
 
     [Theory]
-    [InlineData(false, false, true)]
-    [InlineData(true, false, false)]
-    [InlineData(true, true, true)]
-    public async Task AkkasLog_GetsTheEvents_ButNotOnStdoutAfterClearProviders(
-        bool clearsProviders, bool hasOwnAkkaLogger, bool isLogged)
+    [Trait("Speed", "Slow")]
+    [InlineData("", false)]
+    [InlineData("loggers = [\"Akka.Event.StandardOutLogger, Akka\"]", false)]
+    [InlineData("loggers = [\"Akka.Event.TraceLogger, Akka\"]", true)]
+    [InlineData("actor.provider = remote", true)]
+    [InlineData("actor.provider = remote, loglevel = WARNING", false)]
+    public async Task AkkasLog_GetsTheEvents_UnlessStdoutWouldStayEmpty(string settings, bool isLogged)
     {
-        IHostBuilder builder = clearsProviders
-            ? Host.CreateDefaultBuilder().ConfigureLogging(logging => logging.ClearProviders())
-            : new HostBuilder();
-        using IHost host = builder.ConfigureServices(services => services.AddAkka("own", akka =>
-        {
-            if (hasOwnAkkaLogger)
-            {
-                akka.AddHocon("akka.loggers = [\"Akka.Event.TraceLogger, Akka\"]", HoconAddMode.Prepend);
-            }
-        })).Build();
+        string hocon = $"akka {{ remote.dot-netty.tcp {{ hostname = 127.0.0.1, port = 0 }}\n{settings} }}";
+        using IHost host = new HostBuilder()
+            .ConfigureServices(services => services.AddAkka("own", akka => akka.AddHocon(hocon, HoconAddMode.Prepend)))
+            .Build();
         await host.StartAsync();
 
         bool isEnabled = HostLoggers.For<OwnLoggerTests>(host.Services).IsEnabled(LogLevel.Warning);
