@@ -26,13 +26,19 @@ internal static class Move
     /// <summary>Compares the two, and changes neither.</summary>
     public static Task<int> VerifyAsync(MoveOptions options) => RunAsync(options, ["verify"]);
 
-    private static Task<int> RunAsync(MoveOptions options, List<string> args)
+    private static async Task<int> RunAsync(MoveOptions options, List<string> args)
     {
         args.AddRange("--data-dir", options.Directory);
         args.AddRange(options.Journal is null ? [] : ["--only", "sql", "--journal", $"sql={options.Journal}"]);
-        args.AddRange(options.Skipped is [] ? [] : ["--skip", string.Join(',', options.Skipped)]);
+        args.AddRange(string.Join(',', options.Skipped) is [_, ..] names ? ["--skip", names] : []);
         args.AddRange(options.Compress ? ["--compress"] : []);
-        return HarmonyMove.RunAsync(SettingsOf(options), args);
+        int exitCode = await HarmonyMove.RunAsync(SettingsOf(options), args);
+        if (exitCode == 0)
+        {
+            Console.WriteLine("Equal, as verified against the tables: all events and snapshots");
+        }
+
+        return exitCode;
     }
 
     // The chosen plugins under the name "sql", with the connection string of the command line.

@@ -138,7 +138,7 @@ public sealed partial class JournalTests
     }
 
     [Fact]
-    public async Task Protobuf_IsShownByFieldNumber_OnATerminalOrOnRequest()
+    public async Task Protobuf_IsShownByFieldNumber_OnlyOnRequest()
     {
         byte[] data = new StoredPayload(99, "Paid", new byte[] { 10, 1, 97, 16, 42 }).Encode();
         await cluster.Database.Streams("proto").AppendAsync(new("a", [new(1, data)]));
@@ -147,8 +147,8 @@ public sealed partial class JournalTests
         terminal.IsInteractive = true;
         await terminal.RunAsync("journal", "events", "--journal", "proto");
 
-        Assert.Equal((Fields, Fields), (terminal.Output, await OutputAsync("proto", "events --protobuf")));
-        Assert.Equal("1\ta\t1\t0\t\tPaid\t\"\\n\\x01a\\x10*\"\n", await OutputAsync("proto", "events"));
+        Assert.Equal(Fields, await OutputAsync("proto", "events --protobuf"));
+        Assert.Equal("1\ta\t1\t0\t\tPaid\t\"\\n\\x01a\\x10*\"\n", terminal.Output);
         Assert.EndsWith(
             "\"payload\":\"CgFhECo=\"}\n", await OutputAsync("proto", "events -w json"), StringComparison.Ordinal);
     }

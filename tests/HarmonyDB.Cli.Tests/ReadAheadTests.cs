@@ -5,10 +5,15 @@ namespace HarmonyDB.Cli.Tests;
 
 public sealed class ReadAheadTests
 {
+    public static TheoryData<long, int> Bounds => new()
+    {
+        { 1, ReadAhead.MaxReads },
+        { ReadAhead.MaxBytes / 4, 4 },
+        { ReadAhead.MaxBytes + 1, 1 },
+    };
+
     [Theory]
-    [InlineData(1, ReadAhead.MaxReads)]
-    [InlineData(ReadAhead.MaxBytes / 4, 4)]
-    [InlineData(ReadAhead.MaxBytes + 1, 1)]
+    [MemberData(nameof(Bounds))]
     public async Task Results_KeepTheirOrder_WithinTheBounds(long bytes, int atOnce)
     {
         List<int> results = [];

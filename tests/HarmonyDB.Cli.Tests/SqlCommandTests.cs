@@ -143,6 +143,14 @@ public sealed class SqlCommandTests(RealCluster cluster) : IClassFixture<RealClu
 
     [Fact]
     [Trait("Speed", "Slow")]
+    public async Task Tables_AreThoseOfACopyOfAll_AndTheSchemaAlsoHasSnapshots()
+    {
+        Assert.DoesNotContain("snapshots", (await cluster.RunAsync("sql", ".tables")).Output, StringComparison.Ordinal);
+        Assert.Contains("snapshots", (await cluster.RunAsync("sql", ".schema")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Save_KeepsOnlyTheUsedTables_AndNeverReplacesAFile()
     {
         string file = Path.Combine(cluster.Root.FullName, "saved.db");

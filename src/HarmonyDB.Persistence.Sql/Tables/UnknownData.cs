@@ -22,7 +22,7 @@ internal sealed class UnknownData(
             SqlDatabase database = ofDatabase.First().Database;
             foreach ((string name, Lookalike table) in LookalikesIn(database, [.. ofDatabase]))
             {
-                if (!skipped.Contains(name) && await HasDataAsync(database, table).ConfigureAwait(false))
+                if (!IsSkipped(name, table.Name) && await HasDataAsync(database, table).ConfigureAwait(false))
                 {
                     found.Add(name);
                 }
@@ -34,7 +34,7 @@ internal sealed class UnknownData(
             foreach (string column in OtherTextColumns(journal))
             {
                 string name = $"{journal.Name.Name}.{column}";
-                if (!skipped.Contains(name) && await HasTagsAsync(journal, column).ConfigureAwait(false))
+                if (!IsSkipped(name, journal.Name) && await HasTagsAsync(journal, column).ConfigureAwait(false))
                 {
                     found.Add(name);
                 }
@@ -42,6 +42,11 @@ internal sealed class UnknownData(
         }
 
         return [.. found.Distinct()];
+
+        // The user may add the schema, and may leave out PostgreSQL's default one.
+        bool IsSkipped(string name, TableName table) => skipped.Contains(name)
+            || skipped.Contains($"{table.Schema}.{name}")
+            || skipped.Any(given => name == $"public.{given}");
     }
 
     // Tables with a persistence id and a sequence number. Another schema counts unless it has a journal of its own.

@@ -31,7 +31,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     private readonly Option<DateTimeOffset?> _until = ArchiveTarget.TimeOption("--until", "Only before this time");
     private readonly Option<bool> _protobuf = new("--protobuf")
     {
-        Description = "Show Protobuf by field number also in a pipe, as on a terminal.",
+        Description = "Show Protobuf by field number.",
     };
 
     /// <inheritdoc/>
@@ -106,7 +106,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         }
 
         bool isJson = IsJson(arguments);
-        bool showsFields = Host.Terminal.IsInteractive || arguments.GetValue(_protobuf);
+        bool showsFields = arguments.GetValue(_protobuf);
         await foreach (IReadOnlyList<StoredEvent> page in period.ReadAsync(streams, query, cancellationToken))
         {
             // A page of compressed events can be a thousand times its size.

@@ -9,7 +9,7 @@ internal static class ReadAhead
     public const int MaxReads = 128;
 
     /// <summary>The most bytes of those. A larger read runs alone.</summary>
-    public const int MaxBytes = 16 << 20;
+    public static readonly long MaxBytes = Math.Min(16 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);
 
     /// <summary>Makes a read for each item. None is left running when the enumeration ends.</summary>
     /// <param name="items">What to read.</param>

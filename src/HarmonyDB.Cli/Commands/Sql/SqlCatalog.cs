@@ -27,6 +27,9 @@ internal sealed class SqlCatalog
         let isUsable = same.Count() == 1 && !same.Key.StartsWith("SQLITE_", StringComparison.Ordinal)
         select (isUsable ? table.Name : table.FullName, table);
 
+    /// <summary>The tables that a copy of all has. That of snapshots can be far larger than the rest.</summary>
+    public IEnumerable<(string Name, SqlTable Table)> Listed => Tables.Where(t => t.Table is not SnapshotsTable);
+
     /// <summary>Lists the tables. That fixes the revision, and then the end of the journal.</summary>
     public static async Task<SqlCatalog> ReadAsync(SqlSource source, CancellationToken cancellationToken)
     {

@@ -75,10 +75,9 @@ internal sealed class SqlDatabase : IDisposable
         }
     });
 
-    /// <summary>Loads all tables but that of snapshots, which can be far larger than the rest.</summary>
+    /// <summary>Loads all of <see cref="SqlCatalog.Listed"/>.</summary>
     public Task LoadAllAsync() => RunAsync(
-        string.Concat(Catalog.Tables.Where(table => table.Table is not SnapshotsTable)
-            .Select(table => $"SELECT * FROM {SqlCatalog.Quote(table.Name)};")),
+        string.Concat(Catalog.Listed.Select(table => $"SELECT * FROM {SqlCatalog.Quote(table.Name)};")),
         (_, _) => { });
 
     /// <summary>Copies the loaded tables into a new file, which only its owner can read.</summary>

@@ -48,7 +48,7 @@ internal sealed class SqlSession(
         switch (text.Trim().TrimEnd(';').Split(' ', 2, StringSplitOptions.TrimEntries))
         {
             case [".tables"]:
-                printer.Print(["table", "full_name"], catalog.Tables.Select(t => new[] { t.Name, t.Table.FullName }));
+                printer.Print(["table", "full_name"], catalog.Listed.Select(t => new[] { t.Name, t.Table.FullName }));
                 WarnIfIncomplete();
                 break;
             case [".schema"]:
