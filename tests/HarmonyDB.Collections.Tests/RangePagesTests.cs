@@ -27,6 +27,9 @@ public sealed class RangePagesTests : IAsyncLifetime
     public async Task Pages_AreLarge_OnlyWhileThereIsRoom()
     {
         RangePages paused = Open();
+        await Open().ReadAsync([], default);
+        Assert.Equal(0, _roomForOne.Bytes);
+        await paused.ReadAsync([], default);
         await paused.ReadAsync([], default);
 
         Assert.Equal(RangePages.MaxPageKeys, await LargestAsync(Open()));
@@ -37,7 +40,7 @@ public sealed class RangePagesTests : IAsyncLifetime
     [Fact]
     public async Task Pages_StaySmall_OnASlowLink()
     {
-        _clock.AutoAdvanceAmount = TimeSpan.FromSeconds(1);
+        _clock.AutoAdvanceAmount = TimeSpan.FromSeconds(2);
 
         Assert.Equal(RangePages.MaxPageKeys, await LargestAsync(Open()));
     }

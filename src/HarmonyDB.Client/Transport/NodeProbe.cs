@@ -30,11 +30,13 @@ internal sealed class NodeProbe(GrpcTransport transport)
     /// <exception cref="EtcdException">No node has responded.</exception>
     public async Task ProveClearTextAsync(Uri endpoint, CallDeadline deadline)
     {
-        EtcdException? failure = await AskHealthAsync(endpoint, deadline).ConfigureAwait(false);
+        // A node responds for an unknown service at once, whatever its own state.
+        var health = new HealthCheckRequest { Service = "probe" };
+        EtcdException? failure = await AskAsync(
+            endpoint, EtcdMethods.HealthCheck, health, HealthCheckResponse.Parser, deadline).ConfigureAwait(false);
         if (MayBeOfProxy(failure))
         {
-            failure = await AskAsync(endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, deadline)
-                .ConfigureAwait(false);
+            failure = await AskStatusAsync(endpoint, deadline).ConfigureAwait(false);
         }
 
         if (MayBeOfProxy(failure))
@@ -69,19 +71,15 @@ internal sealed class NodeProbe(GrpcTransport transport)
         await headers.ConfigureAwait(false);
     }
 
+    // With one of etcd's own paths: a proxy may close the whole connection for an unknown one.
     private async Task<bool> RespondsAsync(Uri endpoint, TimeSpan timeout, CancellationToken token)
     {
         using var deadline = new CallDeadline(timeout, token);
-        return await AskHealthAsync(endpoint, deadline).ConfigureAwait(false) is null or { InnerException: null };
+        return await AskStatusAsync(endpoint, deadline).ConfigureAwait(false) is null or { InnerException: null };
     }
 
-    // A node responds for an unknown service at once, whatever its own state.
-    private Task<EtcdException?> AskHealthAsync(Uri endpoint, CallDeadline deadline) => AskAsync(
-        endpoint,
-        EtcdMethods.HealthCheck,
-        new HealthCheckRequest { Service = "probe" },
-        HealthCheckResponse.Parser,
-        deadline);
+    private Task<EtcdException?> AskStatusAsync(Uri endpoint, CallDeadline deadline) =>
+        AskAsync(endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, deadline);
 
     // Null if a node has responded, if only with a rejection.
     private async Task<EtcdException?> AskAsync<TResponse>(

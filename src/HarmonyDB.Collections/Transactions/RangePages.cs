@@ -32,8 +32,8 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
     // The memory of those two pages, with the objects for their keys.
     private const int LargePagesBytes = 4 * MaxAheadBytes;
 
-    // After such a page, one of several times the size could exceed a call's timeout.
-    private static readonly TimeSpan SlowPage = TimeSpan.FromMilliseconds(400);
+    // A large page grows only as far as the link can carry in this time, which is well within a call's timeout.
+    private static readonly TimeSpan MaxPageTime = TimeSpan.FromSeconds(1.6);
 
     private static readonly MemoryBudget LargePages = new(Budgets.Process.MaxBytes / 32);
 
@@ -84,13 +84,17 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         return result.KeyValues;
     }
 
-    private RangeRequest NextRequest() => new(_unread.Start, _unread.End)
+    private RangeRequest NextRequest()
     {
-        Limit = _limit,
-        WithoutCount = true,
-        SortOrder = descending ? RangeSortOrder.Descend : RangeSortOrder.None,
-        Ahead = new ReadAhead([], (int)Math.Min(_aheadLimit, MaxAheadKeys), MaxAheadBytes),
-    };
+        long maxKeys = _aheadLimit > MaxPageKeys && TryTakeRoom() ? MaxAheadKeys : MaxPageKeys;
+        return new(_unread.Start, _unread.End)
+        {
+            Limit = _limit,
+            WithoutCount = true,
+            SortOrder = descending ? RangeSortOrder.Descend : RangeSortOrder.None,
+            Ahead = new ReadAhead([], (int)Math.Min(_aheadLimit, maxKeys), MaxAheadBytes),
+        };
+    }
 
     private async Task<RangeResult?> TimeAsync(Task<RangeResult?> read)
     {
@@ -100,13 +104,8 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         return result;
     }
 
-    private bool MayUseLargePages()
+    private bool TryTakeRoom()
     {
-        if (!HasMore || _pageTime >= SlowPage)
-        {
-            return false;
-        }
-
         if (_room is null && Budget.Bytes + LargePagesBytes <= Budget.MaxBytes)
         {
             MemoryBudget room = Budget.Part();
@@ -131,22 +130,11 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         _unread = _unread.Past(page[^1].Key.Span, descending);
         HasMore = !_unread.IsEmpty;
         _limit = Math.Clamp(Math.Min(Growth * _limit, MaxPageBytes / largest), 1, MaxPageKeys);
-        long wanted = demand.MaxKeys - _keysRead;
-        if (wanted is > 0 and <= MaxPageKeys)
-        {
-            _aheadLimit = wanted;
-            return;
-        }
-
-        if (!MayUseLargePages())
-        {
-            _aheadLimit = 0;
-            return;
-        }
-
-        _aheadLimit = Math.Max(MinAheadKeys, Growth * page.Count);
+        long keysInTime = page.Count * MaxPageTime.Ticks / Math.Max(1, _pageTime.Ticks);
+        _aheadLimit = Math.Min(keysInTime, Math.Max(MinAheadKeys, Growth * page.Count));
 
         // Beyond its limit, the caller has skipped keys, and nobody knows how many more it needs.
+        long wanted = demand.MaxKeys - _keysRead;
         if (wanted <= 0)
         {
             _aheadLimit = Math.Min(_aheadLimit, _keysRead);
@@ -154,8 +142,8 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         }
 
         _aheadLimit = Math.Min(_aheadLimit, wanted);
-        if (bytes <= MaxAheadBytes && (demand.TakesAll || _keysRead >= KeysBeforeOverlap)
-            && transaction.Mode == TransactionMode.ReadOnly)
+        if (HasMore && bytes <= MaxAheadBytes && (demand.TakesAll || _keysRead >= KeysBeforeOverlap)
+            && transaction.Mode == TransactionMode.ReadOnly && TryTakeRoom())
         {
             _started = transaction.Reader.StartRange(NextRequest(), token) is { } read ? TimeAsync(read) : null;
         }

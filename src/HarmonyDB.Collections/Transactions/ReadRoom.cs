@@ -5,7 +5,7 @@ namespace HarmonyDB.Collections;
 
 /// <summary>Bounds the memory of what running attempts have read, by making further reads wait. Thread-safe.</summary>
 /// <remarks>
-/// A slow holder may be waiting for a transaction that waits here. So it gives up its room while the heap has space.
+/// A slow holder may be waiting for a transaction that waits here. So it gives up its room while little is counted.
 /// Otherwise single waiters pass without room, the newest first, since a holder starts what it awaits after its read.
 /// </remarks>
 /// <param name="bytes">Its size.</param>

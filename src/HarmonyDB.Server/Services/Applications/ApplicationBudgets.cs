@@ -37,6 +37,11 @@ internal sealed class ApplicationBudgets
             return true;
         }
 
+        if (Batches.Check(Math.Max(0, bytes - Uploads.Bytes)) is not null)
+        {
+            return false;
+        }
+
         Uploads.Expire(TimeSpan.MaxValue);
         return Batches.TryEnter(bytes) is null;
     }

@@ -19,6 +19,18 @@ internal sealed class InterruptedUploads(MemoryBudget budget)
 
     private readonly Dictionary<(string User, ulong Application), Upload> _uploads = [];
 
+    /// <summary>How much of the budget they take.</summary>
+    public long Bytes
+    {
+        get
+        {
+            lock (_uploads)
+            {
+                return _uploads.Values.Sum(upload => (long)upload.Payload.Capacity);
+            }
+        }
+    }
+
     /// <summary>Keeps the start of a batch, in place of the application's earlier one.</summary>
     public void Keep((string User, ulong Application) owner, ArrayBufferWriter<byte> payload, TimeSpan now)
     {

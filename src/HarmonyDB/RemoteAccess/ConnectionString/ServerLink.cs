@@ -155,12 +155,17 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
 
     private void Open()
     {
-        // Without a sign of a limit, the first outcome ends the pacing.
-        var stream = new ServerStream(_cuts > 0 ? PacedBytesAfterCut : 1)
+        int address = _nextAddress % target.AddressCount;
+        if (address == _current?.AddressNumber)
         {
-            AddressNumber = _nextAddress % target.AddressCount,
-        };
-        _nextAddress = stream.AddressNumber + 1;
+            // That stream is silent.
+            address = (address + 1) % target.AddressCount;
+        }
+
+        _nextAddress = address + 1;
+
+        // Without a sign of a limit, the first outcome ends the pacing.
+        var stream = new ServerStream(_cuts > 0 ? PacedBytesAfterCut : 1) { AddressNumber = address };
         _opening.Add(stream);
         _ = Task.Run(async () => Ended(
             stream,
@@ -225,6 +230,12 @@ internal sealed class ServerLink(string name, LinkTarget target) : ActorRefBase
 
             Failure = failure;
             _failures++;
+            if (failure is { RejectsLogin: true })
+            {
+                // Another address would know the same users, unless it is of another database.
+                _nextAddress = stream.AddressNumber;
+            }
+
             if (failure is { NeedsOperator: true })
             {
                 _pause = Math.Min(_failures - 1, MaxPauseAfterRejection);

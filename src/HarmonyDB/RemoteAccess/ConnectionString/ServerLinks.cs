@@ -29,6 +29,7 @@ internal sealed class ServerLinks : IMemberTransport
     private (string Endpoint, string Text)[] _rejections = [];
     private ulong _cluster;
     private string _leaderLink = "";
+    private string _separatedFrom = "";
     private volatile string? _problem;
     private volatile string? _compactionCause;
     private bool _hasWarnedOfCompaction;
@@ -167,7 +168,7 @@ internal sealed class ServerLinks : IMemberTransport
         bool searches = IsSearchDue(reachesLeader);
         foreach (MemberChannel spare in channels.Where(channel => channel != preferred))
         {
-            if (spare is { State: not null, CanMove: true } && (searches || IsBeside(spare, preferred)))
+            if (spare is { State: not null, CanMove: true } && (searches || MustSeparate(spare, preferred)))
             {
                 _links[spare.Address].Disconnect();
             }
@@ -237,9 +238,24 @@ internal sealed class ServerLinks : IMemberTransport
         }
     }
 
-    // Until the database is known, the links stay at a name's first address: another may lead to another database.
-    private bool IsBeside(MemberChannel spare, MemberChannel? preferred) =>
-        _cluster != 0 && preferred is not null && _links[spare.Address].SharesAddressWith(_links[preferred.Address]);
+    // The spare link leaves the address in use, once for each stream there: the others may all reject it.
+    // Not before the database is known, since another address may lead to another one.
+    private bool MustSeparate(MemberChannel spare, MemberChannel? preferred)
+    {
+        if (_cluster == 0 || preferred is null)
+        {
+            return false;
+        }
+
+        ServerLink used = _links[preferred.Address];
+        if (used.Route == _separatedFrom || !used.SharesAddressWith(_links[spare.Address]))
+        {
+            return false;
+        }
+
+        _separatedFrom = used.Route;
+        return true;
+    }
 
     private bool IsSearchDue(bool reachesLeader)
     {
