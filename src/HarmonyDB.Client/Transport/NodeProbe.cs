@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Client;
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
