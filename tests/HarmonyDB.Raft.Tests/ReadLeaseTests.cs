@@ -122,6 +122,24 @@ public sealed class ReadLeaseTests
         Assert.Equal(milliseconds, MillisecondsUntil(() => HasCommittedAll(_cluster[2])));
     }
 
+    [Fact]
+    public void NewLeader_GrantsNothingForARequestThatHasOutlastedItsLease()
+    {
+        _cluster.Isolate(3);
+        _leader.TransferLeadership(new MemberId(2));
+        _cluster.Settle();
+        var leader = _cluster[2];
+        leader.Step(new ReadIndexRequest(new MemberId(4), new MemberId(2), leader.Node.Term, 1) { WantsLease = true });
+        _cluster.Isolate(4);
+        MillisecondsUntil(() => HasCommittedAll(leader));
+        _cluster.Settle();
+
+        leader.Propose([1]);
+        _cluster.Settle();
+
+        Assert.True(HasCommittedAll(leader));
+    }
+
     [Theory]
     [InlineData("1 2 3|4")]
     [InlineData("1 2 3/leases")]

@@ -496,7 +496,7 @@ internal sealed class Leader : RoleBehavior
         {
             IsDelegated = index > Log.Commit,
             LeaseFloor = request.WantsLease && _replication.Find(request.From) is { } peer && _delegation.KeepsUp(peer)
-                ? Grants.TryGrant(request.From)
+                ? Grants.TryGrant(request.From, peer.HeardAt)
                 : LogIndex.Zero,
         });
     }

@@ -57,9 +57,16 @@ internal sealed class ReadGrants
     }
 
     /// <summary>Grants a lease for a confirmed request, and returns its floor; zero if it is refused.</summary>
-    public LogIndex TryGrant(MemberId member)
+    /// <param name="member">The member that asks.</param>
+    /// <param name="heardAt">When it last responded.</param>
+    public LogIndex TryGrant(MemberId member, TimeSpan heardAt)
     {
         if (Terms is not { } terms || !_node.Configuration.IsMember(member))
+        {
+            return LogIndex.Zero;
+        }
+        // A new leader confirms requests late. One from a member that has failed since would delay commits again.
+        if (_node.Now - heardAt >= terms.Duration)
         {
             return LogIndex.Zero;
         }
