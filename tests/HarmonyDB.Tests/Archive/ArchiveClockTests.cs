@@ -17,17 +17,17 @@ public sealed class ArchiveClockTests : IDisposable
     {
         await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
         TestNode node = cluster["n1"];
-        DateTimeOffset before = (await _scenario.WriteAndUploadAsync(node)).Time;
-        await _scenario.WriteAndUploadAsync(node);
+        DateTimeOffset before = (await WriteUntilPointAsync(node)).Time;
+        await WriteUntilPointAsync(node);
 
         SetClock(node, TimeSpan.FromSeconds(seconds));
         await DegradedAsync(node, direction);
-        (ulong index, DateTimeOffset during) = await _scenario.WriteAndUploadAsync(node);
-        await _scenario.WriteAndUploadAsync(node);
+        (ulong index, DateTimeOffset during) = await WriteUntilPointAsync(node);
+        await WriteUntilPointAsync(node);
         Assert.False((await _scenario.Archive.StatusAsync()).IsHealthy);
         SetClock(node, TimeSpan.Zero);
-        DateTimeOffset after = (await _scenario.WriteAndUploadAsync(node)).Time;
-        await _scenario.WriteAndUploadAsync(node);
+        DateTimeOffset after = (await WriteUntilPointAsync(node)).Time;
+        await WriteUntilPointAsync(node);
         await HealthyAsync(cluster);
 
         Assert.Equal(1, await _scenario.CountAsync(new() { Time = before }));
@@ -49,11 +49,11 @@ public sealed class ArchiveClockTests : IDisposable
             await _scenario.StartAsync(new() { Members = 1, Hocon = "harmony.archive.max-clock-skew = off" });
         TestNode node = cluster["n1"];
         SetClock(node, TimeSpan.FromSeconds(seconds));
-        DateTimeOffset during = (await _scenario.WriteAndUploadAsync(node)).Time;
-        await _scenario.WriteAndUploadAsync(node);
+        DateTimeOffset during = (await WriteUntilPointAsync(node)).Time;
+        await WriteUntilPointAsync(node);
         SetClock(node, TimeSpan.Zero);
-        DateTimeOffset after = (await _scenario.WriteAndUploadAsync(node)).Time;
-        await _scenario.WriteAndUploadAsync(node);
+        DateTimeOffset after = (await WriteUntilPointAsync(node)).Time;
+        await WriteUntilPointAsync(node);
 
         foreach (DateTimeOffset time in seconds > 0 ? [during, after] : new[] { during })
         {
@@ -63,4 +63,10 @@ public sealed class ArchiveClockTests : IDisposable
     }
 
     public void Dispose() => _scenario.Dispose();
+
+    private async Task<(ulong Index, DateTimeOffset Time)> WriteUntilPointAsync(TestNode node)
+    {
+        ulong index = await _scenario.WriteAndUploadAsync(node);
+        return (index, await _scenario.AwaitPointAsync(index));
+    }
 }

@@ -84,8 +84,24 @@ internal sealed class ArchiveScenario : IDisposable
     }
 
     /// <summary>Writes one more key and event, and waits until they are restorable.</summary>
-    public async Task<(ulong Index, DateTimeOffset Time)> WriteAndUploadAsync(TestNode node) =>
-        (await node.Database.MarkArchiveAsync($"m{await WriteAsync(node)}"), TimeProvider.System.GetUtcNow());
+    public async Task<ulong> WriteAndUploadAsync(TestNode node) =>
+        await node.Database.MarkArchiveAsync($"m{await WriteAsync(node)}");
+
+    /// <summary>Waits for the restore point after a mark, which may be uploaded later than the mark.</summary>
+    /// <returns>A time after that point.</returns>
+    public async Task<DateTimeOffset> AwaitPointAsync(ulong mark)
+    {
+        await Poll.UntilAsync($"the archive has a point after index {mark}", async () =>
+        {
+            ArchiveContent content = await ArchiveContent.ReadAsync(Archive.Objects, default);
+            return content.Timelines[^1].Ranges.Any(range => range.LastPoint.Index >= mark);
+        });
+
+        // A point's time is rounded up to the next millisecond.
+        DateTimeOffset time = TimeProvider.System.GetUtcNow().AddMilliseconds(1);
+        await Poll.UntilAsync("that time has passed", () => TimeProvider.System.GetUtcNow() > time);
+        return time;
+    }
 
     /// <summary>Prunes twice, when everything that exists is far beyond the retention.</summary>
     public async Task PruneAllAsync()

@@ -16,7 +16,7 @@ public sealed class ArchiveTakeoverTests : IDisposable
     public async Task Takeovers_AreRestorableBeforeTheirFirstBase_AndPruningKeepsWhatTheyBuildOn()
     {
         await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
-        ulong kept = (await _scenario.WriteAndUploadAsync(cluster["n1"])).Index;
+        ulong kept = await _scenario.WriteAndUploadAsync(cluster["n1"]);
         await _scenario.WriteAndUploadAsync(cluster["n1"]);
         await ArchiveOf(cluster["n1"]).UploadBaseAsync(default);
         Action releaseParts = _scenario.Bucket.HoldParts();

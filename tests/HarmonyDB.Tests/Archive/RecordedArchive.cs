@@ -21,7 +21,7 @@ public sealed class RecordedArchive : IAsyncLifetime, IDisposable
         while (await Scenario.WriteAsync(cluster["n1"]) is < 6 and var count)
         {
             ulong index = await cluster["n1"].Database.MarkArchiveAsync($"m{count}");
-            Marks.Add((index, TimeProvider.System.GetUtcNow(), bucket.Names("1/log/")[^1]));
+            Marks.Add((index, await Scenario.AwaitPointAsync(index), bucket.Names("1/log/")[^1]));
             if (count == 3)
             {
                 await cluster["n1"].Database.MarkArchiveAsync("twice");
