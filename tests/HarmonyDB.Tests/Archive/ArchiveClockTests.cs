@@ -62,6 +62,26 @@ public sealed class ArchiveClockTests : IDisposable
         }
     }
 
+    // A step of less than TimeSearch.MaxPointInterval shows only when the clock goes back.
+    [Theory]
+    [InlineData(7200, "jumped ahead")]
+    [InlineData(60, "went back")]
+    public async Task TrustedClock_ThatWasAhead_IsNamedInTheRefusal(int seconds, string cause)
+    {
+        await using TestCluster cluster =
+            await _scenario.StartAsync(new() { Members = 1, Hocon = "harmony.archive.max-clock-skew = off" });
+        TestNode node = cluster["n1"];
+        await WriteUntilPointAsync(node);
+        SetClock(node, TimeSpan.FromSeconds(seconds));
+        await WriteUntilPointAsync(node);
+        SetClock(node, TimeSpan.Zero);
+        DateTimeOffset after = (await WriteUntilPointAsync(node)).Time;
+
+        ArchiveException refusal = await Refused(_scenario.CountAsync(new() { Time = after }));
+
+        Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
+    }
+
     public void Dispose() => _scenario.Dispose();
 
     private async Task<(ulong Index, DateTimeOffset Time)> WriteUntilPointAsync(TestNode node)
