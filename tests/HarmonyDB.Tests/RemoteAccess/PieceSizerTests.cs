@@ -45,4 +45,34 @@ public sealed class PieceSizerTests
         Assert.InRange(longestQueue, 0, maxQueueSeconds);
         Assert.InRange(linkFreeAt, 0, 2 * LoadBytes * 8 / (megabits * 1e6));
     }
+
+    // The link is fast, but busy CPUs delay most credit, or all of it.
+    [Theory]
+    [InlineData(1, 200)]
+    [InlineData(50, 300)]
+    [InlineData(100, 100)]
+    public void Feed_ToABusyCaller_KeepsLargePieces(int leastMilliseconds, int mostMilliseconds)
+    {
+        var time = new FakeTimeProvider();
+        var sizer = new PieceSizer(time);
+        var random = new Random(1);
+        long bytes = 0;
+        Exchange(1);
+        long began = time.GetTimestamp();
+        while (time.GetElapsedTime(began) < TimeSpan.FromSeconds(60))
+        {
+            Exchange(random.Next(leastMilliseconds, mostMilliseconds));
+        }
+
+        // The smallest pieces carry 40 kB a second at most.
+        Assert.InRange(bytes / 60, 300_000, long.MaxValue);
+
+        void Exchange(int milliseconds)
+        {
+            bytes += Enumerable.Range(0, FrameBatch.Window).Sum(_ => sizer.Take(int.MaxValue));
+            time.Advance(TimeSpan.FromMilliseconds(milliseconds));
+            sizer.Acknowledge(FrameBatch.Window / 2);
+            sizer.Acknowledge(FrameBatch.Window / 2);
+        }
+    }
 }

@@ -2,18 +2,24 @@ namespace HarmonyDB.RemoteAccess;
 
 /// <summary>
 /// Sizes the pieces of a background call, so that those in flight delay the link's other calls by little. They grow
-/// while their credit returns about as fast as it ever has, and shrink when it waits in a queue.
+/// while their credit returns about as fast as it ever has, and shrink while it keeps waiting in a queue.
 /// </summary>
-/// <remarks>Pure: its only clock is that of <paramref name="time"/>. Thread-safe.</remarks>
+/// <remarks>
+/// Busy CPUs delay credit too, and small pieces make that worse. Such a delay comes and goes, or stays even with the
+/// smallest pieces. Pure: its only clock is that of <paramref name="time"/>. Thread-safe.
+/// </remarks>
 internal sealed class PieceSizer(TimeProvider time)
 {
     private const int MinBytes = 512;
 
     private static readonly TimeSpan MaxQueueDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LastingDelay = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly Queue<(long SentAt, bool IsFull)> _inFlight = new();
     private TimeSpan _shortest = TimeSpan.MaxValue;
+    private long _timelyAt;
+    private int _smallestInRow;
     private int _bytes = MinBytes;
 
     /// <summary>The size of the piece that is sent now, of a response with so many bytes left.</summary>
@@ -22,6 +28,7 @@ internal sealed class PieceSizer(TimeProvider time)
         lock (_gate)
         {
             _inFlight.Enqueue((time.GetTimestamp(), left >= _bytes));
+            _smallestInRow = _bytes == MinBytes ? Math.Min(_smallestInRow + 1, 2 * FrameBatch.Window) : 0;
             return Math.Min(left, _bytes);
         }
     }
@@ -39,21 +46,34 @@ internal sealed class PieceSizer(TimeProvider time)
                 wasFull |= piece.IsFull;
             }
 
-            if (sentAt is null)
+            if (sentAt is not null)
             {
-                return;
-            }
-
-            TimeSpan roundTrip = time.GetElapsedTime(sentAt.Value);
-            _shortest = roundTrip < _shortest ? roundTrip : _shortest;
-            if (roundTrip > (_shortest * 1.5) + MaxQueueDelay)
-            {
-                _bytes = Math.Max(MinBytes, _bytes * 2 / 3);
-            }
-            else if (wasFull)
-            {
-                _bytes = Math.Min(FrameBatch.MaxPieceBytes, _bytes * 4 / 3);
+                Resize(time.GetElapsedTime(sentAt.Value), wasFull);
             }
         }
+    }
+
+    private void Resize(TimeSpan roundTrip, bool wasFull)
+    {
+        _shortest = roundTrip < _shortest ? roundTrip : _shortest;
+        if (roundTrip <= (_shortest * 1.5) + MaxQueueDelay)
+        {
+            _timelyAt = time.GetTimestamp();
+            _bytes = wasFull ? Math.Min(FrameBatch.MaxPieceBytes, _bytes * 4 / 3) : _bytes;
+            return;
+        }
+
+        if (time.GetElapsedTime(_timelyAt) < LastingDelay)
+        {
+            return;
+        }
+
+        // Neither the acknowledged pieces nor those that were in flight before them can have caused this delay.
+        if (_smallestInRow >= 2 * FrameBatch.Window)
+        {
+            _shortest = roundTrip;
+        }
+
+        _bytes = Math.Max(MinBytes, _bytes * 2 / 3);
     }
 }
