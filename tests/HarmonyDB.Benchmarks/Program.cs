@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using HarmonyDB.Benchmarks;
 using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Archive;
@@ -140,6 +141,9 @@ const string CheckAllocation = "--check-alloc";
 const string Resume = "--resume";
 
 using var stopping = new CancellationTokenSource();
+
+// The hosts in this process would take the signal for themselves, and the run would continue without them.
+using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => stopping.Cancel());
 
 if (args is ["--help" or "-h" or "help", ..])
 {

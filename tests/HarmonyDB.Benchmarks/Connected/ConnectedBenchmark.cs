@@ -71,7 +71,7 @@ internal sealed class ConnectedBenchmark(
         if (MirrorCosts.All.Any(figure => Wants(figure.Name)))
         {
             string connectionString = _login.ConnectionString(servers.Nodes.Select(server => server.Endpoint));
-            await new MirrorCosts(servers, connectionString, cancellationToken).RunAsync(_figures);
+            await new MirrorCosts(connectionString, cancellationToken).RunAsync(servers, _figures);
         }
 
         using LineProcess application = await StartApplicationAsync(servers);

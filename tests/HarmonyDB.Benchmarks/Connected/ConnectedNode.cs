@@ -20,9 +20,13 @@ internal static class ConnectedNode
         ConcurrentBag<IHost> others = [];
         while (await LineProcess.ReadCommandAsync() is { } line)
         {
-            double[] figures = line.Split(' ') is ["add", var count]
-                ? [await AddAsync(others, int.Parse(count, provider: null), connectionString)]
-                : await actors.RunAsync(line);
+            double[] figures = line.Split(' ') switch
+            {
+                ["add", var count] => [await AddAsync(others, int.Parse(count, provider: null), connectionString)],
+                [MirrorCosts.Command, .. var servers] => await new MirrorCosts(connectionString, default)
+                    .MeasureBesideWritesAsync([.. servers.Select(id => int.Parse(id, provider: null))]),
+                _ => await actors.RunAsync(line),
+            };
             Console.WriteLine($"@{string.Join(' ', figures)}");
         }
 

@@ -10,15 +10,21 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Benchmarks.Connected;
 
-/// <summary>What mirrors cost their applications and the servers. The applications share this process.</summary>
-internal sealed class MirrorCosts(ClusterProcesses servers, string connectionString, CancellationToken token)
+/// <summary>What mirrors cost their applications and the servers.</summary>
+internal sealed class MirrorCosts(string connectionString, CancellationToken token)
 {
+    /// <summary>The command of a <see cref="ConnectedNode"/> for <see cref="MeasureBesideWritesAsync"/>.</summary>
+    public const string Command = "mirrors";
+
     private const string Prefix = "connected-mirror";
     private const int Applications = 200;
     private const int WritesPerSecond = 500;
     private const int WrittenEntries = 1000;
 
     private static readonly TimeSpan LoadTime = TimeSpan.FromSeconds(20);
+
+    // Writes that begin together share a flush. One by one they would leave two CPUs no time for the applications.
+    private static readonly TimeSpan BurstInterval = TimeSpan.FromMilliseconds(20);
     private static readonly int[] Sizes = [10_000, 100_000];
 
     public static ClusterFigure[] All { get; } =
@@ -30,7 +36,7 @@ internal sealed class MirrorCosts(ClusterProcesses servers, string connectionStr
                $"{Prefix}-memory-{size}", ConnectedBenchmark.Verb, "real over counted memory", 1.5, IsCeiling: true),
     ];
 
-    public async Task RunAsync(Figures figures)
+    public async Task RunAsync(ClusterProcesses servers, Figures figures)
     {
         using IHost writer = await ConnectAsync();
         var collections = new HarmonyCollections(DatabaseOf(writer));
@@ -42,13 +48,65 @@ internal sealed class MirrorCosts(ClusterProcesses servers, string connectionStr
             await MeasureLoadAsync(collections, size, figures);
         }
 
-        await MeasureBesideWritesAsync(collections, figures);
         await writer.StopAsync(token);
+
+        // Each garbage collection stops all applications. In processes of their own, they would have more gen0.
+        using var applications = new LineProcess(
+            ["env", "DOTNET_GCgen0size=40000000"], token,
+            typeof(ConnectedNode).Assembly.Location, ConnectedNode.Verb, "--of", connectionString);
+        double[] measured = await applications.MeasureAsync(
+            $"{Command} {string.Join(' ', servers.Nodes.Select(server => server.ProcessId))}");
+        figures.Add($"{Prefix}-cores-without", measured[0], "cores");
+        figures.Add($"{Prefix}-cores", measured[1], "cores");
+        figures.Add($"{Prefix}-local-percent", measured[2], "%");
+    }
+
+    /// <summary>Runs the writer and all applications in this process, which must then end.</summary>
+    /// <param name="servers">The ids of the servers' processes.</param>
+    /// <returns>The servers' cores without mirrors, their additional cores, and the local reads in percent.</returns>
+    public async Task<double[]> MeasureBesideWritesAsync(int[] servers)
+    {
+        var writer = new HarmonyCollections(DatabaseOf(await ConnectAsync()));
+        DictionaryDefinition<string, Customer> definition = await FillAsync(writer, WrittenEntries);
+        HarmonyDictionary<string, Customer> written = writer.Open(definition);
+        List<IHost> hosts = [];
+        while (hosts.Count < Applications)
+        {
+            hosts.Add(await ConnectAsync());
+            await DatabaseOf(hosts[^1]).StatusAsync(token);
+        }
+
+        await RunAsync(servers, written, []);
+        double[] without = await RunAsync(servers, written, []);
+        HarmonyDictionary<string, Customer>[] readers = await Task.WhenAll(hosts.Select(h => LoadAsync(h, definition)));
+        await RunAsync(servers, written, readers);
+        Dictionary<MirrorVerdict, long> reads = CountReads([]);
+        TimeSpan paused = GC.GetTotalPauseDuration();
+        double[] with = await RunAsync(servers, written, readers);
+        reads = CountReads(reads);
+        Console.WriteLine(
+            $"{Prefix}: reads {string.Join(' ', reads.Where(count => count.Value > 0))}; the garbage collector "
+            + $"paused the applications for {(GC.GetTotalPauseDuration() - paused).TotalSeconds:F1} s");
+
+        // On busy CPUs the writes form larger batches. What a server saves by that must not hide what another spends.
+        double additional = with.Zip(without, (more, less) => Math.Max(0, more - less)).Sum();
+        return [without.Sum(), additional, 100.0 * reads[MirrorVerdict.Local] / reads.Values.Sum()];
+
+        Dictionary<MirrorVerdict, long> CountReads(Dictionary<MirrorVerdict, long> before) =>
+            Enum.GetValues<MirrorVerdict>().ToDictionary(
+                verdict => verdict,
+                verdict => hosts.Sum(h => MirrorOf(h).Gauges.CountOf(verdict)) - before.GetValueOrDefault(verdict));
     }
 
     private static IHarmonyDb DatabaseOf(IHost host) => HarmonyDb.Connect(host.GetSystem());
 
     private static Mirror MirrorOf(IHost host) => ((DatalessDatabase)DatabaseOf(host)).Node.Mirror;
+
+    private static TimeSpan CpuTimeOf(int processId)
+    {
+        using var process = Process.GetProcessById(processId);
+        return process.TotalProcessorTime;
+    }
 
     private static Customer CustomerOf(int number) => new($"customer-{number:D6}", number, new('x', 151));
 
@@ -93,42 +151,14 @@ internal sealed class MirrorCosts(ClusterProcesses servers, string connectionStr
         await host.StopAsync(token);
     }
 
-    private async Task MeasureBesideWritesAsync(HarmonyCollections writer, Figures figures)
+    // Returns the cores that each server has used. Each reader reads ten times a second.
+    private async Task<double[]> RunAsync(
+        int[] servers, HarmonyDictionary<string, Customer> written, HarmonyDictionary<string, Customer>[] readers)
     {
-        DictionaryDefinition<string, Customer> definition = await FillAsync(writer, WrittenEntries);
-        List<IHost> hosts = [];
-        while (hosts.Count < Applications)
-        {
-            hosts.Add(await ConnectAsync());
-            await DatabaseOf(hosts[^1]).StatusAsync(token);
-        }
-
-        await RunAsync(writer.Open(definition), []);
-        double without = await RunAsync(writer.Open(definition), []);
-        HarmonyDictionary<string, Customer>[] readers = await Task.WhenAll(hosts.Select(h => LoadAsync(h, definition)));
-        await RunAsync(writer.Open(definition), readers);
-        (long local, long all) = CountReads();
-        double with = await RunAsync(writer.Open(definition), readers);
-        (long laterLocal, long laterAll) = CountReads();
-        figures.Add($"{Prefix}-cores-without", without, "cores");
-        figures.Add($"{Prefix}-cores", with - without, "cores");
-        figures.Add($"{Prefix}-local-percent", 100.0 * (laterLocal - local) / (laterAll - all), "%");
-        await Task.WhenAll(hosts.Select(host => host.StopAsync(token)));
-        hosts.ForEach(host => host.Dispose());
-
-        (long Local, long All) CountReads() => (
-            hosts.Sum(host => MirrorOf(host).Gauges.CountOf(MirrorVerdict.Local)),
-            hosts.Sum(host => Enum.GetValues<MirrorVerdict>().Sum(MirrorOf(host).Gauges.CountOf)));
-    }
-
-    // Returns the cores that the servers have used. Each reader reads ten times a second.
-    private async Task<double> RunAsync(
-        HarmonyDictionary<string, Customer> written, HarmonyDictionary<string, Customer>[] readers)
-    {
-        TimeSpan before = CpuTime();
+        TimeSpan[] before = [.. servers.Select(CpuTimeOf)];
         var clock = Stopwatch.StartNew();
         List<Task> calls = [];
-        for (int writes = 0; clock.Elapsed < LoadTime; await Task.Delay(1, token))
+        for (int writes = 0; clock.Elapsed < LoadTime; await Task.Delay(BurstInterval, token))
         {
             for (; writes < clock.Elapsed.TotalSeconds * WritesPerSecond; writes++)
             {
@@ -140,12 +170,6 @@ internal sealed class MirrorCosts(ClusterProcesses servers, string connectionStr
         }
 
         await Task.WhenAll(calls);
-        return (CpuTime() - before) / clock.Elapsed;
+        return [.. servers.Zip(before, (server, time) => (CpuTimeOf(server) - time) / clock.Elapsed)];
     }
-
-    private TimeSpan CpuTime() => servers.Nodes.Aggregate(TimeSpan.Zero, (sum, server) =>
-    {
-        using var process = Process.GetProcessById(server.ProcessId);
-        return sum + process.TotalProcessorTime;
-    });
 }

@@ -45,7 +45,7 @@ internal sealed partial class SummaryTables
     {
         ["release"] => Machine.Release,
         ["machine"] => Machine.Description,
-        [Steal] => $"{_runs.Values.Min(run => run[Steal])} to {_runs.Values.Max(run => run[Steal])}",
+        [Steal] => $"{_runs.Values.Max(run => run[Steal])}",
         [var run, var figure] => TwoDigits(ValueOf(run, figure)),
         [var run, var figure, "inverse"] => TwoDigits(1 / ValueOf(run, figure)),
         [var run, var figure, "whole"] => ValueOf(run, figure).ToString("N0", CultureInfo.InvariantCulture),
