@@ -68,7 +68,7 @@ internal sealed class Customers(IServiceProvider services, ShopSettings settings
         {
             await using Kiosk kiosk = await Task.Run(() => new Kiosk(settings), CancellationToken.None);
             await kiosk.ConnectAsync();
-            await RepeatAsync(kiosk.ServeAsync, 1000);
+            await RepeatAsync(() => kiosk.ServeAsync(stoppingToken), 1000);
         }
 
         async Task RepeatAsync(Func<Task> request, int pauseMilliseconds)

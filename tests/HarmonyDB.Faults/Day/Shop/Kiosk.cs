@@ -40,7 +40,8 @@ internal sealed class Kiosk : IAsyncDisposable
         .TryAsync(async () => await _collections.Open(Schema.Sales).CountAsync());
 
     /// <summary>Writes, and checks what the mirror then has. Not thread-safe.</summary>
-    public async Task ServeAsync()
+    /// <param name="stopping">No call begins after it. In an outage, each would delay the exit by its timeout.</param>
+    public async Task ServeAsync(CancellationToken stopping)
     {
         long sale = ++_sales;
         var sales = _collections.Open(Schema.Sales, ReadConsistency.Local);
@@ -50,7 +51,16 @@ internal sealed class Kiosk : IAsyncDisposable
                 (await sales.TryGetAsync(_name)).Value == sale, "A mirror missed the application's own write."));
         }
 
-        await _wallets.TransferAsync("transfer through a server");
+        if (!stopping.IsCancellationRequested)
+        {
+            await _wallets.TransferAsync("transfer through a server");
+        }
+
+        if (stopping.IsCancellationRequested)
+        {
+            return;
+        }
+
         var wallets = _collections.Open(Schema.Wallets, ReadConsistency.Local);
         await new Call("scan a mirror").TryAsync(async () => WrongData.Unless(
             await wallets.ScanAsync().Select(wallet => wallet.Value).SumAsync() == 0,
