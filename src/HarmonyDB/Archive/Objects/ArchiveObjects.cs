@@ -16,7 +16,8 @@ internal sealed class ArchiveObjects
     /// <summary>How many parts of a base are uploaded at once. Each takes a buffer.</summary>
     public const int ParallelParts = 4;
 
-    private readonly ArrayPool<byte> _buffers;
+    // The pool can reach 48 MiB, and never shrinks. Only uploads hold it, so the collector can free it between them.
+    private readonly WeakReference<ArrayPool<byte>> _buffers = new(null!);
     private readonly IArchiveStore _store;
     private readonly ObjectCodec _codec;
     private readonly StoreRequests _requests;
@@ -31,9 +32,6 @@ internal sealed class ArchiveObjects
             : ArchiveStores.Open(options);
         _codec = new ObjectCodec(options);
         _requests = _singleRequests = new StoreRequests(TimeSpan.Zero, null, TimeProvider.System);
-
-        // The shared pool would keep a large buffer for each thread. A chunk takes two.
-        _buffers = ArrayPool<byte>.Create(4 << 20, maxArraysPerBucket: ParallelParts + 2);
     }
 
     private ArchiveObjects(ArchiveObjects other, StoreRequests requests)
@@ -57,17 +55,19 @@ internal sealed class ArchiveObjects
     public Task<Creation> CreateAsync(string name, IMessage content, CancellationToken token)
     {
         int length = content.CalculateSize();
-        byte[] buffer = _buffers.Rent(length);
+        ArrayPool<byte> buffers = GetBuffers();
+        byte[] buffer = buffers.Rent(length);
         content.WriteTo(buffer.AsSpan(0, length));
         Task<Creation> created = CreateAsync(name, buffer.AsSpan(0, length), token);
-        _buffers.Return(buffer);
+        buffers.Return(buffer);
         return created;
     }
 
     /// <summary>Encodes the content before it returns, and then uploads it.</summary>
     public Task<Creation> CreateAsync(string name, ReadOnlySpan<byte> content, CancellationToken token)
     {
-        byte[] buffer = _buffers.Rent(ObjectCodec.MaxEncodedBytes(content.Length));
+        ArrayPool<byte> buffers = GetBuffers();
+        byte[] buffer = buffers.Rent(ObjectCodec.MaxEncodedBytes(content.Length));
         return UploadAsync(buffer.AsMemory(0, _codec.Encode(name, content, buffer)));
 
         async Task<Creation> UploadAsync(ReadOnlyMemory<byte> stored)
@@ -86,7 +86,7 @@ internal sealed class ArchiveObjects
             // An attempt that failed may still read the buffer.
             if (attempts == 1)
             {
-                _buffers.Return(buffer);
+                buffers.Return(buffer);
             }
 
             return new Creation(isNew, stored.Length);
@@ -185,6 +185,18 @@ internal sealed class ArchiveObjects
     private static ArchiveException Unsuitable() => new(
         ArchiveFailure.Unavailable,
         "The archive's store overwrites objects, or does not list new ones. Use one that supports If-None-Match.");
+
+    private ArrayPool<byte> GetBuffers()
+    {
+        if (!_buffers.TryGetTarget(out ArrayPool<byte>? buffers))
+        {
+            // The shared pool would keep a large buffer for each thread. A chunk takes two.
+            buffers = ArrayPool<byte>.Create(4 << 20, maxArraysPerBucket: ParallelParts + 2);
+            _buffers.SetTarget(buffers);
+        }
+
+        return buffers;
+    }
 
     private Task<byte[]?> DownloadAsync(string name, CancellationToken token) => _requests.RunAsync(
         $"read {name}",
