@@ -59,7 +59,7 @@ internal sealed class PieceSizer(TimeProvider time)
         if (roundTrip <= (_shortest * 1.5) + MaxQueueDelay)
         {
             _timelyAt = time.GetTimestamp();
-            _bytes = wasFull ? Math.Min(FrameBatch.MaxPieceBytes, _bytes * 4 / 3) : _bytes;
+            _bytes = wasFull ? Math.Min(FrameBatch.MaxPieceBytes, _bytes * 13 / 10) : _bytes;
             return;
         }
 
