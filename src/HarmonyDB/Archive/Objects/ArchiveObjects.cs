@@ -16,7 +16,7 @@ internal sealed class ArchiveObjects
     /// <summary>How many parts of a base are uploaded at once. Each takes a buffer.</summary>
     public const int ParallelParts = 4;
 
-    // The pool can reach 48 MiB, and never shrinks. Only uploads hold it, so the collector can free it between them.
+    // The pool can reach 48 MiB, and never shrinks. Only uploads reference it, so the GC can free it between them.
     private readonly WeakReference<ArrayPool<byte>> _buffers = new(null!);
     private readonly IArchiveStore _store;
     private readonly ObjectCodec _codec;

@@ -40,7 +40,7 @@ internal sealed class Kiosk : IAsyncDisposable
         .TryAsync(async () => await _collections.Open(Schema.Sales).CountAsync());
 
     /// <summary>Writes, and checks what the mirror then has. Not thread-safe.</summary>
-    /// <param name="stopping">No call begins after it. In an outage, each would delay the exit by its timeout.</param>
+    /// <param name="stopping">Skips the transfer and the scan, whose timeouts delay the exit in an outage.</param>
     public async Task ServeAsync(CancellationToken stopping)
     {
         long sale = ++_sales;
