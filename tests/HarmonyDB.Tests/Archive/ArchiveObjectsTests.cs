@@ -32,6 +32,8 @@ public sealed class ArchiveObjectsTests
 
     private sealed class BufferWatcher : IArchiveStore
     {
+        private readonly MemoryArchiveStore _inner = new(new MemoryBucket().Url);
+
         public TaskCompletionSource<bool> Held { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public WeakReference Last { get; } = new(null);
@@ -43,15 +45,16 @@ public sealed class ArchiveObjectsTests
             Assert.True(MemoryMarshal.TryGetArray(content, out ArraySegment<byte> buffer));
             HasSeenReuse |= ReferenceEquals(Last.Target, buffer.Array);
             Last.Target = buffer.Array;
-            return name == "held" ? Held.Task : Task.FromResult(true);
+            return name == "held" ? Held.Task : _inner.CreateAsync(name, content, cancellationToken);
         }
 
         public Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken) =>
-            throw new NotSupportedException();
+            _inner.ReadAsync(name, cancellationToken);
 
         public IAsyncEnumerable<ArchiveObject> ListAsync(string prefix, CancellationToken cancellationToken) =>
-            throw new NotSupportedException();
+            _inner.ListAsync(prefix, cancellationToken);
 
-        public Task DeleteAsync(string name, CancellationToken cancellationToken) => throw new NotSupportedException();
+        public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
+            _inner.DeleteAsync(name, cancellationToken);
     }
 }
