@@ -32,6 +32,8 @@ public sealed class WorkerSituationTests
         ["a handler's own retries"] = new(OwnRetries, Attempts: 3, Nodes: 2),
         ["a handler's own retries beside a busy node"] = new(RetriesBesideBusyNode, Nodes: 2, Slots: 1),
         ["a handler's own retries after an outage"] = new(w => Outage(w, 100, 5, Does.RetryTwice), Attempts: 5),
+        ["a handler's own retries after an outage, without the free first retry"] =
+            new(w => Outage(w, 100, 5, Does.RetryTwice), Attempts: 5, FreeFirstRetry: false),
         ["a full store"] = new(FullStore, Attempts: 2),
         ["a handler hangs"] = new(HandlerTimesOut, Attempts: 2, Timeout: 5),
         ["a long handler keeps its claim"] = new(LongHandler, Nodes: 2),

@@ -35,6 +35,17 @@ public sealed class AdmissionRulesTests
     });
 
     [Fact]
+    public void Rule2_WriteWhoseLeaderFailsBeforeItResponds_IsNoRefusal() => ForEachSeed((node, _) =>
+    {
+        Call call = node.Submit(node.Put(1) with { IsFromNetwork = true, UsesSession = false });
+        node.RunWhile(() => !node.Applied.Contains(call));
+        node.ReplaceLeader();
+        node.RunUntilIdle();
+
+        Assert.True(call.Failure?.MayHaveHappened);
+    });
+
+    [Fact]
     public void Rule3_WritesThatTheLeaderReturns_HoldNoPermitInTheirBackoff() => ForEachSeed((node, random) =>
     {
         TimeSpan replayed = node.Now + Between(random, 100, 600);

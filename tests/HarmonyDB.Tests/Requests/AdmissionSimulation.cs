@@ -89,6 +89,13 @@ internal sealed class AdmissionSimulation : IBrokerOutput
         return [.. _calls[^count..]];
     }
 
+    /// <summary>The leader fails with its responses unsent, and another takes over.</summary>
+    public void ReplaceLeader()
+    {
+        _responses.Clear();
+        _broker.ChangeLeader(new LeaderKnown(false, "127.0.0.1:4064", new Term(3)));
+    }
+
     public void RunUntilIdle() => RunWhile(() => !_broker.IsIdle);
 
     public void Run(TimeSpan time)
