@@ -104,7 +104,7 @@ internal sealed class External(string name, Func<ProjectionBatch, CancellationTo
 {
     public Func<long?>? Position { get; init; }
 
-    public Action<long>? Restored { get; init; }
+    public Func<long, Task>? Restored { get; init; }
 
     public override Task HandleAsync(ProjectionBatch batch, CancellationToken cancellationToken) =>
         handle(batch, cancellationToken);
@@ -112,9 +112,6 @@ internal sealed class External(string name, Func<ProjectionBatch, CancellationTo
     public override Task<long?> LoadPositionAsync(CancellationToken cancellationToken) =>
         Task.FromResult(Position?.Invoke());
 
-    public override Task OnRestoredAsync(long position, CancellationToken cancellationToken)
-    {
-        Restored?.Invoke(position);
-        return Task.CompletedTask;
-    }
+    public override Task OnRestoredAsync(long position, CancellationToken cancellationToken) =>
+        Restored?.Invoke(position) ?? Task.CompletedTask;
 }

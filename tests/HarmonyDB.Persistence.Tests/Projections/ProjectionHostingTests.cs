@@ -158,16 +158,19 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true, true)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
+    [InlineData(true, true, false)]
+    [InlineData(true, false, false)]
+    [InlineData(true, false, true)]
+    [InlineData(false, true, false)]
+    [InlineData(false, true, true)]
     [Trait("Speed", "Slow")]
     public async Task Restore_LeavesAReadModelConsistent_AndTellsAnExternalProjection(
-        bool storesPosition, bool isInBackup)
+        bool storesPosition, bool isInBackup, bool isInterrupted)
     {
         List<object> rows = [];
         var mail = new QueueDefinition<string>("mail");
-        List<long> restores = [];
+        ConcurrentQueue<long> restores = [];
+        var mayReturn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         long position = 0;
         long fencingToken = 0;
         ActorSystem system = await StartAsync("old", isInBackup ? [Model(), Target()] : [Model()]);
@@ -193,12 +196,24 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         await new Plugins(system).WriteAsync("a", 3, "e3");
 
         // That frees the owner keys of the backup before their lease expires.
-        await Task.WhenAll(projections.SetPausedAsync(Name, false), projections.SetPausedAsync("target", false));
+        await projections.SetPausedAsync(Name, false);
+        if (isInBackup)
+        {
+            await projections.SetPausedAsync("target", false);
+        }
 
+        // It also ends a term. If that has not committed what it told the target, the next term tells it again.
+        await Poll.UntilAsync("the target is told", () => !restores.IsEmpty);
+        if (isInterrupted)
+        {
+            Assert.True(await projections.SetPausedAsync("target", false));
+        }
+
+        mayReturn.SetResult();
         Assert.Equal(Link.Of("e1", "e2", "e3"), await projections.LinkAsync(Name));
         await projections.WaitForAsync("target");
         Assert.Equal(["e1", "e2", "lost1", "lost2", "e3"], rows);
-        Assert.Equal([2], restores);
+        Assert.Equal(isInterrupted ? [2, 2] : [2], restores);
         Assert.InRange(restoredRevision, lastRevision, fencingToken - 1);
         Assert.Equal(2, (await projections.StatusAsync("target")).RestoredPosition);
         Assert.Null((await projections.StatusAsync(Name)).MissedPosition);
@@ -214,8 +229,14 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         External Target() => new("target", HandleAsync)
         {
             Position = () => storesPosition ? position : null,
-            Restored = restores.Add,
+            Restored = RestoredAsync,
         };
+
+        Task RestoredAsync(long restored)
+        {
+            restores.Enqueue(restored);
+            return mayReturn.Task;
+        }
 
         Task HandleAsync(ProjectionBatch batch, CancellationToken token)
         {
