@@ -43,6 +43,18 @@ public sealed class DelegatedCommitTests
     }
 
     [Fact]
+    public void Leader_ClaimsNoRead_WhileAFollowerMayBeAhead()
+    {
+        Assert.True(_leader.Node.MayClaimReads);
+        var index = Forward();
+        Assert.False(_leader.Node.MayClaimReads);
+
+        Assert.True(_cluster.Run(TimeSpan.FromSeconds(5), () => _leader.Node.Commit == index));
+
+        Assert.True(_leader.Node.MayClaimReads);
+    }
+
+    [Fact]
     public void R67_FiveVoters_NothingIsDelegated()
     {
         var five = new TestCluster(5);
