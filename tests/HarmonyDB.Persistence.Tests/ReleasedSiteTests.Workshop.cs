@@ -14,9 +14,13 @@ namespace HarmonyDB.Persistence.Tests;
 
 public abstract partial class ReleasedSiteTests
 {
+    public sealed class Release090() : WithWorkshop("0.9.0", clusterVersion: 8);
+
     /// <summary>The directory "repaired" has the workshop only in its log.</summary>
-    public sealed class Release090() : WithDepot("0.9.0", clusterVersion: 8)
+    public abstract class WithWorkshop(string release, int clusterVersion) : WithDepot(release, clusterVersion)
     {
+        private readonly int _clusterVersion = clusterVersion;
+
         public static TheoryData<string> RepairedSources => new("repaired", "data", "snapshot", "archive");
 
         [Theory]
@@ -41,7 +45,7 @@ public abstract partial class ReleasedSiteTests
             IActorRef order = system.ActorOf(Props.Create<OrderActor>());
 
             await AssertEventsAsync(db.Streams(Workshop));
-            await AssertRecordsAsync(new JournalRepairs(db, Workshop));
+            await AssertRecordsAsync(new JournalRepairs(db, Workshop), _clusterVersion);
             Assert.Equal(["snapshot 1", "paid", "card ****", "shipped"], await order.Ask<string[]>("read", Timeout));
             Assert.Equal(7, await order.Ask<long>("delivered", Timeout));
         }

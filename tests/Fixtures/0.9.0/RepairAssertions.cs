@@ -7,6 +7,16 @@ namespace HarmonyDB.Fixtures;
 /// <summary>What the journal of <see cref="ReleasedRepairs"/> must hold, in the database and after an import.</summary>
 internal static class RepairAssertions
 {
+    private static readonly (string, long, string, long, long, long, long)[] StepRecords =
+    [
+        (Unfinished, 4_006, "", 0, 0, 0, 0), (Unfinished, 4_006, Unfinished, 1, 2_507, 3_530, 1_024),
+        (Finished, 4_008, "", 0, 0, 0, 0), (Finished, 4_008, Finished, 1, 7, 1_030, 1_024),
+        (Finished, 4_008, Finished, 1_025, 1_031, 2_054, 1_024), (Finished, 4_008, Finished, 2_049, 2_055, 2_506, 452),
+    ];
+
+    private static readonly (string, long, string, long, long, long, long)[] RewriteRecords =
+        [(Unfinished, 4_006, Unfinished, 1, 2_507, 3_530, 1_024), (Finished, 4_008, Finished, 1, 7, 4_008, 2_500)];
+
     /// <summary>Checks the skipped, unskipped and replaced events, their tags, and the snapshots.</summary>
     public static async Task AssertEventsAsync(IEventStreams streams)
     {
@@ -25,22 +35,22 @@ internal static class RepairAssertions
     }
 
     /// <summary>Checks the release's records. Call it before any new repair.</summary>
-    public static async Task AssertRecordsAsync(JournalRepairs repairs)
+    /// <param name="repairs">Those of the journal.</param>
+    /// <param name="clusterVersion">The release's. From 9 on, a rewrite has one record instead of one per step.</param>
+    public static async Task AssertRecordsAsync(JournalRepairs repairs, int clusterVersion)
     {
         RepairRecord[] records = await repairs.ListAsync().ToArrayAsync();
+        (RepairRecord[] steps, RepairRecord[] singles) = (records[..^6], records[^6..]);
 
-        Assert.Equal(Enumerable.Range(1, 12), records.Select(record => (int)record.Number));
+        Assert.Equal(
+            clusterVersion < 9 ? Enumerable.Range(1, 12) : [2, .. Enumerable.Range(7, 7)],
+            records.Select(record => (int)record.Number));
         Assert.All(records, record => Assert.Equal(new DateTime(2024, 1, 15), record.Time.UtcDateTime.Date));
         Assert.Equal(
-            [
-                (Unfinished, 4_006, "", 0, 0, 0, 0), (Unfinished, 4_006, Unfinished, 1, 2_507, 3_530, 1_024),
-                (Finished, 4_008, "", 0, 0, 0, 0), (Finished, 4_008, Finished, 1, 7, 1_030, 1_024),
-                (Finished, 4_008, Finished, 1_025, 1_031, 2_054, 1_024),
-                (Finished, 4_008, Finished, 2_049, 2_055, 2_506, 452),
-            ],
-            records[..6].Select(step => (step.Rewrite, step.RewriteThrough, step.Stream, step.SequenceNumber,
+            clusterVersion < 9 ? StepRecords : RewriteRecords,
+            steps.Select(step => (step.Rewrite, step.RewriteThrough, step.Stream, step.SequenceNumber,
                 step.Position, step.LastPosition, step.Events)));
-        Assert.All(records[..6], step => Assert.Equal(
+        Assert.All(steps, step => Assert.Equal(
             (RepairKind.Replace, NewUnit.Reason, NewUnit.Operator), (step.Kind, step.Reason, step.Operator)));
         Assert.Equal(
             [
@@ -48,8 +58,8 @@ internal static class RepairAssertions
                 (RepairKind.Unskip, 3, "correct", "root", 0), (RepairKind.Replace, 4, "mask", "root", 0),
                 (RepairKind.Skip, 5, "faulty", "root", 0), (RepairKind.Replace, 5, "corrected", "", 0),
             ],
-            records[6..].Select(one => (one.Kind, one.SequenceNumber, one.Reason, one.User, one.DeletedSnapshots)));
-        Assert.All(records[6..], one => Assert.Equal(
+            singles.Select(one => (one.Kind, one.SequenceNumber, one.Reason, one.User, one.DeletedSnapshots)));
+        Assert.All(singles, one => Assert.Equal(
             ("", Order, one.SequenceNumber, 1), (one.Rewrite, one.Stream, one.Position, one.Events)));
     }
 
