@@ -78,7 +78,7 @@ const string Usage = """
                     --rounds N (30)  --seed N (random)
       connected     two applications with a connection string, TLS and expiring tokens, under kills, cut connections,
                     pauses, restarts and new logins; nothing may be lost or doubled, and no actor may stop
-                    --rounds N (48)  --seed N (random)  --release VERSION (none): the servers begin on that release
+                    --rounds N (48)  --seed N (random)  --release VERSION (none): the servers begin on the last release
                     --through A,B (list,balancer): each is list, balancer, name (needs root), nginx or haproxy
       databases     two databases in one Akka.Cluster of six under kills and partitions; no event may be lost, and
                     one must work while the other has no quorum (needs root and iproute2)
@@ -100,9 +100,9 @@ const string Usage = """
       blocked-pool  tasks block the leader's thread pool for 3 s; there must be no election
                     --rounds N (10)  --tasks N (64)  --min-pool-threads N|off (the default setting)
                     --transport sockets|dotnetty (by the seed)  --seed N (random)
-      upgrade       replaces servers of earlier releases one by one under clients, with leader kills and a rollback;
+      upgrade       replaces servers of the last release one by one under clients, with leader kills and a rollback;
                     then the nodes of a sharded application, one of them without data
-                    --release VERSION|all (all of tests/releases.txt)  --seed N (random)
+                    --release VERSION (the last of tests/releases.txt)  --seed N (random)
       system-calls  compares the system calls of log and store with the simulated disk's record (needs strace)
       flush-order   proves from a trace of system calls that every acknowledged write was flushed first
                     --writers N (64)  --writes N (2000)
@@ -251,7 +251,8 @@ try
         case Application.Verb:
             return await Application.RunAsync(arguments.Text("--settings", ""));
         case "upgrade":
-            return await UpgradeProgram.RunAsync(arguments.Text("--release", "all"), seed, stopping.Token);
+            return await UpgradeProgram.RunAsync(
+                Release.ParseLast(arguments.Text("--release", Release.Last.Name)), seed, stopping.Token);
         case "unreadable-sectors":
             return UnreadableSectorsProgram.Run(stopping.Token);
         case "system-calls":

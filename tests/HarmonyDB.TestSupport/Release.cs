@@ -8,14 +8,14 @@ public sealed record Release(string Name, int ClusterVersion)
     /// <summary>The releases of <c>tests/releases.txt</c>, oldest first.</summary>
     public static IReadOnlyList<Release> All { get; } = [.. Read()];
 
-    /// <summary>Whether it has Akka.Persistence and nodes without data.</summary>
-    public bool HasJournal => ClusterVersion >= 2;
+    /// <summary>The only release whose programs must work with this build.</summary>
+    public static Release Last => All[^1];
 
-    /// <summary>Whether it has the continuous archive.</summary>
-    public bool HasArchive => ClusterVersion >= 4;
-
-    /// <summary>Whether it has recurring jobs.</summary>
-    public bool HasJobs => Version.Parse(Name) >= new Version(0, 5, 0);
+    /// <summary>The last release, as a command line names it.</summary>
+    /// <exception cref="FormatException">It names another one.</exception>
+    public static Release ParseLast(string name) => name == Last.Name
+        ? Last
+        : throw new FormatException($"'--release {name}': only the last release, {Last.Name}, runs beside this build.");
 
     /// <summary>The directory of the build, which is kept under <c>artifacts/</c>; null without the history.</summary>
     /// <exception cref="InvalidOperationException">The build failed.</exception>

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Compatibility;
 
 /// <summary>A row whose result in a release is not today's.</summary>
-/// <param name="Run">The release, such as "0.3.0"; or "0.3.0 data" if today's code ran on its data.</param>
+/// <param name="Run">The last release, as in "0.10.0"; or "0.3.0 data" if today's code ran on that data.</param>
 internal sealed record Difference(string Row, string Run, string Before, string Today)
 {
     /// <summary>Reads the list of corrected results. Each of its paragraphs begins with the reason.</summary>

@@ -4,7 +4,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Compatibility;
 
-/// <summary>Compares each release's results with those of today's code, on new data and on the release's.</summary>
+/// <summary>
+/// Compares the results of today's code with the last release's on new data, and with every release's on its data.
+/// </summary>
 internal sealed class ReleaseComparison(string scratch)
 {
     // Local times must differ from UTC.
@@ -13,33 +15,44 @@ internal sealed class ReleaseComparison(string scratch)
     // The data of 0.1.0 contains its node's port. FreePorts never takes this one.
     private const string RecordedPort = "10153";
 
+    // Today's result of a row that a release has recorded, and that the table no longer has.
+    private const string Removed = "removed";
+
     private static readonly string Today = typeof(Row).Assembly.Location;
     private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(4);
 
     /// <param name="list">The file of corrected results.</param>
-    /// <param name="builds">Directories of compiled tables or of recordings, named after their releases.</param>
+    /// <param name="build">The directory of the table as compiled against the last release, named after it.</param>
+    /// <param name="recordings">The directories of the recordings, named after their releases.</param>
     /// <returns>Whether the differences are exactly those of the list.</returns>
-    public static async Task<bool> RunAsync(string list, string[] builds)
+    public static async Task<bool> RunAsync(string list, string build, string[] recordings)
     {
         _ = TimeZoneInfo.FindSystemTimeZoneById(TimeZone);
-        string?[] releases = [.. builds.Select(Path.GetFileName)];
         Difference[] corrected = [.. Difference.ReadList(list)];
         DirectoryInfo scratch = Directory.CreateTempSubdirectory("harmony-compatibility-");
         var comparison = new ReleaseComparison(scratch.FullName);
         string version = typeof(Row).Assembly.GetName().Version!.ToString(3);
+        string last = Path.GetFileName(build);
         var today = await comparison.RunTableAsync("today", Today, version, comparison.NewNode("today"));
-        var found = new Difference[builds.Length][];
-        await Parallel.ForAsync(0, builds.Length, async (i, _) =>
-            found[i] = await comparison.CompareAsync(builds[i], today));
+        var released = await comparison.RunTableAsync(last, ProgramIn(build), last, comparison.NewNode(last));
+        var onData = new Difference[recordings.Length][];
+        await Parallel.ForAsync(0, recordings.Length, async (i, _) =>
+            onData[i] = await comparison.CompareOnDataAsync(recordings[i], today));
 
-        Difference[] differences = [.. found.SelectMany(ofRelease => ofRelease)];
+        Difference[] differences =
+        [
+            .. released.Select(row => new Difference(row.Key, last, row.Value, today[row.Key]))
+                .Concat(onData.SelectMany(ofRelease => ofRelease)).Where(pair => pair.Before != pair.Today),
+        ];
+        var recorded = ResultsIn(recordings.Single(recording => Path.GetFileName(recording) == last));
         string[] failures =
         [
             .. differences.Except(corrected).Select(difference => $"a result has changed: {difference}"),
-            .. corrected.Where(entry => releases.Contains(entry.Run.Split(' ')[0])).Except(differences)
-                .Select(entry => $"a stale entry of the list: {entry}"),
+            .. corrected.Except(differences).Select(entry => $"a stale entry of the list: {entry}"),
+            .. released.Except(recorded)
+                .Select(row => $"the recording of {last} lacks this result; run record.sh: {row.Key}, {row.Value}"),
 
-            // A row that throws in every release would pass, and check nothing.
+            // A row that throws in the release and today would pass, and check nothing.
             .. today.Where(row => Begins(row.Value, TableRun.Refused) || Begins(row.Value, TableRun.Failed))
                 .ExceptBy(differences.Concat(corrected).Select(difference => difference.Row), row => row.Key)
                 .Select(row => $"a row always throws: {row.Key}, {row.Value}"),
@@ -56,7 +69,7 @@ internal sealed class ReleaseComparison(string scratch)
         return true;
     }
 
-    /// <summary>Leaves a compiled table's results and data in this directory, where they stand in for it.</summary>
+    /// <summary>Leaves a compiled table's results and data in this directory.</summary>
     public Task RecordAsync(string build) =>
         RunTableAsync("results", ProgramIn(build), Path.GetFileName(build), RecordedNode(scratch));
 
@@ -67,33 +80,34 @@ internal sealed class ReleaseComparison(string scratch)
     private static Dictionary<string, string> ReadResults(string file) =>
         JsonSerializer.Deserialize<Dictionary<string, string>>(File.ReadAllText(file))!;
 
+    private static Dictionary<string, string> ResultsIn(string recording) =>
+        ReadResults(Path.Combine(recording, "results.json"));
+
     private static bool Begins(string result, string prefix) => result.StartsWith(prefix, StringComparison.Ordinal);
 
     private NodeSettings NewNode(string name) => new(Path.Combine(scratch, name), $"{FreePorts.Take(1)[0]}");
 
-    private async Task<Difference[]> CompareAsync(string build, Dictionary<string, string> today)
+    // Pairs the recorded results with those of today's code on the recorded data.
+    private async Task<Difference[]> CompareOnDataAsync(string recording, Dictionary<string, string> today)
     {
-        string release = Path.GetFileName(build);
-        bool isCompiled = File.Exists(ProgramIn(build));
-        NodeSettings node = isCompiled ? NewNode(release) : RecordedNode(build);
-        var before = isCompiled
-            ? await RunTableAsync(release, ProgramIn(build), release, node)
-            : ReadResults(Path.Combine(build, "results.json"));
+        string release = Path.GetFileName(recording);
+        NodeSettings node = RecordedNode(recording);
         if (!Directory.Exists(node.Directory))
         {
             throw new DirectoryNotFoundException($"Release {release} has left no data in {node.Directory}.");
         }
 
-        var upgraded = await RunTableAsync($"{release} data", Today, release, node);
-        Difference[] pairs =
-        [
-            .. before.Select(row => new Difference(row.Key, release, row.Value, today[row.Key])),
+        string run = $"{release} data";
+        var upgraded = await RunTableAsync(run, Today, release, node);
 
-            // What the release refused is not in its data.
-            .. before.Where(row => !Begins(row.Value, TableRun.Refused))
-                .Select(row => new Difference(row.Key, $"{release} data", row.Value, upgraded[row.Key])),
+        // What the release refused is not in its data, and neither is anything of a row that stores nothing.
+        return
+        [
+            .. from row in ResultsIn(recording)
+               where !Begins(row.Value, TableRun.Refused) && !Begins(row.Value, TableRun.RefusedAsIntended)
+               where upgraded.ContainsKey(row.Key) || !today.ContainsKey(row.Key)
+               select new Difference(row.Key, run, row.Value, upgraded.GetValueOrDefault(row.Key, Removed)),
         ];
-        return Array.FindAll(pairs, pair => pair.Before != pair.Today);
     }
 
     private async Task<Dictionary<string, string>> RunTableAsync(

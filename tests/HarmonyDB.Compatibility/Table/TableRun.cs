@@ -11,6 +11,9 @@ internal static class TableRun
     /// <summary>Begins the result of a row that could not store its data.</summary>
     public const string Refused = "refused: ";
 
+    /// <summary>The same for a row that is meant to be refused.</summary>
+    public const string RefusedAsIntended = "refused as intended: ";
+
     /// <summary>Begins the result of a row that could not use its data.</summary>
     public const string Failed = "failed: ";
 
@@ -19,7 +22,7 @@ internal static class TableRun
     private static readonly JsonSerializerOptions Json =
         new() { IncludeFields = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Runs the rows that a release can compile. If the directory exists, they use its data.</summary>
+    /// <summary>Runs the rows of a release. If the directory exists, only those that have their data in it.</summary>
     public static async Task RunAsync(Version release, NodeSettings node, string resultsFile)
     {
         bool hasData = Directory.Exists(node.Directory);
@@ -38,7 +41,7 @@ internal static class TableRun
         foreach (RowSet set in sets)
         {
             set.Services = host.Services;
-            foreach (Row row in set.Rows())
+            foreach (Row row in set.Rows().Where(row => row.StoresData || !hasData))
             {
                 results.Add(row.Name, await ResultOfAsync(row, hasData));
             }
@@ -64,7 +67,7 @@ internal static class TableRun
         {
             // The message is no part of the result: it may improve.
             Console.WriteLine($"{row.Name}: {e.Message.ReplaceLineEndings(" ")}");
-            return (hasData ? Failed : Refused) + e.GetType().Name;
+            return (hasData ? Failed : row.IsRefused ? RefusedAsIntended : Refused) + e.GetType().Name;
         }
     }
 

@@ -62,15 +62,9 @@ internal sealed class ConnectedRun : IAsyncDisposable
         }
 
         string? released = null;
-        if (release.Length > 0)
+        if (release.Length > 0 && (released = Release.ParseLast(release).FindBuild()) is null)
         {
-            Release build = Release.All.FirstOrDefault(build => build.Name == release && build.ClusterVersion >= 8)
-                ?? throw new FormatException(
-                    $"'--release {release}': a release from 0.9.0 on. See tests/releases.txt.");
-            if ((released = build.FindBuild()) is null)
-            {
-                return Skip.Because($"release {release} is not in this clone; run: git fetch --unshallow");
-            }
+            return Skip.Because($"release {release} is not in this clone; run: git fetch --unshallow");
         }
 
         Console.WriteLine($"connected: two applications through {through}, {rounds} faults, seed {seed}");

@@ -1,4 +1,3 @@
-using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Faults.Journal;
 using HarmonyDB.Persistence;
@@ -16,22 +15,10 @@ internal sealed class CountingRule() : JournalRule(RuleName, Prefix)
 
     private static readonly DictionaryDefinition<string, long> Counts = new("ruled-counts");
 
-    /// <summary>Waits until the cluster has the version for rules.</summary>
     public static async Task AdoptAsync(HarmonyEvents events)
     {
-        for (; ; await Task.Delay(100))
-        {
-            try
-            {
-                await events.AdoptAsync(RuleName);
-                JournalNode.Report("adopted");
-                return;
-            }
-            catch (ClusterVersionException)
-            {
-                // The last server has only just been upgraded.
-            }
-        }
+        await events.AdoptAsync(RuleName);
+        JournalNode.Report("adopted");
     }
 
     public static async Task ReportAsync(HarmonyCollections collections) =>

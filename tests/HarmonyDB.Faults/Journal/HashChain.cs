@@ -9,7 +9,7 @@ using HarmonyDB.Persistence;
 namespace HarmonyDB.Faults.Journal;
 
 /// <summary>A projection that folds all events into one hash, which exposes any loss, repeat or reordering.</summary>
-/// <remarks>It also puts each event into its outbox, and notes the offset of the first in its model.</remarks>
+/// <remarks>It also puts each event into its outbox.</remarks>
 internal sealed class HashChain() : ReadModelProjection(ProjectionName)
 {
     /// <summary>The hash of no events.</summary>
@@ -17,7 +17,6 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
 
     private const string ProjectionName = "chain";
     private static readonly DictionaryDefinition<int, string> Hashes = new("hashes");
-    private static readonly DictionaryDefinition<int, long> FirstEnqueued = new("first-enqueued");
 
     public static QueueDefinition<string> Outbox { get; } = new("outbox");
 
@@ -58,9 +57,7 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
     public static async Task ReportModelAsync(HarmonyProjections projections)
     {
         await projections.WaitAsync(ProjectionName);
-        ICollectionScope model = projections.ReadModel(ProjectionName);
-        JournalNode.Report($"final-chain {await ReadAsync(model)}");
-        JournalNode.Report($"first-enqueued {(await model.Open(FirstEnqueued).TryGetAsync(0)).Value}");
+        JournalNode.Report($"final-chain {await ReadAsync(projections.ReadModel(ProjectionName))}");
     }
 
     /// <summary>The same, and then the outbox after a rebuild.</summary>
@@ -87,7 +84,6 @@ internal sealed class HashChain() : ReadModelProjection(ProjectionName)
     {
         await model.Open(Hashes).SetAsync(0, Fold(await ReadAsync(model), envelope.Event), null, cancellationToken);
         await model.Open(Outbox).EnqueueAsync($"{envelope.Event}", cancellationToken: cancellationToken);
-        await model.Open(FirstEnqueued).TryAddAsync(0, ((Sequence)envelope.Offset).Value, null, cancellationToken);
     }
 
     // docs/internals/format.md has the keys.

@@ -7,9 +7,6 @@ internal sealed class JournalHistory
 {
     private readonly List<string[]> _reports = [];
 
-    /// <summary>A checkpoint from before any handler had the outbox; null if the projection began with it.</summary>
-    public long? CheckpointBeforeOutbox { get; set; }
-
     public void Record(string[] report)
     {
         lock (_reports)
@@ -86,21 +83,10 @@ internal sealed class JournalHistory
         ];
     }
 
-    // The outbox has every event since its first use, and no earlier one.
-    private IEnumerable<string> OutboxViolations(string[][] tag)
-    {
-        // A repeated dump reports on the rebuilt model, so only the first report counts.
-        long first = CheckpointBeforeOutbox is null ? 0 : Number(Of("first-enqueued")[0][0]);
-        if (first <= CheckpointBeforeOutbox)
-        {
-            return [$"The outbox was first used at offset {first}, and not after {CheckpointBeforeOutbox}."];
-        }
-
-        string[] expected = [.. tag.Where(e => Number(e[0]) >= first).Select(e => e[3])];
-        return from outbox in Of("outbox")
-               where outbox[1] != HashChain.FoldSorted(expected)
-               select $"The outbox's {outbox[0]} items are not one for each of the last {expected.Length} events.";
-    }
+    private IEnumerable<string> OutboxViolations(string[][] tag) =>
+        from outbox in Of("outbox")
+        where outbox[1] != HashChain.FoldSorted(tag.Select(e => e[3]))
+        select $"The outbox's {outbox[0]} items are not one for each of the {tag.Length} events.";
 
     private IEnumerable<string> RepairViolations()
     {

@@ -41,18 +41,14 @@ public sealed class JournalHistoryTests
     }
 
     [Theory]
-    [InlineData(5, "c b", true)]
-    [InlineData(9, "b", true)]
-    [InlineData(5, "b", false)]
-    [InlineData(5, "c b b", false)]
-    [InlineData(5, "a c b", false)]
-    [InlineData(3, "a c b", false)]
-    [InlineData(0, "a c b", false)]
-    public void Outbox_AddedByAnUpgrade_MustHaveExactlyTheEventsSinceThen(int first, string items, bool isRight)
+    [InlineData("a c b", true)]
+    [InlineData("c b", false)]
+    [InlineData("a c b b", false)]
+    public void Outbox_MustHaveEachEventOnce(string items, bool isRight)
     {
-        var history = new JournalHistory { CheckpointBeforeOutbox = 3 };
+        var history = new JournalHistory();
         string[] names = items.Split(' ');
-        string reports = $"{Good}|first-enqueued {first}|outbox {names.Length} {HashChain.FoldSorted(names)}";
+        string reports = $"{Good}|outbox {names.Length} {HashChain.FoldSorted(names)}";
         Array.ForEach(reports.Split('|'), report => history.Record(report.Split(' ')));
 
         Assert.Equal(isRight, !history.Violations().Any());

@@ -52,8 +52,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
     {
         Console.WriteLine($"upgrade: {JournalNode.Entities} sharded actors from {release.Name} to this build");
         using var run = new JournalRun(null, seed, cancellationToken);
-        string oldProgram = Path.Combine(directory, Path.GetFileName(CurrentProgram));
-        await (release.Name == "0.3.0" ? run.UpgradeToOutboxAsync(oldProgram) : run.UpgradeAsync(oldProgram));
+        await run.UpgradeAsync(Path.Combine(directory, Path.GetFileName(CurrentProgram)));
         return await run.CheckAsync();
     }
 
@@ -63,7 +62,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         Directory.Delete(_root, recursive: true);
     }
 
-    // The node without data is first newer than all members, and at last older than the cluster's version.
+    // The node without data is first newer than all members, and at last older than all of them.
     private async Task UpgradeAsync(string oldProgram)
     {
         Array.Fill(_programs, oldProgram, 0, JournalNode.Members);
@@ -82,24 +81,10 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         }
 
         await UntilAsync(
-            "the cluster version has risen",
+            "the cluster is at the newest version",
             () => _history.Of("version").Any(report => report[0] == $"{ClusterVersion.Newest}"));
         await ProgressAsync();
         _programs[^1] = CurrentProgram;
-    }
-
-    // The old projection has no outbox. Old nodes alone handle the first events, and new nodes alone the last.
-    private async Task UpgradeToOutboxAsync(string oldProgram)
-    {
-        Array.Fill(_programs, oldProgram);
-        await EveryEntityWritesAsync();
-        await ProjectingAsync();
-        _history.CheckpointBeforeOutbox = Checkpoint();
-        Replace(Nodes - 1, CurrentProgram);
-        await ProgressAsync();
-        await UpgradeAsync(oldProgram);
-        Replace(Nodes - 1, CurrentProgram);
-        await ProgressAsync();
     }
 
     private void Replace(int node, string program)
@@ -267,9 +252,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
             "--case", isFounder ? "founder" : "joiner",
             "--folder", Path.Combine(_root, $"{index}"),
             "--seed", $"{(seed % 100_000 * 10_000) + ++_starts}",
-
-            // The nodes of earlier releases have a fixed transport.
-            .. _programs[index] == CurrentProgram ? ["--transport", Transports.Of(seed)] : Array.Empty<string>(),
+            "--transport", Transports.Of(seed),
         ];
         JournalProcess started = _nodes[index] = new JournalProcess(command, _history.Record);
         if (_isWriting)

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Faults.Upgrade;
 
-/// <summary>An application that runs a job every second through gRPC. It may use only the API of 0.5.0.</summary>
+/// <summary>An application that runs a job every second through gRPC. It may use only released API.</summary>
 internal sealed class JobClient(Action<DateTimeOffset, int> work) : IRecurringJob
 {
     /// <summary>Builds its host on this build's libraries.</summary>

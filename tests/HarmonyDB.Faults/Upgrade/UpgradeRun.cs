@@ -8,7 +8,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Upgrade;
 
 /// <summary>
-/// Replaces three servers of an earlier release one by one under clients, with leader kills, snapshot transfers in
+/// Replaces three servers of the last release one by one under clients, with leader kills, snapshot transfers in
 /// both directions and a rollback. No acknowledged write may be lost, and histories must be linearizable.
 /// </summary>
 internal sealed class UpgradeRun(
@@ -41,34 +41,27 @@ internal sealed class UpgradeRun(
         deadline.CancelAfter(TimeSpan.FromMinutes(8));
         var history = new WriteHistory();
         var registers = new RegisterHistory();
-        using UpgradeArchive? archive = release.HasArchive ? new UpgradeArchive() : null;
-        string settings = $"{ShortLog}\n{archive?.Settings}";
+        using var archive = new UpgradeArchive();
+        string settings = $"{ShortLog}\n{archive.Settings}{ReadLeaseWitness.Setting}";
         await using var cluster = new ClusterProcesses(
             new ClusterProcessesOptions { ProgramFolder = released, ExtraConfiguration = settings, JoiningNodes = 1 });
         await cluster.StartAsync(deadline.Token);
-        if (archive is not null)
-        {
-            // The base is the old release's, so a restore replays the whole run.
-            await archive.UploadedAsync(cluster, deadline.Token);
-        }
+
+        // The base is the old release's, so a restore replays the whole run.
+        await archive.UploadedAsync(cluster, deadline.Token);
 
         var run = new UpgradeRun(cluster, history, released, release.ClusterVersion, deadline.Token);
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, Pause))
         await using (var clients = new RegisterClients(registers, cluster.Nodes, 1, Timeout, Pause, seed))
-        await using (UpgradeJob? job = release.HasJobs ? new UpgradeJob(cluster, released, deadline.Token) : null)
+        await using (var job = new UpgradeJob(cluster, released, deadline.Token))
         {
-            if (job is not null)
-            {
-                await job.StartAsync();
-            }
-
+            await job.StartAsync();
             NodeProcess[] order = [.. cluster.Nodes];
             new Random(seed).Shuffle(order);
             await run.UpgradeTwoAsync(order[0], order[1]);
             if (release.ClusterVersion < NewVersion)
             {
                 await run.RaiseVersionAsync(order[0], order[2]);
-                await run.ExpectLeaseReadsAsync();
                 await run.TryOldNodesAsync(order[0]);
             }
             else
@@ -76,17 +69,11 @@ internal sealed class UpgradeRun(
                 await run.FinishAndGoBackAsync(order[1], order[2]);
             }
 
-            if (job is not null)
-            {
-                await job.GoBackAndCheckAsync();
-            }
+            await run.ExpectLeaseReadsAsync();
+            await job.GoBackAndCheckAsync();
         }
 
-        if (archive is not null)
-        {
-            await run.RestoreAsync(archive);
-        }
-
+        await run.RestoreAsync(archive);
         return await Judgement.RunAsync(cluster, history, registers, new Figures(), deadline.Token);
     }
 
@@ -195,11 +182,8 @@ internal sealed class UpgradeRun(
         }
     }
 
-    // The new release always wants read leases. The older ones do not know that value.
-    private void Start(NodeProcess node, string program)
+    private static void Start(NodeProcess node, string program)
     {
-        string settings = File.ReadAllText(node.ConfigurationFile).Replace(ReadLeaseWitness.Setting, "");
-        File.WriteAllText(node.ConfigurationFile, settings + (program == _current ? ReadLeaseWitness.Setting : ""));
         node.ProgramFolder = program;
         node.Start();
     }

@@ -6,29 +6,25 @@ using Xunit;
 namespace HarmonyDB.Tests.RemoteAccess;
 
 /// <summary>
-/// A node without data and its members may run different releases. Each release's <c>remote-calls.txt</c> under
-/// <c>tests/Fixtures</c> records what it sends and receives. Later releases may add to that, but change nothing.
+/// A node without data and its members may run this build and the last release. That release's
+/// <c>remote-calls.txt</c> under <c>tests/Fixtures</c> records what it sends and receives. This build may add to that,
+/// but change nothing.
 /// </summary>
 public sealed class RemoteContractTests
 {
-    public static TheoryData<string> Releases =>
-        new(Release.All.Where(release => release.HasJournal).Select(release => release.Name));
-
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public void CallsNumbersAndExceptions_OfARelease_AreUnchanged(string release)
+    [Fact]
+    public void CallsNumbersAndExceptions_OfTheLastRelease_AreUnchanged()
     {
-        string[] facts = [.. Read(release).Where(line => !IsSample(line))];
+        string[] facts = [.. ReadReleased().Where(line => !IsSample(line))];
 
         Assert.NotEmpty(facts);
         Assert.Empty(facts.Except(RemoteContract.Facts()));
     }
 
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public void RequestsAndResponses_OfARelease_AreReadAndSentWithoutLoss(string release)
+    [Fact]
+    public void RequestsAndResponses_OfTheLastRelease_AreReadAndSentWithoutLoss()
     {
-        string[][] samples = [.. Read(release).Where(IsSample).Select(line => line.Split(' ', 3))];
+        string[][] samples = [.. ReadReleased().Where(IsSample).Select(line => line.Split(' ', 3))];
 
         Assert.NotEmpty(samples);
         foreach (string[] sample in samples)
@@ -58,10 +54,10 @@ public sealed class RemoteContractTests
 
     private static bool IsSample(string line) => line.Split(' ')[0] is "request" or "response";
 
-    private static string[] Read(string release)
+    private static string[] ReadReleased()
     {
-        using var reader = new StreamReader(
-            typeof(RemoteContractTests).Assembly.GetManifestResourceStream(Path.Combine(release, "remote-calls.txt"))!);
+        string name = Path.Combine(Release.Last.Name, "remote-calls.txt");
+        using var reader = new StreamReader(typeof(RemoteContractTests).Assembly.GetManifestResourceStream(name)!);
         return reader.ReadToEnd().Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
     }
 

@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Fails if a program of tests/HarmonyDB.Compatibility observes something else today than in an earlier release, unless
-# its corrections.txt lists that. Exit code 77 means that a release is not in this clone's history.
+# Fails if a program of tests/HarmonyDB.Compatibility observes something else today than in the last release, or on the
+# data of any release than that release did, unless its corrections.txt lists that. Exit code 77 means that the last
+# release is not in this clone's history.
 #
 #   dotnet build -c Release && tests/scripts/releases/behavior-compat.sh
-#   tests/scripts/releases/behavior-compat.sh compile     only compiles the programs against the releases
+#   tests/scripts/releases/behavior-compat.sh compile [RELEASE]   only compiles the programs against the (last) release
 #
-# CONFIGURATION=Debug checks a Debug build instead. RELEASES="0.2.0 0.3.0" builds only those releases, and takes the
-# results and data of the others from tests/Fixtures.
+# CONFIGURATION=Debug checks a Debug build instead.
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/../../.."
 
-all=$(bash tests/scripts/releases/build-release.sh --list | xargs)
-read -ra releases <<<"${RELEASES:-$all}"
+all=$(bash tests/scripts/releases/build-release.sh --list)
+last=$(bash tests/scripts/releases/build-release.sh --last)
 name=HarmonyDB.Compatibility
 project=tests/$name
 configuration=${CONFIGURATION:-Release}
@@ -36,7 +36,7 @@ compile() {
     file=${library##*/}
     if [ ! -e "$runtime/$file" ] && [ ! -e "$aspnet/$file" ]; then
       ln -s "$library" "$build/"
-      [[ $file != Akka* && $file != HarmonyDB* ]] || libraries+=("$library")
+      [[ $file != Akka* && $file != HarmonyDB* && $file != Newtonsoft* ]] || libraries+=("$library")
     fi
   done
 
@@ -53,26 +53,26 @@ if [ "${1:-}" != compile ]; then
   recordings=$(mktemp -d)
   trap 'rm -rf "$recordings"' EXIT
   for release in $all; do
-    if [[ " ${releases[*]} " != *" $release "* ]]; then
-      mkdir "$recordings/$release"
-      tar -xzf "tests/Fixtures/$release/table.tar.gz" -C "$recordings/$release"
-    fi
+    mkdir "$recordings/$release"
+    tar -xzf "tests/Fixtures/$release/table.tar.gz" -C "$recordings/$release"
   done
-  dotnet "$today/$name.dll" compare "$project/corrections.txt" "${releases[@]/#/$builds/}" "$recordings"/*
+  dotnet "$today/$name.dll" compare "$project/corrections.txt" "$builds/$last" "$recordings"/*
   exit
 fi
 
 # A second caller waits for the first one. Build servers must not inherit the lock.
 if [ -z "${table_is_locked:-}" ] && command -v flock >/dev/null; then
   mkdir -p "$builds"
-  table_is_locked=1 exec flock --close "$builds/lock" bash tests/scripts/releases/behavior-compat.sh compile
+  table_is_locked=1 exec flock --close "$builds/lock" bash tests/scripts/releases/behavior-compat.sh "$@"
 fi
 
 sdk=$(dotnet --list-sdks | sed -nE "s/^($(dotnet --version)) \[(.*)\]$/\2\/\1/p")
 runtime=$(framework Microsoft.NETCore.App)
 aspnet=$(framework Microsoft.AspNetCore.App)
 sources=("$project"/{Program.cs,Table/*.cs} "$project/obj/$configuration/net10.0/$name.GlobalUsings.g.cs")
+chosen=${2:-$last}
 for release in $all; do
   sources+=("$project/Table/Since$release"/*.cs)
-  [[ " ${releases[*]} " != *" $release "* ]] || compile "$release" "${sources[@]}"
+  [ "$release" != "$chosen" ] || break
 done
+compile "$chosen" "${sources[@]}"

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds a release from this repository's history, unless that is done already, and prints the directory of the build.
-# The API check and the upgrade run share it. Exit code 77 means that the release is not in this clone's history.
+# The checks share that of the last release. Exit code 77 means that the release is not in this clone's history.
 #
-#   tests/scripts/releases/build-release.sh 0.2.0
-#   tests/scripts/releases/build-release.sh --list     prints the releases of tests/releases.txt
-#   tests/scripts/releases/build-release.sh --picked   prints an older one that the commit's hash picks, and the latest
+#   tests/scripts/releases/build-release.sh 0.10.0
+#   tests/scripts/releases/build-release.sh --list   prints the releases of tests/releases.txt, oldest first
+#   tests/scripts/releases/build-release.sh --last   prints the last of them
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 
@@ -12,13 +12,11 @@ releases=$(awk '/^[0-9]/ { print $1 }' tests/releases.txt)
 if [ "${1:-}" = --list ]; then
   echo "$releases"
   exit
-elif [ "${1:-}" = --picked ]; then
-  hash=$(git rev-parse --verify --quiet HEAD 2>/dev/null || echo 0)
-  older=$(($(wc -l <<<"$releases") - 1))
-  sed -n "$((16#${hash:0:7} % older + 1))p; \$p" <<<"$releases"
+elif [ "${1:-}" = --last ]; then
+  tail -n 1 <<<"$releases"
   exit
 elif ! grep -qxF -- "${1:-}" <<<"$releases"; then
-  echo "usage: $0 --list|--picked|${releases//$'\n'/|}" >&2
+  echo "usage: $0 --list|--last|${releases//$'\n'/|}" >&2
   exit 2
 fi
 read -r _ commit _ projects < <(awk -v release="$1" '$1 == release' tests/releases.txt)

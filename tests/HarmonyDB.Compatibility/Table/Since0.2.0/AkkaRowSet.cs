@@ -7,7 +7,9 @@ namespace HarmonyDB.Compatibility;
 /// <summary>Rows of an application with Akka.Hosting.</summary>
 internal abstract class AkkaRowSet(string since) : RowSet(since)
 {
-    public abstract void Configure(AkkaConfigurationBuilder akka);
+    public virtual void Configure(AkkaConfigurationBuilder akka)
+    {
+    }
 
     /// <summary>Recovers a <see cref="Diary"/>, sends it commands, stops it, and returns its last reply.</summary>
     protected async Task<object?> AskDiaryAsync(string id, params object[] commands)

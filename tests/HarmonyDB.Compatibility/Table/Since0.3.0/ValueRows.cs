@@ -52,7 +52,7 @@ internal sealed class ValueRows() : RowSet("0.3.0")
     private Row[] Classes() =>
     [
         Value<Book>("subclass-without-data", new LazyBook("Kim", 368)),
-        Value<Book>("subclass-with-data", new SignedBook("Kim", 368, "R. K.")),
+        Value<Book>("subclass-with-data", new SignedBook("Kim", 368, "R. K.")) with { IsRefused = true },
         Value("private-cache", After(new Summary { Text = "a b" }, s => s.CountWords()), s => s.CountWords()),
         Value("private-flag", After(new Draft { Text = "a" }, d => d.Open()), d => (d.Text, d.IsOpen())),
         Value("internal-property", new Draft { Text = "a", Cursor = 1 }, d => (d.Text, d.Cursor)),
@@ -61,7 +61,8 @@ internal sealed class ValueRows() : RowSet("0.3.0")
         Value("pending-events", After(new Loan<INotice>(), l => l.Remind(new Overdue(3)))),
         Value("pending-concrete-events", After(new Loan<Overdue>(), l => l.Remind(new(3))), l => l.Notices.Count),
         Value("derived-in-constructor", new Fine(1) with { Days = 4 }, fine => fine.Cents),
-        Value("enumeration-from-code", new Membership(40), member => member.Tariff == Tariff.Adult),
+        Value("enumeration-from-code", new Membership(40), member => member.Tariff == Tariff.Adult)
+            with { IsRefused = true },
     ];
 
     private Row[] Keys() =>
