@@ -142,7 +142,7 @@ wait_for_steps() {
 }
 
 # require NAME COMMAND...: runs a step at once, and ends the run if it fails.
-# It uses the lane idle, so that the builds of the releases find that compiler server warmed up.
+# It uses the lane idle, so that the build of the last release finds that compiler server warmed up.
 require() {
   echo "Starting: $1"
   step idle "$@"

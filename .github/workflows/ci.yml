@@ -34,7 +34,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # earlier releases are built from the history
+          fetch-depth: 0 # the last release and its samples come from the history
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
