@@ -41,7 +41,7 @@ public sealed class HarmonyServerTests : ServerFixture
             using var response = await Http.SendAsync(request);
             Assert.Equal((HttpStatusCode.OK, version), (response.StatusCode, response.Version));
             Assert.Equal(
-                "{\"etcdserver\":\"3.5.30\",\"etcdcluster\":\"3.5.0\",\"harmonydb\":\"0.10.0\"}",
+                "{\"etcdserver\":\"3.5.30\",\"etcdcluster\":\"3.5.0\",\"harmonydb\":\"0.11.0\"}",
                 await response.Content.ReadAsStringAsync());
         }
     }
