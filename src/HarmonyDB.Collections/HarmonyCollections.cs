@@ -36,7 +36,7 @@ public sealed class HarmonyCollections : ICollectionScope
         ArgumentNullException.ThrowIfNull(indexes);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.TransactionTimeout, TimeSpan.Zero);
         _runner = new TransactionRunner(database, options);
-        var catalog = new Catalog(CollectionKeys.Root, indexes, options.Strictness);
+        var catalog = new Catalog(CollectionKeys.Root, indexes, options.PolicyFor(database));
         _scope = new StandaloneScope(catalog, _runner, options.ReadConsistency)
         {
             Mirrors = CollectionMirrors.Of(database, options),
@@ -46,7 +46,7 @@ public sealed class HarmonyCollections : ICollectionScope
 
     internal TransactionRunner Runner => _runner;
 
-    /// <summary>Runs calls from a transaction's body without letting them take part in it.</summary>
+    /// <summary>Runs calls from a transaction's body, or from a projection's handler, apart from its commit.</summary>
     /// <remarks>
     /// Their writes commit at once, stay if the transaction fails, and are repeated by each retry. A write to what the
     /// transaction has read makes it conflict. Handles from the transaction's own scope always take part.

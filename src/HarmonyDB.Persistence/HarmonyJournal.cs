@@ -30,6 +30,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         var settings = PluginSettings.From(Context.System, Self.Path.Name, config);
         _store = new PluginStore(Context.System, settings);
         _move = new UnfinishedMove(settings);
+        ComposedAdapters.Install(this, Context.System, settings.PluginId);
         PluginShutdown.Register(Context, _store);
     }
 
@@ -46,6 +47,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             await _move.CheckAsync(streams.Behind(barrier), cancellationToken).ConfigureAwait(false);
             (StreamVersion version, StreamOrigin origin) = await streams.Behind(barrier)
                 .GetVersionAndOriginAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            await _store.LearnFormsAsync(cancellationToken).ConfigureAwait(false);
             writer?.Recovers(version, origin);
             return version.HighestSequenceNumber;
         }

@@ -71,6 +71,7 @@ public static class HarmonyPersistenceHostingExtensions
         Action<AkkaPersistenceSnapshotBuilder>? snapshotBuilder = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        builder.AddHocon(PluginSettings.Serializers, HoconAddMode.Append);
         if (journalOptions is not null)
         {
             builder.WithJournal(journalOptions, journal =>
@@ -80,6 +81,7 @@ public static class HarmonyPersistenceHostingExtensions
                 ChosenFailureStatus.Apply(journal);
             });
             RequireDatabase(builder, journalOptions.PluginId);
+            builder.AddStartup((system, _) => { ComposedAdapters.Of(system, journalOptions.PluginId); });
             builder.AddStartup((system, _) => UnfinishedMove.GuardHostAsync(system, journalOptions.PluginId));
         }
 

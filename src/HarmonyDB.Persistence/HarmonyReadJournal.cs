@@ -44,7 +44,7 @@ public sealed class HarmonyReadJournal :
     internal HarmonyReadJournal(ActorSystem system, string writePlugin)
     {
         _store = new PluginStore(system, PluginSettings.From(system, writePlugin));
-        _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(writePlugin);
+        _adapters = ComposedAdapters.Of(system, writePlugin);
         _log = Logging.GetLogger(system, typeof(HarmonyReadJournal));
     }
 

@@ -43,6 +43,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
             (StreamSnapshot? found, StreamOrigin origin) = await streams
                 .LoadSnapshotAndOriginAsync(persistenceId, Convert(criteria), cancellationToken)
                 .ConfigureAwait(false);
+            await _store.LearnFormsAsync(cancellationToken).ConfigureAwait(false);
             RecoveredWriter.Loaded(actor, _store, persistenceId, found is null ? null : origin);
             return found is null ? null : _store.Serializer.FromSnapshot(persistenceId, found);
         }

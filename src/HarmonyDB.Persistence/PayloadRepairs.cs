@@ -1,4 +1,6 @@
+using System.Runtime.Serialization;
 using HarmonyDB.Client;
+using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
@@ -14,6 +16,7 @@ public static class PayloadRepairs
     /// <param name="payload">Usually its <see cref="StoredPayload.Decode"/>, with changes.</param>
     /// <param name="options">The reason, and the choice for snapshots.</param>
     /// <param name="cancellationToken">Cancels the wait; the repair may still happen.</param>
+    /// <exception cref="ArgumentException">The payload is JSON that could not be read.</exception>
     public static Task<RepairResult> ReplacePayloadAsync(
         this JournalRepairs repairs,
         StoredEvent seen,
@@ -23,7 +26,7 @@ public static class PayloadRepairs
     {
         ArgumentNullException.ThrowIfNull(repairs);
         ArgumentNullException.ThrowIfNull(seen);
-        return repairs.ReplaceAsync(seen, new(payload.EncodeLike(seen.Data.Span)), options, cancellationToken);
+        return repairs.ReplaceAsync(seen, ReplacementOf(seen, payload), options, cancellationToken);
     }
 
     /// <summary>
@@ -66,7 +69,54 @@ public static class PayloadRepairs
             }
 
             StoredPayload changed = rewrite(payload);
-            return changed == payload ? null : new(changed.EncodeLike(seen.Data.Span));
+            return changed == payload ? null : ReplacementOf(seen, changed);
+        }
+    }
+
+    private static EventReplacement ReplacementOf(StoredEvent seen, StoredPayload payload)
+    {
+        if (SerializerIds.IsJson(payload.SerializerId)
+            && new ReplacementCheck(seen, payload.SerializerId)
+                .Problem(payload.Bytes.Span, "the new one") is { } problem)
+        {
+            throw new ArgumentException($"The replacement is refused: {problem}.", nameof(payload));
+        }
+
+        if (payload.SerializerId == SerializerIds.PlainJson)
+        {
+            ThrowIfUnreadable(payload);
+        }
+
+        return new(payload.EncodeLike(seen.Data.Span));
+    }
+
+    private static void ThrowIfUnreadable(StoredPayload payload)
+    {
+        try
+        {
+            TypeNames.Resolve(payload.SerializerManifest);
+        }
+        catch (SerializationException) when (payload.SerializerManifest.Contains(',', StringComparison.Ordinal))
+        {
+            // A tool need not have the application's types.
+            return;
+        }
+        catch (SerializationException e)
+        {
+            throw new ArgumentException(
+                $"The manifest \"{payload.SerializerManifest}\" must name a type and its assembly, such as "
+                + "\"Shop.Paid, Shop\".",
+                nameof(payload),
+                e);
+        }
+
+        try
+        {
+            PlainReaders.Of(payload.SerializerManifest).Read(payload.Bytes.Span);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new ArgumentException($"The replacement could not be read: {e.Message}", nameof(payload), e);
         }
     }
 

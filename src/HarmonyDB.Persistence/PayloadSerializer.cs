@@ -1,10 +1,9 @@
-using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
-using Akka.Serialization;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
+using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
@@ -13,7 +12,11 @@ namespace HarmonyDB.Persistence;
 /// <param name="defaultSerializer">The serializer for types without a binding; null for that of <c>object</c>.</param>
 internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defaultSerializer)
 {
+    private readonly PayloadCodec _codec = PayloadCodec.Of(system);
     private Func<StoredPayload, object>? _deserialize;
+
+    /// <summary>Whether the next payload may have one of the forms of cluster version 10.</summary>
+    public required Func<bool> MayUseNewForms { get; init; }
 
     /// <summary>Whether the next payload is to be compressed.</summary>
     public Func<bool> Compresses { get; init; } = () => false;
@@ -109,24 +112,13 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         ? new StoredPayload(raw.SerializerId, raw.SerializerManifest, raw.Bytes)
         : SerializeObject(value);
 
-    // The transport information gives actor references their address.
-    private StoredPayload SerializeObject(object value) => Serialization.WithTransport(
-        system,
-        (Serializer: system.Serialization.FindSerializerFor(value, defaultSerializer), Value: value),
-        static s => new StoredPayload(
-            s.Serializer.Identifier, Serialization.ManifestFor(s.Serializer, s.Value) ?? "",
-            s.Serializer.ToBinary(s.Value)));
-
-    private object Deserialize(StoredPayload payload)
+    private StoredPayload SerializeObject(object value)
     {
-        // Only inflated bytes fill an array of their own. ToArray would clear the new one first.
-        MemoryMarshal.TryGetArray(payload.Bytes, out ArraySegment<byte> segment);
-        if (segment.Array is not { } bytes || bytes.Length != segment.Count)
-        {
-            bytes = GC.AllocateUninitializedArray<byte>(payload.Bytes.Length);
-            payload.Bytes.CopyTo(bytes);
-        }
-
-        return system.Serialization.Deserialize(bytes, payload.SerializerId, payload.SerializerManifest);
+        (int serializerId, string manifest, byte[] bytes) =
+            _codec.Write(value, defaultSerializer, MayUseNewForms(), WritePolicy.Default);
+        return new StoredPayload(serializerId, manifest, bytes);
     }
+
+    private object Deserialize(StoredPayload payload) =>
+        _codec.Read(payload.SerializerId, payload.SerializerManifest, payload.Bytes);
 }

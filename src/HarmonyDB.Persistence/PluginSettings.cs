@@ -24,6 +24,10 @@ internal sealed record PluginSettings(
     public static Config Defaults =>
         ConfigurationFactory.FromResource("HarmonyDB.persistence.conf", typeof(PluginSettings).Assembly);
 
+    /// <summary>The part of it that adds HarmonyDB's serializers.</summary>
+    public static Config Serializers =>
+        Defaults.GetConfig("akka.actor.serializers").Root.AtKey("serializers").Root.AtKey("actor").Root.AtKey("akka");
+
     /// <summary>The settings whose default in persistence.conf differs from that of Akka's fallback sections.</summary>
     public static IReadOnlyList<string> Overridden { get; } =
     [

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Persistence;
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
@@ -18,6 +19,7 @@ internal sealed class PluginStore
 
     private readonly PluginSettings _settings;
     private readonly Lazy<(IFencedStreams Calls, IEventStreams Probe)> _streams;
+    private readonly Lazy<ValueForms> _forms;
     private readonly CallDeadline _deadline;
     private readonly WriteGate _gate;
     private readonly CallOrder _order = new();
@@ -41,8 +43,10 @@ internal sealed class PluginStore
             settings, () => database.IsValueCreated && RestoreState.IsAwaitedBy(database.Value), TimeProvider.System);
         open ??= timeout => database.Value.WithTimeout(timeout).Streams(settings.JournalName);
         _streams = new(() => (((IFencedStreams)open(settings.CallTimeout)).Unordered(), open(HealthTimeout)));
+        _forms = new(() => new ValueForms(database.Value.WithTimeout(settings.CallTimeout)));
         Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer)
         {
+            MayUseNewForms = () => _forms.Value.AreNew is true,
             Compresses = () => settings.Compress && ClusterFeatures.HasCompression(system, settings.Database),
             Journal = settings.JournalName,
         };
@@ -220,6 +224,10 @@ internal sealed class PluginStore
             await Task.Delay(ShutdownProbeInterval).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Finds out in which forms <see cref="Serializer"/> may write, which takes one request at most.</summary>
+    public async ValueTask LearnFormsAsync(CancellationToken cancellationToken) =>
+        await _forms.Value.AreNewAsync(cancellationToken).ConfigureAwait(false);
 
     /// <summary>Waits for the <see cref="WriteGate"/>, within a call's time.</summary>
     public async ValueTask PassGateAsync(CancellationToken cancellationToken)

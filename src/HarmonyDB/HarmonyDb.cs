@@ -25,7 +25,7 @@ namespace HarmonyDB;
 /// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
 /// </remarks>
 public sealed class HarmonyDb
-    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IEmbeddedDatabase, IReadsAhead
+    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IReadsAhead
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
@@ -127,6 +127,8 @@ public sealed class HarmonyDb
 
     /// <inheritdoc/>
     EndlessCalls IEmbeddedDatabase.EndlessCalls => _endless;
+
+    int IEmbeddedDatabase.KnownVersion => _node.Versions.KnownVersion;
 
     /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(
@@ -563,7 +565,7 @@ public sealed class HarmonyDb
         new MirrorSource(_node, _guard, mirror, _options.Timeout).ProveAsync(consistency, token);
 
     /// <inheritdoc/>
-    Task IMemberDatabase.RequireVersionAsync(int version, CancellationToken cancellationToken) =>
+    Task IEmbeddedDatabase.RequireVersionAsync(int version, CancellationToken cancellationToken) =>
         _node.Versions.RequireAsync(version, _options.Timeout, cancellationToken);
 
     /// <inheritdoc/>

@@ -8,7 +8,7 @@ namespace HarmonyDB.Collections.Tests;
 public sealed class ReminderMessageTests
 {
     [Fact]
-    public void Message_IsRefusedIfItLosesShownData_AndByStrictIfItDiffers()
+    public async Task Message_IsRefusedIfItLosesShownData_AndByStrictIfItDiffers()
     {
         using var system = ActorSystem.Create("messages", "akka.loglevel = ERROR");
         object[] whole =
@@ -31,20 +31,24 @@ public sealed class ReminderMessageTests
             (new Lossy { Lines = { "a" } }, "$.Lines"), (new Shapes.Secret(1), "$._count"),
             (new StrictnessTests.Entity<int>().Pay(150), "$._cents"),
         ];
-        var strict = new Strictness(IsStrict: true);
+        var strict = new WritePolicy(IsStrict: true);
 
-        Assert.All(whole, message => Assert.NotEmpty(ReminderMessage.Serialize(system, message, strict).Bytes));
-        Assert.All(lossy, row => Assert.Contains(row.Member, Refusal(row.Message, Strictness.Default)));
-        Assert.All(differing, row =>
+        await Assert.AllAsync(whole, async message => Assert.NotEmpty((await SerializeAsync(message, strict)).Bytes));
+        await Assert.AllAsync(
+            lossy, async row => Assert.Contains(row.Member, await RefusalAsync(row.Message, new(false))));
+        await Assert.AllAsync(differing, async row =>
         {
             List<string> warnings = [];
-            ReminderMessage.Serialize(system, row.Message, new Strictness(false, warnings.Add));
+            await SerializeAsync(row.Message, new WritePolicy(false, warnings.Add));
             Assert.Contains(row.Member, Assert.Single(warnings));
-            Assert.Contains(row.Member, Refusal(row.Message, strict));
+            Assert.Contains(row.Member, await RefusalAsync(row.Message, strict));
         });
 
-        string Refusal(object message, Strictness strictness) =>
-            Assert.Throws<NotSupportedException>(() => ReminderMessage.Serialize(system, message, strictness)).Message;
+        Task<Payload> SerializeAsync(object message, WritePolicy policy) =>
+            ReminderMessage.SerializeAsync(system, message, policy, CancellationToken.None).AsTask();
+
+        async Task<string> RefusalAsync(object message, WritePolicy policy) =>
+            (await Assert.ThrowsAsync<NotSupportedException>(() => SerializeAsync(message, policy))).Message;
     }
 
     private static Box<T> Of<T>(T value) => new(value);

@@ -69,13 +69,13 @@ public sealed class StrictnessTests(SharedCluster shared)
     public void Warnings_AreBounded()
     {
         int count = 0;
-        var strictness = new Strictness(false, _ => count++);
-        for (int i = 0; i <= Strictness.MaxWarnings; i++)
+        var policy = new WritePolicy(false, _ => count++);
+        for (int i = 0; i <= WritePolicy.MaxWarnings; i++)
         {
-            strictness.Warn(typeof(int), $"{i}", "");
+            policy.Warn(typeof(int), $"{i}", "");
         }
 
-        Assert.Equal(Strictness.MaxWarnings, count);
+        Assert.Equal(WritePolicy.MaxWarnings, count);
     }
 
     [Theory]
@@ -85,7 +85,7 @@ public sealed class StrictnessTests(SharedCluster shared)
     {
         List<string> warnings = [];
         var all = new HarmonyCollections(
-            shared.Database, new CollectionOptions { Strict = strict, OnWarning = warnings.Add });
+            shared.Database, strict ? new() : new CollectionOptions { Strict = false, OnWarning = warnings.Add });
         Func<string, Task>[] writes =
         [
             name => all.Open(new DictionaryDefinition<int, object>(name)).SetAsync(1, 1).AsTask(),
@@ -150,12 +150,13 @@ public sealed class StrictnessTests(SharedCluster shared)
     private static void All(params Action[] rows) => Assert.All(rows, row => row());
 
     private static void Refused<T>(T value) =>
-        Assert.Throws<NotSupportedException>(() => ValueCodec.Json<Box<T>>().Encode(new(value)));
+        Assert.Throws<NotSupportedException>(
+            () => new WritePolicy(IsStrict: false).Encode(ValueCodec.Json<Box<T>>(), new(value)));
 
     private static void Warns<T>(T value, string hint, JsonSerializerOptions? options = null)
     {
         List<string> warnings = [];
-        var lenient = new Strictness(false, warnings.Add);
+        var lenient = new WritePolicy(false, warnings.Add);
         IValueCodec<Box<T>> codec = ValueCodec.Json<Box<T>>(options);
         IValueCodec<Box<T>> plain = ValueCodec.PlainJson<Box<T>>(options);
         var box = new Box<T>(value);
@@ -165,7 +166,7 @@ public sealed class StrictnessTests(SharedCluster shared)
 
         Assert.Contains(hint, Assert.Single(warnings));
         Assert.Equal(plain.Encode(plain.Decode(plain.Encode(box))), plain.Encode(copy));
-        Assert.Throws<NotSupportedException>(() => new Strictness(true).Encode(codec, box));
+        Assert.Throws<NotSupportedException>(() => new WritePolicy(true).Encode(codec, box));
     }
 
     private async Task<T> CopyAsync<T>(T value, IValueCodec<T>? codec)

@@ -107,7 +107,11 @@ public sealed class TypeChangeTests(SharedCluster shared)
     }
 
     [Fact]
-    public void AddedProperty_HasItsDefault() => Assert.Equal(new Keyed("a", 1), Read<Keyed>("{'X':1,'Sku':'a'}"));
+    public void AddedProperty_HasItsDefault_UnlessAStoredMemberCouldBeItsFormerName()
+    {
+        Assert.Equal(new Keyed("a", 1), Read<Keyed>("{'Sku':'a'}"));
+        Assert.Throws<JsonException>(() => Read<Keyed>("{'X':1,'Sku':'a'}"));
+    }
 
     [Fact]
     public void DroppedProperty_IsErasedOnceItIsIgnored() =>
@@ -119,6 +123,64 @@ public sealed class TypeChangeTests(SharedCluster shared)
         Assert.Equal("1", Read<Renamed>("{'Phone':'1'}").Mobile);
         Assert.Equal("{'Phone':'2','X':1}", Replace("{'Phone':'1','X':1}", new Renamed("2")));
         Assert.Equal("{'Mobile':'1','X':1}", Update<Moved>("{'Phone':'1','X':1}"));
+    }
+
+    [Fact]
+    public void FormerName_IsReplacedByAWrite_WhichKeepsUnknownMembersInsideIt()
+    {
+        Assert.Equal("{'Letter':{'To':'a','X':1}}", Update<Forwarded>("{'Mail':{'To':'a','X':1}}"));
+        Assert.Equal("b", Read<Forwarded>("{'Mail':{'To':'a'},'Letter':{'To':'b'}}").Letter.To);
+        Assert.Equal(
+            "a", ValueCodec.Json<Forwarded>(JsonSerializerOptions.Web).Decode(Bytes("{'mail':{'to':'a'}}")).Letter.To);
+
+        // Otherwise the new program would go on reading its own, older value.
+        Assert.Equal("{'Id':1,'N':2}", Replace("{'Id':1,'Number':1}", new Line(1, 2)));
+    }
+
+    [Fact]
+    public void Enums_AreStoredByName_AndBothCodecsReadBothForms()
+    {
+        Assert.Equal("{'Content':'Friday'}", Update<Box<DayOfWeek>>("{'Content':5}"));
+        Assert.Equal(DayOfWeek.Friday, ValueCodec.PlainJson<DayOfWeek>().Decode(Bytes("'Friday'")));
+    }
+
+    [Fact]
+    public async Task Depth_HasOneLimit_AlsoInTools()
+    {
+        string name = SharedCluster.NewName();
+        var chains = new HarmonyCollections(shared.Database).Open(new DictionaryDefinition<int, Link>(name));
+
+        await chains.SetAsync(1, Chain(255));
+        await chains.SetAsync(1, (await chains.TryGetAsync(1)).Value);
+
+        await Assert.ThrowsAsync<NotSupportedException>(async () => await chains.SetAsync(2, Chain(257)));
+        await Assert.ThrowsAsync<NotSupportedException>(async () => await chains.SetAsync(2, Chain(200_000)));
+        Assert.Null((await new CollectionInspector(shared.Database).ReadAsync(name, new()).SingleAsync()).Problem);
+
+        static Link Chain(int length) =>
+            Enumerable.Range(1, length - 1).Aggregate(new Link(), (inner, _) => new Link { Next = inner });
+    }
+
+    [Fact]
+    public async Task Index_OnAMemberThatIsNotStored_IsRefusedAtTheWrite()
+    {
+        var contacts = new DictionaryDefinition<int, Dropped>(SharedCluster.NewName());
+        var byName = new IndexDefinition<Dropped, string>(contacts, "name", contact => contact.Name);
+        var byFax = new IndexDefinition<Dropped, string>(contacts, "fax", contact => contact.Fax, unique: true);
+        var handle = new HarmonyCollections(shared.Database, byName, byFax).Open(contacts);
+        Dropped contact = new("a", "1");
+
+        await Assert.AllAsync<Func<Task>>(
+            [
+                async () => await handle.SetAsync(1, contact),
+                async () => await handle.GetOrAddAsync(1, _ => contact),
+                () => handle.LoadAsync([KeyValuePair.Create(1, contact)]),
+            ],
+            async write => Assert.Contains(
+                "\"fax\"", (await Assert.ThrowsAsync<CollectionDefinitionException>(write)).Message));
+
+        Assert.Equal(0, await handle.CountAsync());
+        await new HarmonyCollections(shared.Database, byName).Open(contacts).SetAsync(1, contact);
     }
 
     [Fact]
@@ -142,6 +204,8 @@ public sealed class TypeChangeTests(SharedCluster shared)
     }
 
     private sealed record Line(int Id, int N);
+
+    private sealed record Forwarded([FormerName("Mail")] Mail Letter);
 
     private sealed record Keyed([property: Key] string Sku, int N = 1);
 

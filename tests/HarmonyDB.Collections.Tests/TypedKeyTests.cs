@@ -1,4 +1,5 @@
 using HarmonyDB.Collections.Tests.Shapes;
+using HarmonyDB.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
 
 namespace HarmonyDB.Collections.Tests;
@@ -47,50 +48,38 @@ public sealed class TypedKeyTests(SharedCluster shared)
     [Theory]
     [InlineData("UTC")]
     [InlineData("Europe/Berlin")]
-    public async Task LocalTime_IsItsInstant_AndIsReportedUnlessItIsUtc(string zone)
+    public async Task LocalTime_IsItsInstant_AndIsRefusedWhereItsKeyWouldDependOnTheZone(string name)
     {
-        string? before = Environment.GetEnvironmentVariable("TZ");
-        UseZone(zone);
-        try
-        {
-            var local = new DateTime(2025, 7, 1, 0, 0, 0, DateTimeKind.Local);
-            bool differs = local != local.ToUniversalTime();
-            Assert.All<object>(
-                [local, (1, local), new Box<DateTime>(local)],
-                key => Assert.Equal(differs, KeyEncoding.HasLocalTime(key)));
-            Assert.Equal(KeyEncoding.Encode(local.ToUniversalTime()), KeyEncoding.Encode(local));
+        using var zone = new LocalZone(name);
+        var local = new DateTime(2025, 7, 1, 0, 30, 0, DateTimeKind.Local);
+        DateTime instant = local.ToUniversalTime();
+        bool differs = local != instant;
+        Assert.All<object>(
+            [local, (1, local), new Box<DateTime>(local)],
+            key => Assert.Equal(differs, KeyEncoding.HasLocalTime(key)));
+        Assert.Equal(KeyEncoding.Encode(instant), KeyEncoding.Encode(local));
 
-            List<string> warnings = [];
-            var lenient = new CollectionOptions { OnWarning = warnings.Add };
-            var times = new DictionaryDefinition<DateTime, DateTime>(NewName());
-            var byValue = new IndexDefinition<DateTime, DateTime>(times, "value", time => time);
-            Func<HarmonyDictionary<DateTime, DateTime>, Task>[] uses =
-            [
-                async handle => await handle.SetAsync(local, DateTime.UnixEpoch),
-                async handle => await handle.SetAsync(DateTime.UnixEpoch, local),
-                async handle => await handle.ScanAsync(Bounds.From(local)).SingleAsync(),
-                async handle => await handle.FindAsync(byValue, local).SingleAsync(),
-            ];
-            foreach (var use in uses)
-            {
-                var strict = new HarmonyCollections(shared.Database, lenient with { Strict = true }, byValue);
-                Exception? refusal = await Record.ExceptionAsync(() => use(strict.Open(times)));
-                Assert.Equal(differs, refusal?.Message.Contains("ToUniversalTime") ?? false);
-                await use(new HarmonyCollections(shared.Database, lenient, byValue).Open(times));
-            }
+        var times = new DictionaryDefinition<DateTime, DateTime>(NewName());
+        var byValue = new IndexDefinition<DateTime, DateTime>(times, "value", time => time);
+        var byUtc = new IndexDefinition<DateTime, DateTime>(times, "utc", time => time.ToUniversalTime());
+        var byDay = new IndexDefinition<DateTime, DateOnly>(times, "day", DateOnly.FromDateTime);
+        var byMidnight = new IndexDefinition<DateTime, DateTime>(times, "midnight", time => time.Date);
+        var handle = new HarmonyCollections(shared.Database, byValue, byUtc, byDay).Open(times);
+        await handle.SetAsync(instant, local);
+        Assert.Equal(differs, await IsRefusedAsync(() => handle.SetAsync(local, local)));
+        Assert.Equal(differs, await IsRefusedAsync(
+            () => new HarmonyCollections(shared.Database, byValue, byUtc, byDay, byMidnight).Open(times)
+                .SetAsync(instant, local)));
+        Assert.Equal((true, local), await handle.TryGetAsync(local));
+        Assert.Single(await handle.ScanAsync(Bounds.From(local)).ToListAsync());
 
-            Assert.Equal(differs ? 3 : 0, warnings.Count);
-        }
-        finally
-        {
-            UseZone(before);
-        }
+        zone.Use("America/Halifax");
+        Assert.Equal(local, (await handle.FindAsync(byValue, instant).SingleAsync()).Value);
+        Assert.Equal(local, (await handle.FindAsync(byUtc, instant).SingleAsync()).Value);
+        Assert.Equal(local, (await handle.FindAsync(byDay, new DateOnly(2025, 7, 1)).SingleAsync()).Value);
 
-        static void UseZone(string? name)
-        {
-            Environment.SetEnvironmentVariable("TZ", name);
-            TimeZoneInfo.ClearCachedData();
-        }
+        static async Task<bool> IsRefusedAsync(Func<ValueTask> write) =>
+            (await Record.ExceptionAsync(async () => await write()))?.Message.Contains("ToUniversalTime") ?? false;
     }
 
     private readonly record struct Age(int Years);

@@ -14,7 +14,7 @@ namespace HarmonyDB.Collections.Tests;
 
 public sealed class ValueTests
 {
-    private static readonly Strictness Strict = new(IsStrict: true);
+    private static readonly WritePolicy Strict = new(IsStrict: true);
     private static readonly int[] Numbers = [3, 1, 2];
     private static readonly Dictionary<string, int> Pairs = new() { ["a"] = 1 };
 

@@ -1,5 +1,5 @@
 using System.Runtime.Serialization;
-using System.Text;
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
@@ -7,44 +7,14 @@ using Akka.Serialization;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Newtonsoft.Json;
 using Xunit;
-using JsonSerializer = System.Text.Json.JsonSerializer;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>The examples and statements of docs/guide/persistence.md.</summary>
+/// <summary>The examples and statements of docs/guide/changing-types.md.</summary>
 [Trait("Speed", "Slow")]
 public sealed class EventTypeTests
 {
-    [Fact]
-    public async Task DefaultSerializer_ReadsAChangedType_AsTheTableSays()
-    {
-        await using var nodes = new TestNodes();
-        var plugins = new Plugins(await nodes.StartLocalAsync());
-
-        Assert.Equal([new Added("ada", 5, null, 0) { Channel = "web" }], await ReadAsAsync(nameof(Added)));
-        Assert.Equal([new Dropped("ada")], await ReadAsAsync(nameof(Dropped)));
-        Assert.Equal([new Renamed(null, 5)], await ReadAsAsync(nameof(Renamed)));
-        Assert.Equal([new Annotated("ada", 5)], await ReadAsAsync(nameof(Annotated)));
-        await Assert.ThrowsAsync<UnreadableEventException>(() => ReadAsAsync(nameof(Retyped)));
-        await Assert.ThrowsAsync<UnreadableEventException>(() => ReadAsAsync("Gone"));
-
-        await plugins.WriteAsync("new", 1, new Added("ada", 5) { Channel = null, IsFinal = false });
-        Assert.Equal([new Added("ada", 5) { Channel = "web", IsFinal = true }], await plugins.PayloadsAsync("new"));
-
-        // Stores what an earlier program wrote, in which this type had the properties of Paid.
-        async Task<object[]> ReadAsAsync(string type)
-        {
-            Serializer json = plugins.System.Serialization.FindSerializerForType(typeof(Paid));
-            string text = Encoding.UTF8.GetString(json.ToBinary(new Paid("ada", 5)))
-                .Replace(nameof(Paid), type, StringComparison.Ordinal);
-            var payload = new StoredPayload(json.Identifier, "", Encoding.UTF8.GetBytes(text));
-            await plugins.Streams.AppendAsync(new(type, [new(1, payload.Encode())]));
-            return await plugins.PayloadsAsync(type);
-        }
-    }
-
     [Fact]
     public async Task Adapter_ConvertsForRecoveriesQueriesAndProjections_ButNotSnapshots()
     {
@@ -104,21 +74,6 @@ public sealed class EventTypeTests
     public sealed record Paid(string Customer, long Euros);
 
     public sealed record PaymentReceived(string Customer, long Cents, string Currency);
-
-    public sealed record Added(string Customer, long Euros, string? Currency = "EUR", int Parts = 1)
-    {
-        public string? Channel { get; init; } = "web";
-
-        public bool IsFinal { get; init; } = true;
-    }
-
-    public sealed record Dropped(string Customer);
-
-    public sealed record Renamed(string? Payer, long Euros);
-
-    public sealed record Annotated([property: JsonProperty("Customer")] string Payer, long Euros);
-
-    public sealed record Retyped(Guid Customer, long Euros);
 
     public sealed class PaidAdapter : IReadEventAdapter
     {

@@ -18,6 +18,25 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 
     private JournalRepairs Repairs => RepairsOf(_plugins);
 
+    [Theory]
+    [InlineData("""{"Customer":"ada","Euros":""", "not valid JSON")]
+    [InlineData("""{"Customer":"ada","Euro":7}""", "has no Euros")]
+    [InlineData("""{"Customer":"ada","Euros":"seven"}""", "$.Euros")]
+    public async Task Replacement_ThatCouldNotBeRead_IsRefused(string json, string problem)
+    {
+        await _plugins.WriteAsync("paid", 1, new EventTypeTests.Paid("ada", 5));
+        JournalRepairs repairs = HarmonyPersistence.Get(_plugins.System).Repairs(_plugins.JournalId);
+        StoredEvent seen = (await repairs.ReadAsync("paid", 1))!;
+        StoredPayload payload =
+            StoredPayload.Decode(seen.Data) with { Bytes = System.Text.Encoding.UTF8.GetBytes(json) };
+
+        var refusal =
+            await Assert.ThrowsAsync<ArgumentException>(() => repairs.ReplacePayloadAsync(seen, payload, new("test")));
+
+        Assert.Contains(problem, refusal.Message);
+        Assert.Equal([new EventTypeTests.Paid("ada", 5)], await _plugins.PayloadsAsync("paid"));
+    }
+
     [Fact]
     public async Task UnreadableEvent_IsSkipped_AndItsActorAndAStuckProjectionGoOn()
     {
@@ -244,7 +263,7 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     {
         await _plugins.Streams.AppendAsync(new("a", [new(1, new StoredPayload(1, "", default, "", "old").Encode())]));
 
-        await Repairs.ReplacePayloadAsync(await ReadAsync("a", 1), new(1, "v2", default, WriterGuid: named), Why);
+        await Repairs.ReplacePayloadAsync(await ReadAsync("a", 1), new(7, "v2", default, WriterGuid: named), Why);
 
         Assert.Equal(stored, StoredPayload.Decode((await ReadAsync("a", 1)).Data).WriterGuid);
     }

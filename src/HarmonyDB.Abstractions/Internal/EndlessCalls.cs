@@ -7,6 +7,13 @@ internal interface IEmbeddedDatabase
 {
     /// <summary>The endless calls on the node, through any of its handles.</summary>
     EndlessCalls EndlessCalls { get; }
+
+    /// <summary>A cluster version that is known to be committed. The cluster may be at a newer one.</summary>
+    int KnownVersion { get; }
+
+    /// <summary>Completes if the cluster is at this version or a newer one.</summary>
+    /// <exception cref="ClusterVersionException">It is not, as a leader has confirmed.</exception>
+    Task RequireVersionAsync(int version, CancellationToken cancellationToken);
 }
 
 /// <summary>

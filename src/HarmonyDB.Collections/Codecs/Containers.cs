@@ -24,6 +24,11 @@ internal static class Containers
         (collection as IEnumerable ?? (IEnumerable)collection.GetType().GetMethod("ToArray")!.Invoke(collection, null)!)
         .Cast<object?>();
 
+    /// <summary>The key of a dictionary's item, or else the item.</summary>
+    public static object? KeyOf(object? item) => item?.GetType() is { Name: "KeyValuePair`2" } pair
+        ? pair.GetProperty(nameof(DictionaryEntry.Key))!.GetValue(item)
+        : item;
+
     /// <summary>Whether the copy of a collection may enumerate its items in another order.</summary>
     public static bool MayReorder(object value, object copy) => copy.GetType().Name switch
     {

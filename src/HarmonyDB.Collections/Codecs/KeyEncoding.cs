@@ -56,13 +56,19 @@ internal static class KeyEncoding
         _ => throw new ArgumentException($"{key.GetType()} cannot be part of a key.", nameof(key)),
     };
 
+    /// <summary>Encodes a key that the program has given, which must not be null.</summary>
+    public static byte[] EncodeGiven(object key) => Encode(key ?? throw new ArgumentNullException(nameof(key)));
+
     /// <summary>Whether the encoding of a key depends on this node's time zone.</summary>
-    public static bool HasLocalTime(object? key) => key switch
+    public static bool HasLocalTime(object? key) => LocalTimesOf(key) is not [];
+
+    /// <summary>The parts of a key whose encoding depends on this node's time zone.</summary>
+    public static DateTime[] LocalTimesOf(object? key) => key switch
     {
-        DateTime time => time.Kind == DateTimeKind.Local && !IsUtc(TimeZoneInfo.Local),
-        null or string or int or long or Guid => false,
-        ITuple tuple => HasLocalItem(tuple),
-        _ => HasLocalTime(TypedId.FieldOf(key.GetType())?.GetValue(key)),
+        DateTime time => time.Kind == DateTimeKind.Local && !IsUtc(TimeZoneInfo.Local) ? [time] : [],
+        null or string or int or long or Guid => [],
+        ITuple tuple => LocalTimesOfItems(tuple),
+        _ => LocalTimesOf(TypedId.FieldOf(key.GetType())?.GetValue(key)),
     };
 
     /// <summary>Decodes the first part as the widest type of its tag, and advances past it.</summary>
@@ -119,8 +125,8 @@ internal static class KeyEncoding
         }
     }
 
-    private static bool HasLocalItem(ITuple tuple) =>
-        Enumerable.Range(0, tuple.Length).Any(i => HasLocalTime(tuple[i]));
+    private static DateTime[] LocalTimesOfItems(ITuple tuple) =>
+        [.. Enumerable.Range(0, tuple.Length).SelectMany(i => LocalTimesOf(tuple[i]))];
 
     // In such a zone, as in most containers, a local time equals its instant.
     private static bool IsUtc(TimeZoneInfo zone) =>

@@ -26,9 +26,21 @@ internal static class TypeFields
     public static bool IsFramework(Type type) =>
         type.IsArray || $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
 
+    /// <summary>Whether a type is a delegate, a lock or a lazy value, which a read need not restore.</summary>
+    public static bool HoldsNoData(Type type) =>
+        type.IsAssignableTo(typeof(Delegate)) || type.Namespace == typeof(Lock).Namespace
+        || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Lazy<>));
+
     /// <summary>The instance members of a type and its base types, private ones included.</summary>
     public static IEnumerable<MemberInfo> MembersOf(Type? type) =>
         type is null ? [] : type.GetMembers(Declared).Concat(MembersOf(type.BaseType));
+
+    /// <summary>The static instances of a class that nothing else can create, such as an enumeration class.</summary>
+    public static FieldInfo[] InstancesOf(Type type) => type.IsClass && type.GetConstructors() is []
+        ? Array.FindAll(
+            type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic),
+            field => field.FieldType == type)
+        : [];
 
     /// <summary>The name in the source, also of a field that the compiler made.</summary>
     public static string NameOf(FieldInfo field) => field.Name.TrimStart('<').Split('>')[0];

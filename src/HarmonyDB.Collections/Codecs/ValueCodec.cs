@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
@@ -24,10 +25,14 @@ public static class ValueCodec
         TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
     };
 
+    /// <summary>For tools, whose output has a few levels around a stored value.</summary>
+    internal static JsonSerializerOptions DisplayOptions { get; } =
+        new(JsonOptions) { MaxDepth = 2 * StoredJsonLimits.MaxDepth };
+
     /// <summary>JSON by System.Text.Json. This is the default codec.</summary>
     /// <remarks>
-    /// A value that would lose data which its type shows is rejected with a <see cref="NotSupportedException"/>, which
-    /// names the type, the member and the remedy. For other differences, see <see cref="CollectionOptions.Strict"/>.
+    /// A value that would not read back equal is rejected with a <see cref="NotSupportedException"/>, which names the
+    /// type, the member and the remedy. Enums are stored by name.
     /// </remarks>
     /// <param name="options">
     /// Null to store members under their own names. With any options, public fields are stored, and members without a
@@ -36,7 +41,7 @@ public static class ValueCodec
     public static IValueCodec<T> Json<T>(JsonSerializerOptions? options = null) =>
         new JsonCodec<T>(Usable(options));
 
-    /// <summary>JSON exactly as System.Text.Json writes and reads it, which was the default in 0.3.0.</summary>
+    /// <summary>JSON exactly as System.Text.Json writes it.</summary>
     /// <remarks>
     /// Nothing is checked, members without a public setter are not restored, and a write erases the stored members
     /// that its type lacks. A collection can change between this codec and <see cref="Json"/> without a migration.
@@ -58,10 +63,13 @@ public static class ValueCodec
     {
         public string Name => JsonName;
 
+        // It also reads the enums and the depth that the default codec writes.
+        private JsonSerializerOptions Reading => field ??= new CodecOptions(options).Basic;
+
         public byte[] Encode(T value) => JsonSerializer.SerializeToUtf8Bytes(value, options);
 
         public T Decode(ReadOnlySpan<byte> bytes) =>
-            JsonSerializer.Deserialize<T>(bytes, options) ?? throw new JsonException("The value is null.");
+            JsonSerializer.Deserialize<T>(bytes, Reading) ?? throw new JsonException("The value is null.");
     }
 
     private sealed class Utf8Codec : IValueCodec<string>

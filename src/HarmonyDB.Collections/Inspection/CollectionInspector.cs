@@ -255,10 +255,10 @@ public sealed class CollectionInspector
 
     // The parser accepts invalid text inside strings, which would fail only when the value is written.
     private static JsonElement ParseJson(ReadOnlySpan<byte> value) =>
-        ToElement(JsonElement.Parse(ValueCodec.Utf8.Decode(value)));
+        ToElement(JsonElement.Parse(ValueCodec.Utf8.Decode(value), StoredJsonLimits.Document));
 
     private static JsonElement ToElement<T>(T value) =>
-        JsonSerializer.SerializeToElement(value, ValueCodec.JsonOptions);
+        JsonSerializer.SerializeToElement(value, ValueCodec.DisplayOptions);
 
     private Transaction BeginRead() => new(_reader, TransactionMode.ReadOnly);
 

@@ -111,7 +111,7 @@ public sealed record InspectedEntry(string Position, JsonElement? Key)
         foreach ((string name, object? value) in properties.Where(property => property.Value is not null))
         {
             json.WritePropertyName(name);
-            JsonSerializer.Serialize(json, value, ValueCodec.JsonOptions);
+            JsonSerializer.Serialize(json, value, ValueCodec.DisplayOptions);
         }
     }
 }

@@ -48,37 +48,15 @@ public sealed class HarmonyQueue<T>
     public ValueTask<string> EnqueueAsync(
         T item, DateTimeOffset? due = null, string? id = null, CancellationToken cancellationToken = default)
     {
-        byte[] payload = _store.Stored.Encode(_codec, item ?? throw new ArgumentNullException(nameof(item)));
-        if (payload.Length > QueueLimits.MaxItemBytes)
-        {
-            throw new ArgumentException(
-                $"The item has {payload.Length} bytes; the queue \"{_store.Stored.Name}\" takes at most "
-                + $"{QueueLimits.MaxItemBytes}. Store it in a dictionary, and enqueue its key.",
-                nameof(item));
-        }
+        ValueTask<byte[]> encoding = _store.Stored.Policy.EncodeAsync(
+            _codec, item ?? throw new ArgumentNullException(nameof(item)), cancellationToken);
+        Place? place = PlaceOf(item);
+        return encoding.IsCompletedSuccessfully
+            ? EnqueueEncodedAsync(encoding.Result, place, due, id, cancellationToken)
+            : EnqueueLaterAsync(encoding);
 
-        string chosen = id ?? ItemIds.Next();
-        var record = new QueueRecord(Encode(chosen), due?.UtcTicks ?? _store.Now, 0, "", payload)
-        {
-            Notes = QueueSpans.OfCaller(isDelayed: due?.UtcTicks > _store.Now),
-            Place = PlaceOf(item),
-        };
-        return record.Place is not null && _scope.CommitsAlone()
-            ? _enqueues!.AddAsync(record, chosen, replaces: id is not null, AddAsync, cancellationToken)
-            : _scope.RunAsync(AddAsync, cancellationToken);
-
-        async ValueTask<string> AddAsync(Transaction tx)
-        {
-            if (tx.LeavesQueuesAlone)
-            {
-                return chosen;
-            }
-
-            await _store.Stored.OpenBlindAsync(tx, cancellationToken).ConfigureAwait(false);
-            await _store.AddAsync(tx, record, replaces: id is not null, cancellationToken).ConfigureAwait(false);
-            _store.Count(tx, "enqueued");
-            return chosen;
-        }
+        async ValueTask<string> EnqueueLaterAsync(ValueTask<byte[]> pending) => await EnqueueEncodedAsync(
+            await pending.ConfigureAwait(false), place, due, id, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Removes an item, even a claimed one, and returns whether it existed.</summary>
@@ -339,6 +317,41 @@ public sealed class HarmonyQueue<T>
         ArgumentException.ThrowIfNullOrEmpty(id);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(id.Length, QueueLimits.MaxIdChars);
         return KeyEncoding.Encode(id);
+    }
+
+    private ValueTask<string> EnqueueEncodedAsync(
+        byte[] item, Place? place, DateTimeOffset? due, string? id, CancellationToken cancellationToken)
+    {
+        if (item.Length > QueueLimits.MaxItemBytes)
+        {
+            throw new ArgumentException(
+                $"The item has {item.Length} bytes; the queue \"{_store.Stored.Name}\" takes at most "
+                + $"{QueueLimits.MaxItemBytes}. Store it in a dictionary, and enqueue its key.",
+                nameof(item));
+        }
+
+        string chosen = id ?? ItemIds.Next();
+        var record = new QueueRecord(Encode(chosen), due?.UtcTicks ?? _store.Now, 0, "", item)
+        {
+            Notes = QueueSpans.OfCaller(isDelayed: due?.UtcTicks > _store.Now),
+            Place = place,
+        };
+        return record.Place is not null && _scope.CommitsAlone()
+            ? _enqueues!.AddAsync(record, chosen, replaces: id is not null, AddAsync, cancellationToken)
+            : _scope.RunAsync(AddAsync, cancellationToken);
+
+        async ValueTask<string> AddAsync(Transaction tx)
+        {
+            if (tx.LeavesQueuesAlone)
+            {
+                return chosen;
+            }
+
+            await _store.Stored.OpenBlindAsync(tx, cancellationToken).ConfigureAwait(false);
+            await _store.AddAsync(tx, record, replaces: id is not null, cancellationToken).ConfigureAwait(false);
+            _store.Count(tx, "enqueued");
+            return chosen;
+        }
     }
 
     private Place? PlaceOf(T item) => _orderedBy?.Invoke(item) switch

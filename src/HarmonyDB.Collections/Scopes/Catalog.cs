@@ -14,11 +14,11 @@ internal sealed class Catalog
 
     /// <param name="root">The prefix of all keys, with its final '/'.</param>
     /// <param name="indexes">The indexes that writes maintain.</param>
-    /// <param name="strictness">Judges values and keys; null for the default.</param>
+    /// <param name="policy">Judges values and keys; null for the default.</param>
     /// <exception cref="ArgumentException">Two indexes of a dictionary have the same name.</exception>
-    public Catalog(string root, IEnumerable<IndexDefinition> indexes, Strictness? strictness = null)
+    public Catalog(string root, IEnumerable<IndexDefinition> indexes, WritePolicy? policy = null)
     {
-        Strictness = strictness ?? Strictness.Default;
+        Policy = policy ?? WritePolicy.Default;
         _root = root;
         _indexes = [.. indexes.Distinct()];
         if (_indexes.GroupBy(index => (index.Collection.Name, index.Name)).FirstOrDefault(same => same.Count() > 1)
@@ -28,12 +28,12 @@ internal sealed class Catalog
         }
     }
 
-    public Strictness Strictness { get; }
+    public WritePolicy Policy { get; }
 
-    /// <summary>The same collections with another strictness.</summary>
-    public Catalog With(Strictness strictness) => _variant is { } last && last.Strictness == strictness
+    /// <summary>The same collections with another policy.</summary>
+    public Catalog With(WritePolicy policy) => _variant is { } last && last.Policy == policy
         ? last
-        : _variant = new Catalog(_root, _indexes, strictness);
+        : _variant = new Catalog(_root, _indexes, policy);
 
     public bool Has(IndexDefinition index) => _indexes.Contains(index);
 
@@ -43,6 +43,6 @@ internal sealed class Catalog
             key,
             new CollectionKeys(catalog._root, key.Name),
             [.. key.OwnIndexes, .. catalog._indexes.Where(index => index.Collection.Name == key.Name)],
-            catalog.Strictness),
+            catalog.Policy),
         this);
 }

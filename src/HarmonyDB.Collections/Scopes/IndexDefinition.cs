@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace HarmonyDB.Collections;
 
 /// <summary>A dictionary whose values can be indexed, whatever the type of its keys.</summary>
@@ -56,6 +58,11 @@ public abstract class IndexDefinition
     /// <summary>The encoded values that a stored entry has in the index.</summary>
     /// <exception cref="CollectionException">The entry cannot be decoded, or the selector fails.</exception>
     internal abstract byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+
+    /// <summary>Refuses an entry whose index values could not be computed again from its stored bytes.</summary>
+    /// <exception cref="CollectionDefinitionException">The selector reads a member that is not stored.</exception>
+    /// <exception cref="ArgumentException">It computes a local time.</exception>
+    internal abstract void Check(StoredCollection stored, byte[] key, object entry, byte[] value);
 }
 
 /// <summary>A secondary index of a dictionary, ordered by a value that is computed from each entry.</summary>
@@ -65,6 +72,7 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
 {
     private readonly IValueCodec<TValue> _codec;
     private readonly Func<TValue, T?> _select;
+    private readonly bool _hasTimes;
 
     /// <summary>Defines an index.</summary>
     /// <param name="dictionary">The dictionary.</param>
@@ -94,6 +102,7 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         ArgumentNullException.ThrowIfNull(select);
         _codec = codec;
         _select = select;
+        _hasTimes = Descriptor.Key.Split(',').Contains(KeyType.NameOf(typeof(DateTime)));
     }
 
     /// <summary>Replaces the selector of one value.</summary>
@@ -102,12 +111,12 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
     // Computed from the stored bytes, so that a later removal finds the same index keys.
     internal override byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        TValue entry = stored.Decode(_codec, key, value);
+        TValue entry = _hasTimes ? DecodeInstants(stored, key, value) : stored.Decode(_codec, key, value);
         try
         {
             return SelectMany is not null
-                ? EncodeAll(stored, SelectMany(entry) ?? [])
-                : _select(entry) is { } selected ? [Encode(stored, selected)] : [];
+                ? EncodeAll(Select(entry))
+                : _select(entry) is { } selected ? [KeyEncoding.Encode(selected)] : [];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -119,16 +128,62 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         }
     }
 
-    private byte[][] EncodeAll(StoredCollection stored, IEnumerable<T> selected) =>
-        [.. selected.OfType<object>().Select(each => Encode(stored, each)).Distinct<byte[]>(ByteOrder.Instance)];
-
-    private byte[] Encode(StoredCollection stored, object selected)
+    internal override void Check(StoredCollection stored, byte[] key, object entry, byte[] value)
     {
-        if (KeyEncoding.HasLocalTime(selected))
+        bool mayLoseMember = _codec is JsonCodec<TValue> { LeavesOutMembers: true };
+        if (!(mayLoseMember || _hasTimes) || entry is not TValue given || TrySelect(given) is not { } selected)
         {
-            stored.Strictness.CheckLocalTime(typeof(TValue), $"the index \"{Name}\"", stored.Name);
+            return;
         }
 
-        return KeyEncoding.Encode(selected);
+        // A stored local time has its offset. One that the selector computes has the offset of each node's zone.
+        if (selected.SelectMany(KeyEncoding.LocalTimesOf).Any(time => !IsStoredIn(value, time)))
+        {
+            stored.Policy.CheckLocalTime(typeof(TValue), $"the index \"{Name}\"", stored.Name);
+        }
+
+        if (mayLoseMember && !EncodeAll(selected).ToHashSet(ByteOrder.Instance).SetEquals(ValuesOf(stored, key, value)))
+        {
+            throw stored.Mismatch(
+                key,
+                $"the selector of the index \"{Name}\" gives another result for the stored {typeof(TValue)}, so it "
+                + "reads a member that is not stored. Remove that member's [JsonIgnore], or index another one.");
+        }
+    }
+
+    private static byte[][] EncodeAll(IEnumerable<object> selected) =>
+        [.. selected.Select(KeyEncoding.Encode).Distinct<byte[]>(ByteOrder.Instance)];
+
+    private static bool IsStoredIn(byte[] value, DateTime time) =>
+        value.AsSpan().IndexOf(JsonSerializer.SerializeToUtf8Bytes(time, ValueCodec.JsonOptions)) >= 0;
+
+    private IEnumerable<object> Select(TValue entry) =>
+        (SelectMany is null ? [_select(entry)!] : SelectMany(entry) ?? []).OfType<object>();
+
+    // The write reports a failure of the selector.
+    private object[]? TrySelect(TValue entry)
+    {
+        try
+        {
+            return [.. Select(entry)];
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    // The keys of times are instants, which must be the same in every time zone.
+    private TValue DecodeInstants(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        LocalTimeConverter.ReadsInstants = true;
+        try
+        {
+            return stored.Decode(_codec, key, value);
+        }
+        finally
+        {
+            LocalTimeConverter.ReadsInstants = false;
+        }
     }
 }

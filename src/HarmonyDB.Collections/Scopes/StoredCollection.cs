@@ -4,7 +4,7 @@ namespace HarmonyDB.Collections;
 
 /// <summary>A definition under a prefix: checks it against the stored descriptor, and decodes its entries.</summary>
 internal sealed class StoredCollection(
-    CollectionDefinition definition, CollectionKeys keys, IReadOnlyList<IndexDefinition> indexes, Strictness strictness)
+    CollectionDefinition definition, CollectionKeys keys, IReadOnlyList<IndexDefinition> indexes, WritePolicy policy)
 {
     private readonly Dictionary<IndexDefinition, byte[]> _indexPrefixes =
         indexes.Distinct().ToDictionary(index => index, index => keys.Index(index.Name));
@@ -17,7 +17,7 @@ internal sealed class StoredCollection(
 
     public bool IsOrdered => definition.Descriptor.IsOrdered;
 
-    public Strictness Strictness => strictness;
+    public WritePolicy Policy => policy;
 
     /// <summary>A hint: whether any entry that was looked up had a time to live.</summary>
     public bool ExpectsDeadline { get; set; }
@@ -139,19 +139,16 @@ internal sealed class StoredCollection(
         return keys.Index(index.Name);
     }
 
-    /// <summary>Encodes a key that the program has given.</summary>
-    public byte[] EncodeKey(object key)
+    /// <summary>Encodes a key under which a write may add an entry.</summary>
+    public byte[] EncodeNewKey(object key)
     {
-        ArgumentNullException.ThrowIfNull(key);
         if (KeyEncoding.HasLocalTime(key))
         {
-            strictness.CheckLocalTime(key.GetType(), "a key", Name);
+            policy.CheckLocalTime(key.GetType(), "a key", Name);
         }
 
-        return KeyEncoding.Encode(key);
+        return KeyEncoding.EncodeGiven(key);
     }
-
-    public byte[] Encode<T>(IValueCodec<T> codec, T value) => strictness.Encode(codec, value);
 
     public T Decode<T>(IValueCodec<T> codec, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

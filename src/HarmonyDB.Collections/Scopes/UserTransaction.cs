@@ -22,6 +22,7 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
     public static async Task SuppressAsync(Func<Task> calls)
     {
         Current.Value = null;
+        WriterScope.AllowOutsideWrites();
         await calls().ConfigureAwait(false);
     }
 

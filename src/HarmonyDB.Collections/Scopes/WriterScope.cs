@@ -43,14 +43,18 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, Wri
 
         string text = $"The projection {handler} writes outside of its model, which every retry and rebuild repeats. "
             + "Use model.Open(queue) for a queue, and In(model) for reminders. To change another collection of the "
-            + "application, enqueue an item whose worker does that.";
-        if (batch.Catalog.Strictness.IsStrict)
+            + "application, enqueue an item whose worker does that. If the write may be repeated, make it inside "
+            + "HarmonyCollections.OutsideTransactionAsync.";
+        if (batch.Catalog.Policy.IsStrict)
         {
             throw new InvalidOperationException(text);
         }
 
-        batch.Catalog.Strictness.Warn(handler, "", text);
+        batch.Catalog.Policy.Warn(handler, "", text);
     }
+
+    /// <summary>Takes the rest of the calling async method out of its batch.</summary>
+    public static void AllowOutsideWrites() => Current.Value = default;
 
     /// <summary>Makes the rest of the calling async method a part of this batch, until the batch ends.</summary>
     public void WatchOutsideWrites(Type handler) => Current.Value = (this, handler);

@@ -38,16 +38,16 @@ public sealed record CollectionOptions
     /// </summary>
     public bool CombineUpdates { get; init; }
 
-    /// <summary>Whether to refuse what is otherwise accepted with a warning. Recommended for tests.</summary>
+    /// <summary>Whether to refuse every write that would not read back equal. Default: true.</summary>
     /// <remarks>
-    /// That is a value or a reminder's message that would read back with any difference, a local time as a key, an
-    /// indexed value or a bound, and a projection's write outside of its model.
+    /// That is a value or a reminder's message with any difference, a local time as a key, and a projection's write
+    /// outside of its model. False accepts them with a warning, unless data is lost that a type shows to its users.
     /// </remarks>
-    public bool Strict { get; init; }
+    public bool Strict { get; init; } = true;
 
     /// <summary>
-    /// Receives the warnings about what <see cref="Strict"/> would refuse: one for each type and member, and 1,000 at
-    /// most. Null, the default, uses the ActorSystem's log with Akka.Hosting, and otherwise standard error.
+    /// Receives the warnings if <see cref="Strict"/> is false: one for each type and member, and 1,000 at most. Null,
+    /// the default, uses the ActorSystem's log with Akka.Hosting, and otherwise standard error.
     /// </summary>
     /// <remarks>It runs in the call that causes the warning, on any thread. If it throws, that call fails.</remarks>
     public Action<string>? OnWarning { get; init; }
@@ -66,8 +66,6 @@ public sealed record CollectionOptions
 
     internal Scheduler Scheduler { get; init; } = Scheduler.Default;
 
-    internal Strictness Strictness => new(Strict, OnWarning);
-
     internal static IReadOnlyList<CollectionDefinition> ValidMirrors(IReadOnlyList<CollectionDefinition> mirrors)
     {
         ArgumentNullException.ThrowIfNull(mirrors);
@@ -83,6 +81,9 @@ public sealed record CollectionOptions
 
         return [.. mirrors];
     }
+
+    /// <param name="database">The database; null for collections in memory.</param>
+    internal WritePolicy PolicyFor(IHarmonyDb? database) => new(Strict, OnWarning) { Forms = new(database) };
 
     internal static ReadConsistency Valid(ReadConsistency consistency) =>
         consistency is ReadConsistency.Linearizable or ReadConsistency.Local

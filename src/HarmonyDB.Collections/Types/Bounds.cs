@@ -28,25 +28,21 @@ public readonly record struct Bounds<T>
     /// <summary>Whether it asks for the entries that have no value in an index.</summary>
     internal bool IsNull { get; init; }
 
-    internal bool HasLocalTime { get; init; }
-
     private byte[]? Start { get; init; }
 
     private byte[]? End { get; init; }
 
     /// <summary>Sets the lower bound to a key, inclusive.</summary>
-    public Bounds<T> From(T key) => Noting(key) with { Start = KeyEncoding.Encode(key) };
+    public Bounds<T> From(T key) => this with { Start = KeyEncoding.Encode(key) };
 
     /// <summary>Sets the lower bound to a key, exclusive.</summary>
-    public Bounds<T> After(T key) =>
-        Noting(key) with { Start = RangeEnd.OfPrefix(KeyEncoding.Encode(key)).ToArray() };
+    public Bounds<T> After(T key) => this with { Start = RangeEnd.OfPrefix(KeyEncoding.Encode(key)).ToArray() };
 
     /// <summary>Sets the upper bound to a key, exclusive.</summary>
-    public Bounds<T> Before(T key) => Noting(key) with { End = KeyEncoding.Encode(key) };
+    public Bounds<T> Before(T key) => this with { End = KeyEncoding.Encode(key) };
 
     /// <summary>Sets the upper bound to a key, inclusive.</summary>
-    public Bounds<T> Through(T key) =>
-        Noting(key) with { End = RangeEnd.OfPrefix(KeyEncoding.Encode(key)).ToArray() };
+    public Bounds<T> Through(T key) => this with { End = RangeEnd.OfPrefix(KeyEncoding.Encode(key)).ToArray() };
 
     internal static Bounds<T> Of(byte[] prefix) => new() { Start = prefix, End = KeyRange.Of(prefix).End };
 
@@ -55,15 +51,6 @@ public readonly record struct Bounds<T>
     /// <summary>What is left after a scan has returned an entry; all for null.</summary>
     internal Bounds<T> Past(ScannedEntry? last) =>
         last is { } entry ? this with { Continuation = Base64Url.EncodeToString(entry.Position.Span) } : this;
-
-    /// <summary>Judges a local time. Bounds are made without a collection, so that waits for their use.</summary>
-    internal void CheckFor(StoredCollection stored)
-    {
-        if (HasLocalTime)
-        {
-            stored.Strictness.CheckLocalTime(typeof(T), "a bound", stored.Name);
-        }
-    }
 
     /// <summary>The keys of the database that these bounds select under a prefix.</summary>
     internal KeyRange Under(byte[] prefix)
@@ -79,8 +66,6 @@ public readonly record struct Bounds<T>
             ? range.Past([.. prefix, .. Base64Url.DecodeFromChars(Continuation)], Descending)
             : throw new ArgumentException("The continuation is not one that a page returned.", nameof(Continuation));
     }
-
-    private Bounds<T> Noting(T key) => this with { HasLocalTime = HasLocalTime || KeyEncoding.HasLocalTime(key) };
 }
 
 /// <summary>Creates the bounds of scans.</summary>
@@ -118,9 +103,8 @@ public static class Bounds
         Type[] types = [.. KeyType.PartsOf(typeof(T))];
         bool matches = items.Length > 0 && items.Length <= types.Length && items.Zip(types).All(pair =>
             pair.First is null || KeyType.NameOf(pair.First.GetType()) == KeyType.NameOf(pair.Second));
-        bool hasLocalTime = items.Any(KeyEncoding.HasLocalTime);
         return matches
-            ? Bounds<T>.Of([.. items.SelectMany(KeyEncoding.Encode)]) with { HasLocalTime = hasLocalTime }
+            ? Bounds<T>.Of([.. items.SelectMany(KeyEncoding.Encode)])
             : throw new ArgumentException(
                 $"The items must be the first of ({KeyType.NameOf(typeof(T))}).", nameof(items));
     }

@@ -33,7 +33,6 @@ internal static class DictionaryWatch
             yield return Put(entry, reader.Revision) with { IsInitial = true };
         }
 
-        bounds.CheckFor(stored);
         KeyRange range = bounds.Under(stored.Keys.Entries);
         await foreach (WatchEvent change in reader.ChangesAsync(range, token).ConfigureAwait(false))
         {

@@ -28,7 +28,6 @@ internal static class EntryScans
         CancellationToken token,
         KeyDemand? demand = null)
     {
-        bounds.CheckFor(stored);
         demand ??= KeyDemand.UpTo(bounds.Limit);
 
         // The entries without a value are not in the index.

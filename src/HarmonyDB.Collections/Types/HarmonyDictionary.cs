@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
@@ -56,14 +57,14 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     /// <summary>Reads the value of a key. <c>Value</c> is the default if <c>Found</c> is false.</summary>
     public ValueTask<(bool Found, TValue Value)> TryGetAsync(TKey key, CancellationToken cancellationToken = default) =>
-        Values.ReadAsync(_stored.EncodeKey(key), cancellationToken);
+        Values.ReadAsync(KeyEncoding.EncodeGiven(key), cancellationToken);
 
     /// <summary>Reads the values of any number of keys at one revision. Missing keys are left out.</summary>
     public ValueTask<IReadOnlyDictionary<TKey, TValue>> GetManyAsync(
         IEnumerable<TKey> keys, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        (TKey Key, byte[] Encoded)[] wanted = [.. keys.Select(key => (key, _stored.EncodeKey(key)))];
+        (TKey Key, byte[] Encoded)[] wanted = [.. keys.Select(key => (key, KeyEncoding.EncodeGiven(key)))];
         byte[][] entryKeys = [.. wanted.Select(key => _stored.Keys.Entry(key.Encoded))];
         return _scope.ReadAsync<IReadOnlyDictionary<TKey, TValue>>(
             async tx =>
@@ -95,7 +96,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     /// <summary>Whether a key exists. Its value is not decoded.</summary>
     public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default) =>
-        Presence.ReadAsync(_stored.EncodeKey(key), cancellationToken);
+        Presence.ReadAsync(KeyEncoding.EncodeGiven(key), cancellationToken);
 
     /// <summary>Adds an entry or replaces it, and with it any earlier time to live.</summary>
     /// <param name="key">The key.</param>
@@ -108,14 +109,14 @@ public sealed class HarmonyDictionary<TKey, TValue>
     /// <exception cref="UniqueIndexException">Another entry has the same value in a unique index.</exception>
     public async ValueTask SetAsync(
         TKey key, TValue value, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
-        await WriteAsync(key, Put(value, timeToLive), mustExist: null, cancellationToken).ConfigureAwait(false);
+        await PutAsync(key, value, timeToLive, mustExist: null, cancellationToken).ConfigureAwait(false);
 
     /// <summary>Adds an entry unless its key exists, and returns whether it did.</summary>
     /// <inheritdoc cref="SetAsync" path="/param"/>
     /// <inheritdoc cref="SetAsync" path="/exception"/>
     public ValueTask<bool> TryAddAsync(
         TKey key, TValue value, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
-        WriteAsync(key, Put(value, timeToLive), mustExist: false, cancellationToken);
+        PutAsync(key, value, timeToLive, mustExist: false, cancellationToken);
 
     /// <summary>Returns the value of a key, after adding it if it is missing. Atomic.</summary>
     /// <param name="key">The key.</param>
@@ -176,7 +177,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         ArgumentNullException.ThrowIfNull(entries);
         return _scope.CommitsAlone()
             ? new BulkLoad(_scope.Standalone!, _stored, _codec as IMergingCodec, progress)
-                .RunAsync(entries.Select(e => (_stored.EncodeKey(e.Key), Encode(e.Value))), cancellationToken)
+                .RunAsync(EncodeAllAsync(entries, cancellationToken), cancellationToken)
             : throw new InvalidOperationException(
                 "A load makes transactions of its own. In a transaction or a projection, call SetAsync.");
     }
@@ -209,7 +210,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     /// <summary>Removes an entry, and returns whether it existed.</summary>
     public ValueTask<bool> RemoveAsync(TKey key, CancellationToken cancellationToken = default) =>
-        WriteAsync(key, new BufferedWrite(null), mustExist: true, cancellationToken);
+        WriteAsync(KeyEncoding.EncodeGiven(key), new BufferedWrite(null), mustExist: true, cancellationToken);
 
     /// <summary>Counts the entries. No count is stored, so the time grows with the dictionary.</summary>
     public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
@@ -280,7 +281,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         },
         token);
 
-    private BufferedWrite Put(TValue value, TimeSpan? timeToLive)
+    private void ThrowIfInvalid(TimeSpan? timeToLive)
     {
         if (timeToLive is { } span)
         {
@@ -291,16 +292,41 @@ public sealed class HarmonyDictionary<TKey, TValue>
                 throw new NotSupportedException("The entries of a read model cannot expire.");
             }
         }
-
-        return new BufferedWrite(Encode(value), timeToLive);
     }
 
-    private byte[] Encode(TValue value) =>
-        _stored.Encode(_codec, value ?? throw new ArgumentNullException(nameof(value)));
-
-    private ValueTask<bool> WriteAsync(TKey key, BufferedWrite write, bool? mustExist, CancellationToken token)
+    private async ValueTask<byte[]> EncodeAsync(byte[] key, TValue value, CancellationToken token)
     {
-        byte[] encoded = _stored.EncodeKey(key);
+        object entry = value ?? throw new ArgumentNullException(nameof(value));
+        byte[] encoded = await _stored.Policy.EncodeAsync(_codec, value, token).ConfigureAwait(false);
+        for (int i = 0; i < _stored.Indexes.Count; i++)
+        {
+            _stored.Indexes[i].Check(_stored, key, entry, encoded);
+        }
+
+        return encoded;
+    }
+
+    private async IAsyncEnumerable<(byte[] Key, byte[] Value)> EncodeAllAsync(
+        IAsyncEnumerable<KeyValuePair<TKey, TValue>> entries, [EnumeratorCancellation] CancellationToken token)
+    {
+        await foreach ((TKey key, TValue value) in entries.WithCancellation(token).ConfigureAwait(false))
+        {
+            byte[] encoded = _stored.EncodeNewKey(key);
+            yield return (encoded, await EncodeAsync(encoded, value, token).ConfigureAwait(false));
+        }
+    }
+
+    private async ValueTask<bool> PutAsync(
+        TKey key, TValue value, TimeSpan? timeToLive, bool? mustExist, CancellationToken token)
+    {
+        ThrowIfInvalid(timeToLive);
+        byte[] encoded = _stored.EncodeNewKey(key);
+        var put = new BufferedWrite(await EncodeAsync(encoded, value, token).ConfigureAwait(false), timeToLive);
+        return await WriteAsync(encoded, put, mustExist, token).ConfigureAwait(false);
+    }
+
+    private ValueTask<bool> WriteAsync(byte[] encoded, BufferedWrite write, bool? mustExist, CancellationToken token)
+    {
         return _scope.RunAsync(
             async tx =>
             {
@@ -322,7 +348,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
     private ValueTask<(bool Found, TValue Value)> ChangeAsync(
         TKey key, Func<TKey, TValue>? add, Func<TValue, TValue>? update, TimeSpan? timeToLive, CancellationToken token)
     {
-        byte[] encoded = _stored.EncodeKey(key);
+        byte[] encoded = add is null ? KeyEncoding.EncodeGiven(key) : _stored.EncodeNewKey(key);
         return update is null
             ? _scope.RunAsync(ChangeInAsync, token)
             : _scope.UpdateAsync(_stored.Keys.Entry(encoded), ChangeInAsync, token, canBeWatched: true);
@@ -339,13 +365,16 @@ public sealed class HarmonyDictionary<TKey, TValue>
             TValue value = old is null ? add!(key) : _stored.Decode(_codec, encoded, old.Value.Span);
             if (old is null)
             {
-                await _stored.WriteAsync(tx, encoded, Put(value, timeToLive), token).ConfigureAwait(false);
+                ThrowIfInvalid(timeToLive);
+                var put = new BufferedWrite(await EncodeAsync(encoded, value, token).ConfigureAwait(false), timeToLive);
+                await _stored.WriteAsync(tx, encoded, put, token).ConfigureAwait(false);
             }
             else if (update is not null)
             {
                 value = update(value);
+                byte[] updated = await EncodeAsync(encoded, value, token).ConfigureAwait(false);
                 BufferedWrite kept = tx.Writes.Find(old.Key.ToArray()) ?? new(null, Lease: old.Lease);
-                BufferedWrite put = kept with { Value = Put(value, null).Value };
+                BufferedWrite put = kept with { Value = updated };
                 await _stored.MergeAsync(tx, encoded, put, _codec as IMergingCodec, token).ConfigureAwait(false);
             }
 

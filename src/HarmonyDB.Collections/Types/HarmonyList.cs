@@ -141,11 +141,14 @@ public sealed class HarmonyList<T>
 
     private ValueTask<long> AddAsync(T item, bool atEnd, CancellationToken token)
     {
-        byte[] value = _stored.Encode(_codec, item ?? throw new ArgumentNullException(nameof(item)));
+        // It takes its place among the adds at once, even if the form of the value is not known yet.
+        Task<byte[]> encoding = _stored.Policy
+            .EncodeAsync(_codec, item ?? throw new ArgumentNullException(nameof(item)), token).AsTask();
         return _scope.UpdateAsync(
             _stored.Keys.State,
             async tx =>
             {
+                byte[] value = await encoding.ConfigureAwait(false);
                 (long start, long end) = await EndsAsync(tx, token).ConfigureAwait(false);
                 await _stored.OpenOrCreateAsync(tx, null, token).ConfigureAwait(false);
                 tx.Put(KeyOf(atEnd ? end++ : --start), value);

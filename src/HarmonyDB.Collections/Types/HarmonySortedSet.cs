@@ -81,7 +81,7 @@ public sealed class HarmonySortedSet<T>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public ValueTask<long?> RankAsync(T member, bool descending = false, CancellationToken cancellationToken = default)
     {
-        byte[] key = _stored.EncodeKey(member);
+        byte[] key = KeyEncoding.EncodeGiven(member);
         return _scope.ReadAsync<long?>(
             async tx =>
             {

@@ -108,7 +108,7 @@ public sealed class ActorReminders
     /// The time between occurrences, 1 ms to 100 years; null fires once. Missed occurrences fire once in all.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <exception cref="NotSupportedException">The message's serializer would lose data that it shows.</exception>
+    /// <exception cref="NotSupportedException">The message would not arrive equal.</exception>
     /// <exception cref="ArgumentException">The region would route the message to another entity.</exception>
     public async Task ScheduleAsync(
         string name,
@@ -123,7 +123,7 @@ public sealed class ActorReminders
             ArgumentOutOfRangeException.ThrowIfGreaterThan(every, TimeSpan.FromDays(36_500), nameof(period));
         }
 
-        StoredReminder reminder = ToStored(message, due, period);
+        StoredReminder reminder = await ToStoredAsync(message, due, period, cancellationToken).ConfigureAwait(false);
         await _scope.Open(_queue).EnqueueAsync(reminder, due, IdOf(name), cancellationToken).ConfigureAwait(false);
     }
 
@@ -156,14 +156,16 @@ public sealed class ActorReminders
         ArgumentNullException.ThrowIfNull(schedule);
         DateTimeOffset due = schedule.NextAfter(_time.GetUtcNow()) ?? throw new ArgumentException(
             $"\"{schedule.Expression}\" never occurs. Check its day and month.", nameof(schedule));
-        StoredReminder reminder = ToStored(message, due, null).On(schedule);
+        StoredReminder reminder =
+            (await ToStoredAsync(message, due, null, cancellationToken).ConfigureAwait(false)).On(schedule);
 
         // Applications register their schedules at every start, which must not drop an occurrence that is pending.
         HarmonyQueue<StoredReminder> queue = _scope.Open(_queue);
         if (await queue.PeekAsync(IdOf(name), cancellationToken).ConfigureAwait(false) is { Item: var old }
-            && old.Cron == reminder.Cron)
+            && (old.Cron?.Expression, old.Cron?.TimeZone) == (schedule.Expression, schedule.TimeZone))
         {
-            if (old.Manifest == reminder.Manifest && old.Message.AsSpan().SequenceEqual(reminder.Message))
+            if (old.Cron == reminder.Cron && old.Manifest == reminder.Manifest
+                && old.Message.AsSpan().SequenceEqual(reminder.Message))
             {
                 return;
             }
@@ -189,7 +191,8 @@ public sealed class ActorReminders
         _scope.Open(_queue).ScanAsync(IdPrefix(), cancellationToken)
             .Select(item => KeyValuePair.Create(item.Id[IdPrefix().Length..], FromStored(item)));
 
-    private StoredReminder ToStored(object message, DateTimeOffset due, TimeSpan? period)
+    private async ValueTask<StoredReminder> ToStoredAsync(
+        object message, DateTimeOffset due, TimeSpan? period, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(message);
         if (_entityId is not null && _target.Find(ActorRegistry.For(_system)) is { } region)
@@ -205,8 +208,9 @@ public sealed class ActorReminders
             EntityRouting.Address(region, _entityId, message);
         }
 
-        Strictness strictness = _scope.Open(_queue).Store.Stored.Strictness;
-        (int serializer, string manifest, byte[] bytes) = ReminderMessage.Serialize(_system, message, strictness);
+        WritePolicy policy = _scope.Open(_queue).Store.Stored.Policy;
+        (int serializer, string manifest, byte[] bytes) =
+            await ReminderMessage.SerializeAsync(_system, message, policy, cancellationToken).ConfigureAwait(false);
         return new StoredReminder(_entityId, due, period, serializer, manifest, bytes);
     }
 

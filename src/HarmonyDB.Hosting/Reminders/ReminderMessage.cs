@@ -1,46 +1,51 @@
 using Akka.Actor;
-using Akka.Serialization;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 
 namespace HarmonyDB.Hosting;
 
 /// <summary>Serializes the message of a reminder, and checks how it would arrive.</summary>
-/// <remarks>
-/// Storing it in another format would not help: on its way to another node it passes its Akka.NET serializer anyway.
-/// </remarks>
+/// <remarks>On its way to another node it passes its Akka.NET serializer, so it must survive that one too.</remarks>
 internal static class ReminderMessage
 {
-    /// <summary>Serializes a message, and reads it back.</summary>
+    /// <summary>Serializes a message before it returns, and reads it back.</summary>
     /// <exception cref="NotSupportedException">It cannot be read back, or a difference is refused.</exception>
-    public static (int Serializer, string Manifest, byte[] Bytes) Serialize(
-        ActorSystem system, object message, Strictness strictness)
+    public static async ValueTask<Payload> SerializeAsync(
+        ActorSystem system, object message, WritePolicy policy, CancellationToken cancellationToken)
     {
-        Serializer serializer = system.Serialization.FindSerializerFor(message);
-        string manifest = Serialization.ManifestFor(serializer, message);
-        byte[] bytes;
-        List<Difference> differences = [];
+        var codec = PayloadCodec.Of(system);
+        Payload sent = AsSent(codec, message, policy);
+        if (sent.SerializerId != SerializerIds.AkkaJson || policy.Forms.AreNew is false)
+        {
+            return sent;
+        }
+
+        Payload stored;
         try
         {
-            bytes = system.Serialization.Serialize(message);
-            object copy = system.Serialization.Deserialize(bytes, serializer.Identifier, manifest);
-
-            // What the application's own serializer leaves out is its choice.
-            if (serializer is NewtonSoftJsonSerializer)
-            {
-                // Fills the copy's caches, as the original's were filled.
-                system.Serialization.Serialize(copy);
-                differences = CopyComparer.Compare(new MessageLayout(system), message, copy);
-            }
+            stored = codec.Write(message, null, mayUseNewForms: true, policy);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (NotSupportedException) when (!policy.IsStrict)
+        {
+            // The policy has accepted the difference.
+            return sent;
+        }
+
+        return await policy.Forms.AreNewAsync(cancellationToken).ConfigureAwait(false) ? stored : sent;
+    }
+
+    private static Payload AsSent(PayloadCodec codec, object message, WritePolicy policy)
+    {
+        try
+        {
+            Payload sent = codec.Write(message, null, mayUseNewForms: false, policy);
+            codec.Read(sent.SerializerId, sent.Manifest, sent.Bytes);
+            return sent;
+        }
+        catch (Exception e) when (e is not (NotSupportedException or OutOfMemoryException))
         {
             throw new NotSupportedException(
-                $"{serializer.GetType().Name} cannot write and read the message {message.GetType()}: {e.Message} Give "
-                + "each type one public constructor and settable properties, or bind another Akka.NET serializer.",
-                e);
+                $"The serializer of the message {message.GetType()} cannot write and read it: {e.Message}", e);
         }
-
-        strictness.Check(message.GetType(), differences);
-        return (serializer.Identifier, manifest, bytes);
     }
 }

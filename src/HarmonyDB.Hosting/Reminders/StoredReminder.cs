@@ -21,7 +21,7 @@ internal sealed record StoredReminder(
         this with { Serializer = int.MinValue, Cron = new(schedule.Expression, schedule.TimeZone, Serializer) };
 
     public object Read(ActorSystem system) =>
-        system.Serialization.Deserialize(Message, Cron?.Serializer ?? Serializer, Manifest);
+        PayloadCodec.Of(system).Read(Cron?.Serializer ?? Serializer, Manifest, Message);
 
     /// <summary>The first occurrence after this one and after a time; null if there is none.</summary>
     public StoredReminder? NextAfter(DateTimeOffset now)

@@ -16,6 +16,9 @@ internal sealed class RowSerializers(Application application, int? assumed = nul
     private readonly Lazy<ActorSystem> _system = new(application.StartSerializers);
     private readonly ConcurrentDictionary<(string Plugin, string Type), (int Id, string Manifest)> _found = [];
 
+    /// <summary>A system with the application's serializers, which starts at the first use.</summary>
+    public ActorSystem System => _system.Value;
+
     /// <summary>A row's payload as HarmonyDB stores it.</summary>
     /// <exception cref="MoveException">It has no serializer id, and the application cannot read it.</exception>
     public StoredPayload PayloadOf(SqlPlugin plugin, int? serializerId, string? manifest, byte[]? bytes)

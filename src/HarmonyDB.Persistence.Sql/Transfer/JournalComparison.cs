@@ -25,7 +25,7 @@ internal sealed class JournalComparison(
     public long CountedThrough { get; init; }
 
     /// <summary>How a stored event differs from a row, apart from its tags and position; null if it does not.</summary>
-    public static string? DifferenceOf(SqlEvent row, StoredEvent own)
+    public static string? DifferenceOf(SqlEvent row, StoredEvent own, MoveContext context)
     {
         if (row.Id != own.Stream || row.SequenceNumber != own.SequenceNumber)
         {
@@ -33,7 +33,7 @@ internal sealed class JournalComparison(
         }
 
         var payload = StoredPayload.Decode(own.Data);
-        if (row.Timestamp != own.Timestamp || !payload.HasContentOf(row.Payload))
+        if (row.Timestamp != own.Timestamp || !context.HasPayload(row.Payload, payload))
         {
             return $"{row} has another payload or time";
         }
@@ -162,7 +162,7 @@ internal sealed class JournalComparison(
     // Returns whether the comparison can go on.
     private bool Compare(SqlEvent row, StoredEvent? own)
     {
-        if ((own is null ? $"HarmonyDB lacks {row}" : DifferenceOf(row, own)) is { } difference)
+        if ((own is null ? $"HarmonyDB lacks {row}" : DifferenceOf(row, own, context)) is { } difference)
         {
             _difference ??= difference;
             return KeepsOffsets && !context.IsAfterSwitch ? throw Comparison.Failure(difference, plugin) : false;

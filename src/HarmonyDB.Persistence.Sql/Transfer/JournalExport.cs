@@ -182,7 +182,7 @@ internal sealed class JournalExport(JournalTables tables, DataConnection connect
 
     private JournalRow RowOf(StoredEvent stored)
     {
-        var payload = StoredPayload.Decode(stored.Data);
+        StoredPayload payload = context.Converted.ForSql(StoredPayload.Decode(stored.Data), stored.Stream);
 
         // The replay filter would take a replacement without a writer for a new one, and drop the events after it.
         string writer = payload.WriterGuid is ""

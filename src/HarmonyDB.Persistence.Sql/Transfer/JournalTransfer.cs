@@ -261,7 +261,7 @@ internal sealed class JournalTransfer : Transfer
         }
 
         StoredEvent? copy = await store.FirstAsync(oldest.Id, oldest.Ordering - 1, Token).ConfigureAwait(false);
-        return copy?.Position == oldest.Ordering && JournalComparison.DifferenceOf(oldest, copy) is null;
+        return copy?.Position == oldest.Ordering && JournalComparison.DifferenceOf(oldest, copy, _context) is null;
     }
 
     // Whether the tables have another event under the same number. The application may delete it at any moment.
@@ -271,7 +271,7 @@ internal sealed class JournalTransfer : Transfer
             .FirstOrDefaultAsync(Token).ConfigureAwait(false);
         if (same is [var original])
         {
-            return JournalComparison.DifferenceOf(original, stored) is not null;
+            return JournalComparison.DifferenceOf(original, stored, _context) is not null;
         }
 
         return await new JournalQueries(Connection).Rows.AnyAsync(

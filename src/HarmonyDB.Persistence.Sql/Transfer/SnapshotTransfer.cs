@@ -93,7 +93,7 @@ internal sealed class SnapshotTransfer : Transfer
             // The comparison reports one that was deleted or replaced meanwhile.
             if (await store.LoadAsync(head, Token).ConfigureAwait(false) is { } stored)
             {
-                var payload = StoredPayload.Decode(stored.Data);
+                StoredPayload payload = _context.Converted.ForSql(StoredPayload.Decode(stored.Data), head.Id);
                 bytes += payload.Bytes.Length;
                 rows.Add(new SnapshotRow
                 {
@@ -116,9 +116,9 @@ internal sealed class SnapshotTransfer : Transfer
         }
     }
 
-    private static bool AreEqual(StreamSnapshot? stored, SqlSnapshot snapshot) =>
+    private bool AreEqual(StreamSnapshot? stored, SqlSnapshot snapshot) =>
         stored?.Timestamp == snapshot.Head.Timestamp
-        && StoredPayload.Decode(stored.Data).HasContentOf(snapshot.Payload);
+        && _context.HasPayload(snapshot.Payload, StoredPayload.Decode(stored.Data));
 
     private async Task SaveAsync(PluginStore store, SqlSnapshot snapshot, CancellationToken token)
     {

@@ -78,8 +78,4 @@ internal static class StoreCalls
     /// <summary>Encodes a payload as the journal's plugin would.</summary>
     public static byte[] Encode(this StoredPayload payload, bool compress) =>
         compress ? payload.Compress() : payload.Encode();
-
-    /// <summary>Whether both have the same serializer, manifest of that serializer, and bytes.</summary>
-    public static bool HasContentOf(this StoredPayload one, StoredPayload other) =>
-        RawPayload.Of(other).IsStoredAs(one);
 }

@@ -25,6 +25,12 @@ internal sealed record MoveContext(MoveOutput Output, RowSerializers Serializers
 
     /// <summary>The names after <c>--skip</c>.</summary>
     public required IReadOnlySet<string> Skipped { get; init; }
+
+    public ConvertedPayloads Converted { get; } = new(() => Serializers.System);
+
+    /// <summary>Whether a row has a stored payload, as it is or as the way back has converted it.</summary>
+    public bool HasPayload(StoredPayload row, StoredPayload stored) => RawPayload.Of(row).IsStoredAs(stored)
+        || ((IsBack || row.SerializerId != stored.SerializerId) && Converted.IsConversion(row, stored));
 }
 
 /// <summary>The outcome of a comparison.</summary>

@@ -37,9 +37,12 @@ internal sealed class ProjectionContext
         Events = new ProjectionEvents(database, Definition);
         CollectionOptions options = HostedCollections.OptionsOf(system, journal.Database);
         QueueRunner = new TransactionRunner(database, options);
-        Strictness = new(options.Strict || projection is ReadModelProjection { Strict: true }, options.OnWarning);
+        Policy = options.PolicyFor(database) with
+        {
+            IsStrict = options.Strict || projection is ReadModelProjection { Strict: true },
+        };
         ReadModel = projection is ReadModelProjection model
-            ? StandaloneScope.ReadOnly(model.Catalog.With(Strictness), database, options)
+            ? StandaloneScope.ReadOnly(model.Catalog.With(Policy), database, options)
             : null;
         NodeName = options.NodeName;
         Log = new ProjectionLog(Logging.GetLogger(system, projection.GetType()), projection.Keys);
@@ -65,7 +68,7 @@ internal sealed class ProjectionContext
     /// <summary>The database and the clock of the outbox's queues.</summary>
     public TransactionRunner QueueRunner { get; }
 
-    public Strictness Strictness { get; }
+    public WritePolicy Policy { get; }
 
     public ProjectionCatalog Catalog { get; }
 

@@ -60,7 +60,7 @@ internal sealed class ProjectionTerm
 
     public TransactionRunner QueueRunner => _context.QueueRunner;
 
-    public Strictness Strictness => _context.Strictness;
+    public WritePolicy Policy => _context.Policy;
 
     public IHarmonyDb Database => _context.Database;
 

@@ -29,16 +29,16 @@ public sealed class ProjectionTester
         _projection = projection;
     }
 
-    /// <summary>As <see cref="CollectionOptions.Strict"/>. Without it, warnings go to standard error.</summary>
-    public bool Strict { get; init; }
+    /// <summary>As <see cref="CollectionOptions.Strict"/>. If it is false, warnings go to standard error.</summary>
+    public bool Strict { get; init; } = true;
 
     /// <summary>The read model, read-only. Its handles also see later events.</summary>
     /// <exception cref="InvalidOperationException">It is an external projection.</exception>
     public ICollectionScope Model => _projection is ReadModelProjection model
-        ? new MemoryView(model.Catalog.With(Strictness), _store, null)
+        ? new MemoryView(model.Catalog.With(Policy), _store, null)
         : throw new InvalidOperationException("An external projection has no read model. Check its target.");
 
-    private Strictness Strictness => new(Strict || _projection is ReadModelProjection { Strict: true });
+    private WritePolicy Policy => new(Strict || _projection is ReadModelProjection { Strict: true });
 
     /// <summary>Handles events of one persistence id, one at a time, with the next numbers and offsets.</summary>
     /// <exception cref="Exception">What the handler has thrown. That event's writes are discarded.</exception>
@@ -64,8 +64,8 @@ public sealed class ProjectionTester
         long position = Math.Max(_position + 1, (envelope.Offset as Sequence)?.Value ?? 0);
         if (_projection is ReadModelProjection readModel)
         {
-            var outbox = new WriterOutbox(_queues.With(Strictness), _runner, _store, _projection.Keys, journal: "");
-            var model = new WriterScope(readModel.Catalog.With(Strictness), _store, outbox);
+            var outbox = new WriterOutbox(_queues.With(Policy), _runner, _store, _projection.Keys, journal: "");
+            var model = new WriterScope(readModel.Catalog.With(Policy), _store, outbox);
             model.WatchOutsideWrites(readModel.GetType());
             model.Save(position);
             await readModel.HandleAsync(envelope, model, default).ConfigureAwait(false);

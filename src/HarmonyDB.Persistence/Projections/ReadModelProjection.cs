@@ -16,7 +16,7 @@ public abstract class ReadModelProjection(string name, int version = 1) : Projec
     /// <summary>The indexes of its dictionaries. They are fixed for a version.</summary>
     public IReadOnlyList<IndexDefinition> Indexes { get; init; } = [];
 
-    /// <summary>Turns on <see cref="CollectionOptions.Strict"/> for this projection alone.</summary>
+    /// <summary>Keeps this projection strict even if <see cref="CollectionOptions.Strict"/> is false.</summary>
     public bool Strict { get; init; }
 
     /// <summary>Roughly how much memory the owner may use for entries that it has read or written.</summary>

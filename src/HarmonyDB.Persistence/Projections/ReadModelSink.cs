@@ -14,7 +14,7 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
     private static readonly TimeSpan MaxBatchTime = TimeSpan.FromMilliseconds(250);
 
     private readonly ReadModelReader _reader = new(term, projection.MaxCacheBytes);
-    private readonly Catalog _queues = new(CollectionKeys.Root, [], term.Strictness);
+    private readonly Catalog _queues = new(CollectionKeys.Root, [], term.Policy);
     private readonly string _journal = term.Checkpoint.Definition.Journal;
     private readonly OutboxUpkeep _upkeep = new(projection, term);
     private readonly LateUseDetector _lateUses = new(term.Log);
@@ -50,7 +50,7 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
         long started = Stopwatch.GetTimestamp();
         var snapshot = new SnapshotReader(term.Database);
         var outbox = new WriterOutbox(_queues, term.QueueRunner, _reader.Observe(snapshot), projection.Keys, _journal);
-        var model = new WriterScope(handler.Catalog.With(term.Strictness), _reader, outbox) { Used = _lateUses.Check };
+        var model = new WriterScope(handler.Catalog.With(term.Policy), _reader, outbox) { Used = _lateUses.Check };
         model.WatchOutsideWrites(handler.GetType());
         int handled = 0;
         Exception? error;

@@ -26,7 +26,7 @@ public sealed class JournalRuleTester
         ArgumentNullException.ThrowIfNull(indexes);
         options ??= new();
         _rule = rule;
-        _catalog = new Catalog(CollectionKeys.Root, indexes, options.Strictness);
+        _catalog = new Catalog(CollectionKeys.Root, indexes, options.PolicyFor(null));
 
         // Within a transaction, collections use only its clock.
         _runner = new TransactionRunner(null!, options);

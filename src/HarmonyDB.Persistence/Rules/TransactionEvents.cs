@@ -64,6 +64,7 @@ public sealed class TransactionEvents
     /// <param name="stream">The persistence id. Its stream is created if it does not exist.</param>
     /// <param name="e">The event. Wrap it in a <see cref="Tagged"/> to add tags to those of its adapter.</param>
     /// <param name="cancellationToken">Cancels the reads of rules.</param>
+    /// <exception cref="NotSupportedException">The event would not read back equal.</exception>
     public async ValueTask AppendAsync(string stream, object e, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(stream);
@@ -74,6 +75,7 @@ public sealed class TransactionEvents
         (object adapted, IEnumerable<string> added) = Unwrap(adapter.ToJournal(payload));
         string[] tags = TransactionStreams.Checked(given.Concat(added));
         var message = new Persistent(adapted, 1, stream, adapter.Manifest(payload), writerGuid: writer.Id);
+        await _rules.Store.LearnFormsAsync(cancellationToken).ConfigureAwait(false);
         ReadOnlyMemory<byte> data = _rules.Store.Serializer.ToEvent(message, now: 0).Data;
         await _rules.Store.PassGateAsync(cancellationToken).ConfigureAwait(false);
         if (!_rules.Covers(stream))

@@ -33,8 +33,11 @@ internal static class ClusterVersion
     /// <summary>Release 0.10.0: commits of keys and events, rules, and repairs that reach projections.</summary>
     public const int V9 = 9;
 
+    /// <summary>Release 0.11.0: events in HarmonyDB's JSON, enums by name, and deeper values.</summary>
+    public const int V10 = 10;
+
     /// <summary>The newest version that this build supports.</summary>
-    public const int Newest = V9;
+    public const int Newest = V10;
 
     /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
     public const int MaxV1KeyBytes = 1 << 10;

@@ -44,6 +44,13 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     /// <inheritdoc/>
     public EndlessCalls EndlessCalls => isAnonymous ? EndlessCalls.Unhosted : node.EndlessCalls;
 
+    /// <inheritdoc/>
+    public int KnownVersion => node.KnownVersion;
+
+    /// <inheritdoc/>
+    public Task RequireVersionAsync(int version, CancellationToken cancellationToken) =>
+        node.RequireAsync(version, requestTimeout, cancellationToken);
+
     /// <summary>Asks a member whether network clients must log in.</summary>
     public Task<bool> IsAuthEnabledAsync(CancellationToken cancellationToken) =>
         _caller.CallAsync(RemoteMethods.IsAuthEnabled, default, cancellationToken);

@@ -145,15 +145,15 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     }
 
     [Fact]
-    public async Task Writes_ThroughInjectedCollections_Commit()
+    public async Task Writes_ThroughInjectedCollections_CommitIfTheyAreMeant()
     {
         await _plugins.WriteAsync("a", 1, "x");
         _projections.Start(new Chain(Name)
         {
             JournalPluginId = _plugins.JournalId,
             ParkAfterAttempts = 1,
-            Then = (_, _, token) =>
-                _collections.Open(Mail).EnqueueAsync("x", id: "x", cancellationToken: token).AsTask(),
+            Then = (_, _, token) => HarmonyCollections.OutsideTransactionAsync(
+                () => _collections.Open(Mail).EnqueueAsync("x", id: "x", cancellationToken: token).AsTask()),
         });
 
         await _projections.WaitForAsync(Name);
@@ -162,7 +162,7 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     }
 
     [Fact]
-    public async Task Writes_ThroughInjectedCollections_FailIfStrict_AndReadsWork()
+    public async Task Writes_ThroughInjectedCollections_Fail_AndReadsWork()
     {
         await _plugins.WriteAsync("a", 1, "enqueue", "transact", "add", "read");
         _projections.Start(Sender(1, (e, _) => e switch
@@ -264,7 +264,6 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     {
         JournalPluginId = _plugins.JournalId,
         ParkAfterAttempts = 1,
-        Strict = true,
         Then = (e, model, _) => send(e, model.Open(Mail)),
     };
 

@@ -270,7 +270,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         Assert.Equal(Link.Of("e4", "e6", "e8", "e10", "e12"), await projections.LinkAsync(Name));
         Assert.Equal(2, (await database.StatusAsync()).ClusterVersion);
 
-        Assert.Equal(9, await database.FinalizeUpgradeAsync());
+        Assert.Equal(Messages.ClusterVersion.Newest, await database.FinalizeUpgradeAsync());
         await plugins.WriteTaggedAsync("even", "small", 12, "e14");
         Assert.Equal(Link.Of("e4", "e6", "e8", "e10", "e12", "e14"), await projections.LinkAsync(Name));
         Assert.Null((await projections.StatusAsync(Name)).MissedPosition);

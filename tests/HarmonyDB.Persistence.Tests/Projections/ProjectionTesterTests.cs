@@ -21,9 +21,9 @@ public sealed class ProjectionTesterTests
                 : model.Open(new QueueDefinition<string>("q")).EnqueueAsync("\uD83D", null, null, token).AsTask(),
         };
 
-        await new ProjectionTester(projection).HandleAsync("a", target);
+        await new ProjectionTester(projection) { Strict = false }.HandleAsync("a", target);
         await Assert.ThrowsAsync<NotSupportedException>(
-            () => new ProjectionTester(projection) { Strict = true }.HandleAsync("a", target));
+            () => new ProjectionTester(projection).HandleAsync("a", target));
     }
 
     [Fact]

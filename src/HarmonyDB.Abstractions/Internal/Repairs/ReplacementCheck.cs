@@ -12,9 +12,6 @@ namespace HarmonyDB.Client;
 /// </summary>
 internal sealed partial class ReplacementCheck
 {
-    /// <summary>The id of Akka.NET's JSON serializer.</summary>
-    public const int JsonSerializerId = 1;
-
     private const int MaxJsonDepth = 1024;
     private const int ExaminedBytes = 256;
 
@@ -23,6 +20,7 @@ internal sealed partial class ReplacementCheck
 
     private readonly ReadOnlyMemory<byte> _old;
     private readonly bool _needsType;
+    private readonly int _maxDepth;
 
     /// <param name="seen">The event.</param>
     /// <param name="newSerializer">The serializer that the replacement names; null if it keeps the old one.</param>
@@ -32,13 +30,15 @@ internal sealed partial class ReplacementCheck
         int? serializer = PayloadHeader.TryRead(seen.Data.Span)?.SerializerId;
         bool keepsSerializer = newSerializer is null || newSerializer == serializer;
         string start = StartOf(_old.Span);
-        bool namesJson = (newSerializer ?? serializer) == JsonSerializerId;
+        bool namesJson = (newSerializer ?? serializer) is { } id && SerializerIds.IsJson(id);
         ResemblesJson = namesJson || (keepsSerializer && JsonStart().IsMatch(start));
 
         // Another serializer may write a dialect of JSON, or a format that only begins like it.
         bool isBroken = ResemblesJson && (namesJson || IsText) && !IsDialect(_old.Span);
-        NeedsJson = isBroken || IsJson(_old.Span);
+        bool isOwnJson = (newSerializer ?? serializer) is SerializerIds.PlainJson or SerializerIds.TypedJson;
+        NeedsJson = isOwnJson || isBroken || IsJson(_old.Span);
         _needsType = NeedsJson && newSerializer is null && TypeStart().IsMatch(start);
+        _maxDepth = namesJson ? StoredJsonLimits.MaxDepth : MaxJsonDepth;
     }
 
     /// <summary>Whether the new payload must be JSON in UTF-8.</summary>
@@ -66,7 +66,7 @@ internal sealed partial class ReplacementCheck
     /// <param name="name">What to call it in the message.</param>
     public string? Problem(ReadOnlySpan<byte> payload, string name)
     {
-        if (NeedsJson && JsonProblem(payload) is { } problem)
+        if (NeedsJson && JsonProblem(payload, new() { MaxDepth = _maxDepth }) is { } problem)
         {
             return $"the event's payload is JSON, but {name} {problem}";
         }
@@ -146,10 +146,15 @@ internal sealed partial class ReplacementCheck
 
         try
         {
-            var reader = new Utf8JsonReader(text, options with { MaxDepth = MaxJsonDepth });
+            int maxDepth = options.MaxDepth == 0 ? MaxJsonDepth : options.MaxDepth;
+            var reader = new Utf8JsonReader(text, options with { MaxDepth = maxDepth + 1 });
             while (reader.Read())
             {
-                reader.Skip();
+                if (reader is { TokenType: JsonTokenType.StartObject or JsonTokenType.StartArray }
+                    && reader.CurrentDepth == maxDepth)
+                {
+                    return $"has more than {maxDepth} levels";
+                }
             }
 
             return null;

@@ -14,6 +14,8 @@ namespace HarmonyDB.Cli.Commands.Journal;
 /// <summary><c>harmony journal events</c>: prints the events of an id, of a tag, or of the journal.</summary>
 internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globals) : JournalCommand(host, globals)
 {
+    private static readonly JsonSerializerOptions DeepJson = new() { MaxDepth = StoredJsonLimits.MaxDepth };
+
     private readonly Argument<string?> _id = new("ID")
     {
         Description = "The persistence id. Default: all.",
@@ -191,7 +193,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         try
         {
             return payload.Span is [(byte)'{' or (byte)'[' or (byte)'"', ..] && Utf8.IsValid(payload.Span)
-                ? JsonSerializer.Serialize(JsonElement.Parse(payload.Span))
+                ? JsonSerializer.Serialize(JsonElement.Parse(payload.Span, StoredJsonLimits.Document), DeepJson)
                 : null;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)

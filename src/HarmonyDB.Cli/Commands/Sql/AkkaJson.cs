@@ -12,8 +12,6 @@ namespace HarmonyDB.Cli.Commands.Sql;
 /// <remarks>Not thread-safe. Each read replaces the result of the previous one.</remarks>
 internal sealed partial class AkkaJson
 {
-    public const int SerializerId = 1;
-
     // References can double the size at each level. Beyond this size they stay references, as cyclic ones do.
     private const int MaxExpandedBytes = 64 << 20;
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 
 namespace HarmonyDB.Cli.Commands.Sql;
@@ -76,8 +77,8 @@ internal sealed record CollectionTable(
         }
 
         JsonObject plain = JsonObject.Create(reminder)!;
-        plain["Message"] = JsonNode.Parse(json.Plain);
+        plain["Message"] = JsonNode.Parse(json.Plain, null, StoredJsonLimits.Document);
         plain["Type"] = AkkaJson.WithoutAssemblies(json.Type ?? $"{plain["Manifest"]}");
-        return JsonSerializer.SerializeToElement(plain, ValueCodec.JsonOptions);
+        return JsonSerializer.SerializeToElement(plain, ValueCodec.DisplayOptions);
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using HarmonyDB.Client;
 using HarmonyDB.Persistence;
 
 namespace HarmonyDB.Cli.Commands.Sql;
@@ -22,9 +23,11 @@ internal abstract record PayloadTable(string FullName, string Name, string Colum
     protected void AddPayload(SqlStatement row, StoredPayload payload, string? tags = null)
     {
         ReadOnlySpan<byte> bytes = payload.Bytes.Span;
-        bool isJson = payload.SerializerId == AkkaJson.SerializerId && _json.TryRead(bytes);
+        bool isJson = SerializerIds.NamesTypes(payload.SerializerId) && _json.TryRead(bytes);
         HasAkkaJson |= isJson;
         _hasOtherSerializers |= !isJson && payload.SerializerId != PrimitiveSerializerId;
+        bool isScalar = payload.SerializerId == SerializerIds.PlainJson && bytes is not [(byte)'{' or (byte)'[', ..];
+        isJson |= isScalar && _json.TryRead(bytes);
         string name = payload.SerializerManifest;
         if (name is "")
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Sql;
 
@@ -102,7 +103,7 @@ internal sealed class ValueShape
     {
         try
         {
-            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(json));
+            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(json), StoredJsonLimits.Reader);
             reader.Read();
             return Read(ref reader);
         }

@@ -47,12 +47,17 @@ internal sealed class CopyComparer
 
     private bool HasLoss => _found is [.., { Problem.IsLoss: true }];
 
+    // Most parts are such values. Without a step for each, a large value needs far less memory.
+    private static bool AreSame(object? value, object? copy) =>
+        value == copy || (value is string or bool or int or long or double or decimal or Guid && value.Equals(copy));
+
     private static Problem Changed(Step step, bool isLoss) =>
         new($" would read back with another value. {step.Part.Layout.ChangeRemedy}", isLoss);
 
     private static Problem Replaced(Step step) => (step.Part.Value, step.Part.Copy) switch
     {
         (string text, string) when IsCut(text) => CutText,
+        (char half, char) when char.IsSurrogate(half) => CutText,
         (var value, null) when step.Path.Skip(1).Any(outer => outer.Part.Value == value) => CutCycle,
         (var value, _) when ShownData.IsEmpty(value) => Changed(step, isLoss: false),
         (_, var copy) when ShownData.IsEmpty(copy) => Changed(step, isLoss: true),
@@ -104,7 +109,10 @@ internal sealed class CopyComparer
         foreach (Part member in layout.MembersOf(value, copy))
         {
             step.HasOpenState |= member.Hidden is null;
-            _pending.Enqueue(new Step(member, step));
+            if (!AreSame(member.Value, member.Copy))
+            {
+                _pending.Enqueue(new Step(member, step));
+            }
         }
 
         if (layout.ItemLayout(value, copy) is { } items)
@@ -132,11 +140,19 @@ internal sealed class CopyComparer
 
         for (int i = 0; i < items.Length; i++)
         {
-            _pending.Enqueue(new Step(new Part(layout, items[i], copies[i]) { Index = i }, step));
+            if (!AreSame(items[i], copies[i]))
+            {
+                _pending.Enqueue(new Step(new Part(layout, items[i], copies[i]) { Index = i }, step));
+            }
         }
 
-        object?[] Sorted(object?[] all) =>
-            [.. all.OrderBy(item => $"{layout.TextOf(item)} {item?.GetType()}", StringComparer.Ordinal)];
+        object?[] Sorted(object?[] all) => [.. all.OrderBy(IdentityOf, StringComparer.Ordinal)];
+
+        string IdentityOf(object? item) => Containers.KeyOf(item) switch
+        {
+            string text => text,
+            var key => $"{layout.TextOf(key)} {key?.GetType()}",
+        };
     }
 
     private void Report(Step step, Problem? problem)

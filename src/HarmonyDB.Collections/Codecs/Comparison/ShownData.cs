@@ -17,8 +17,15 @@ internal static class ShownData
         || value is ICollection { Count: 0 };
 
     /// <summary>Whether a member has an attribute with which serializers leave it out.</summary>
-    public static bool IsIgnored(MemberInfo member) => member.GetCustomAttributes().Any(attribute =>
-        attribute.GetType().Name is "JsonIgnoreAttribute" or "IgnoreDataMemberAttribute" or "NonSerializedAttribute");
+    public static bool IsIgnored(MemberInfo member) => member.GetCustomAttributes().Any(attribute => attribute switch
+    {
+        // This one may leave out only nulls and defaults.
+        JsonIgnoreAttribute ignore => ignore.Condition is not
+            (JsonIgnoreCondition.Never or JsonIgnoreCondition.WhenWritingNull
+                or JsonIgnoreCondition.WhenWritingDefault),
+        _ => attribute.GetType().Name is "JsonIgnoreAttribute" or "IgnoreDataMemberAttribute"
+            or "NonSerializedAttribute",
+    });
 
     /// <summary>The public members of a type that read a field.</summary>
     public static IEnumerable<MemberInfo> ReadersOf(Type type, FieldInfo field) => ReadersOf(type)[field];
@@ -96,18 +103,9 @@ internal static class ShownData
     private static ILookup<FieldInfo, MemberInfo> ReadersOf(Type type) => Readers.GetOrAdd(
         type,
         static type => TypeFields.MembersOf(type)
-            .Where(member => IsPublic(member) && !IsAlwaysIgnored(member))
+            .Where(member => IsPublic(member) && !IsIgnored(member))
             .SelectMany(member => TypeFields.ReadBy(member).Distinct(), (member, field) => (member, field))
             .ToLookup(pair => pair.field, pair => pair.member));
-
-    // System.Text.Json's attribute may leave out only nulls and defaults.
-    private static bool IsAlwaysIgnored(MemberInfo member) =>
-        member.GetCustomAttribute<JsonIgnoreAttribute>() is not
-        {
-            Condition: JsonIgnoreCondition.Never or JsonIgnoreCondition.WhenWritingNull
-                or JsonIgnoreCondition.WhenWritingDefault,
-        }
-        && IsIgnored(member);
 
     private static bool IsPublic(MemberInfo member) => member is FieldInfo { IsPublic: true }
         || (member is PropertyInfo { GetMethod.IsPublic: true } property && property.GetIndexParameters() is []);

@@ -28,7 +28,8 @@ internal static class Contracts
             TypeInfoResolver = resolver
                 .WithAddedModifier(AddConstructor)
                 .WithAddedModifier(KeepComparers)
-                .WithAddedModifier(contract => AddSetters(contract, resolver)),
+                .WithAddedModifier(contract => AddSetters(contract, resolver))
+                .WithAddedModifier(UnknownMemberCounter.AddTo),
         };
         options.MakeReadOnly();
         return options;

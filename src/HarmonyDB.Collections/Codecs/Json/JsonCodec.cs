@@ -9,21 +9,21 @@ internal sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<
     private const string Remedy = "Declare the classes of an interface or base class with [JsonDerivedType] and a "
         + "name, give the member's type a JsonConverter, or mark it [JsonIgnore].";
 
+    // The default of System.Text.Json, which release 0.10.0 reads with.
+    private const int OldMaxDepth = 64;
+
     private readonly Lazy<bool> _hasMembers = new(() => ContainsObjects(Shape.Of(typeof(T), options), []));
 
     public string Name => ValueCodec.JsonName;
 
     public bool HasMembers => _hasMembers.Value;
 
+    /// <summary>Whether a value may have data that its JSON lacks, such as an ignored member.</summary>
+    public bool LeavesOutMembers => Shape.LeavesOutMembers;
+
     private Shape Shape => field ??= Shape.Of(typeof(T), options);
 
     private JsonTypeInfo<T> Contract => field ??= (JsonTypeInfo<T>)Shape.Contract.Options.GetTypeInfo(typeof(T));
-
-    // How an object begins whose first property is this type's first member; empty for other shapes.
-    private byte[] OwnStart => field ??=
-        Shape.Kind == JsonTypeInfoKind.Object && Shape.Members.FirstOrDefault() is { } first
-            ? [.. "{\""u8, .. JsonEncodedText.Encode(first.Property.Name).EncodedUtf8Bytes, (byte)'"']
-            : [];
 
     public byte[] Encode(T value)
     {
@@ -33,6 +33,12 @@ internal sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<
         try
         {
             json = Write(value, out bool isComplete);
+            if (WritePolicy.CallerMayNeedOldForm && (Shape.HasEnums || IsDeep(json))
+                && WritePolicy.CallerNeedsOldForm())
+            {
+                json = JsonSerializer.SerializeToUtf8Bytes(value, isComplete ? Shape.Options.Old : options);
+            }
+
             if (isComplete && PlainValues.IsCertain(Shape, boxed) && !json.AsSpan().SequenceEqual("null"u8))
             {
                 return json;
@@ -45,16 +51,14 @@ internal sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<
             throw new NotSupportedException($"A {typeof(T)} cannot be stored. {e.Message} {Remedy}", e);
         }
 
-        Strictness.OfCaller.Check(typeof(T), differences);
+        WritePolicy.OfCaller.Check(typeof(T), differences);
         return json;
     }
 
-    public T Decode(ReadOnlySpan<byte> bytes) =>
-        HasMembers && !BeginsAsOwn(bytes) && UnknownMembers.AreAll(Shape, bytes)
-            ? throw new JsonException(
-                $"The value has no member in common with {typeof(T)}. Read it as the type that wrote it, or give "
-                + "renamed properties their stored names with [JsonPropertyName].")
-            : Read(bytes) ?? throw new JsonException("The value is null.");
+    // Numbers are not boxed.
+    public T Decode(ReadOnlySpan<byte> bytes) => typeof(T).IsPrimitive
+        ? JsonSerializer.Deserialize(bytes, Contract)!
+        : (T)Shape.Reader.Read(bytes);
 
     public byte[] KeepUnknownMembers(ReadOnlySpan<byte> stored, byte[] replacement) =>
         UnknownMembers.Keep(Shape, stored, replacement);
@@ -62,7 +66,24 @@ internal sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<
     private static bool ContainsObjects(Shape shape, HashSet<Shape> outer) => shape.Kind == JsonTypeInfoKind.Object
         || (shape.Kind != JsonTypeInfoKind.None && outer.Add(shape) && ContainsObjects(shape.Element, outer));
 
-    private bool BeginsAsOwn(ReadOnlySpan<byte> bytes) => OwnStart.Length > 0 && bytes.StartsWith(OwnStart);
+    private bool IsDeep(ReadOnlySpan<byte> json)
+    {
+        if (options.MaxDepth != 0 || json.Count((byte)'{') + json.Count((byte)'[') <= OldMaxDepth)
+        {
+            return false;
+        }
+
+        var reader = new Utf8JsonReader(json, Shape.ReaderOptions);
+        while (reader.Read())
+        {
+            if (reader is { CurrentDepth: >= OldMaxDepth })
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     // The converters of the completed contract hide a cycle from the program's reference handler.
     private byte[] Write(T value, out bool isComplete)
@@ -75,26 +96,7 @@ internal sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<
         catch (JsonException) when (options.ReferenceHandler is not null)
         {
             isComplete = false;
-            return JsonSerializer.SerializeToUtf8Bytes(value, options);
-        }
-    }
-
-    // The completed contract may fail at a read-only member, which System.Text.Json alone leaves to the constructor.
-    private T? Read(ReadOnlySpan<byte> bytes)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(bytes, Contract);
-        }
-        catch (NotSupportedException)
-        {
-            T plain = JsonSerializer.Deserialize<T>(bytes, options)!;
-            if (!JsonElement.DeepEquals(JsonElement.Parse(bytes), JsonSerializer.SerializeToElement(plain, Contract)))
-            {
-                throw;
-            }
-
-            return plain;
+            return JsonSerializer.SerializeToUtf8Bytes(value, Shape.Options.Basic);
         }
     }
 }

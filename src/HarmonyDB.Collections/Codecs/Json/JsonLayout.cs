@@ -34,7 +34,7 @@ internal sealed class JsonLayout(Shape known, Type declared, bool isStored = tru
 
     public override bool? ScalarEquals(object value, object copy)
     {
-        if (value is string)
+        if (value is string or char)
         {
             return value.Equals(copy);
         }

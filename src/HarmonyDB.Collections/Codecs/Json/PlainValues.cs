@@ -14,6 +14,11 @@ internal static class PlainValues
             return !CopyComparer.IsCut(text);
         }
 
+        if (value is char character && shape.Type == typeof(char))
+        {
+            return !char.IsSurrogate(character);
+        }
+
         if (value is null or JsonElement || shape.State.IsScalar)
         {
             return true;

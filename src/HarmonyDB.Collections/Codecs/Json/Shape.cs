@@ -16,24 +16,30 @@ internal sealed class Shape
     private readonly ConcurrentDictionary<Type, Shape> _shapes;
     private readonly JsonTypeInfo _layout;
     private readonly Dictionary<string, ShapeMember>.AlternateLookup<ReadOnlySpan<char>> _byName;
+    private bool? _hasEnums;
+    private bool? _leavesOutMembers;
 
-    private Shape(Type type, JsonSerializerOptions options, ConcurrentDictionary<Type, Shape> shapes)
+    private Shape(Type type, CodecOptions options, ConcurrentDictionary<Type, Shape> shapes)
     {
         _shapes = shapes;
-        Contract = options.GetTypeInfo(type);
+        Options = options;
+        Contract = options.Complete.GetTypeInfo(type);
         Type? stored = ContainerConverters.StoredTypeOf(Contract.Converter);
-        _layout = stored is null ? Contract : options.GetTypeInfo(stored);
-        HasOwnConverter = _layout.Converter is not BigIntegerConverter
+        _layout = stored is null ? Contract : options.Complete.GetTypeInfo(stored);
+        HasOwnConverter = _layout.Converter is not (BigIntegerConverter or LocalTimeConverter)
             && _layout.Converter.GetType().Assembly != typeof(JsonConverter).Assembly;
-        Members = [.. Contract.Properties.Select(property => new ShapeMember(this, property))];
-        _byName = Members
-            .ToDictionary(
-                member => member.Property.Name,
-                options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal)
+        Members =
+        [
+            .. from property in Contract.Properties
+               where !UnknownMemberCounter.Is(property)
+               select new ShapeMember(this, property),
+        ];
+        _byName = Members.ToDictionary(member => member.Property.Name, NameComparer)
             .GetAlternateLookup<ReadOnlySpan<char>>();
-        HandlesUnknownMembers = Contract.Properties.Any(property => property.IsExtensionData)
-            || (Contract.UnmappedMemberHandling ?? options.UnmappedMemberHandling) != JsonUnmappedMemberHandling.Skip;
+        HandlesUnknownMembers = UnknownMemberCounter.HandlesUnknownMembers(Contract);
     }
+
+    public CodecOptions Options { get; }
 
     public JsonTypeInfo Contract { get; }
 
@@ -57,6 +63,9 @@ internal sealed class Shape
     /// <summary>The elements of an array, or the values of a dictionary.</summary>
     public Shape Element => field ??= Of(_layout.ElementType!);
 
+    /// <summary>The keys of a dictionary; null for other types.</summary>
+    public Shape? Key => field ??= _layout.KeyType is { } key ? Of(key) : null;
+
     /// <summary>What a collection enumerates: for a dictionary, pairs.</summary>
     public Shape Item => field ??= Of(Containers.ItemTypeOf(Type) ?? _layout.ElementType!);
 
@@ -68,18 +77,41 @@ internal sealed class Shape
 
     public TypeState State => field ??= new TypeState(this);
 
+    public JsonOutline Outline => field ??= new JsonOutline(this);
+
+    public ShapeReader Reader => field ??= new ShapeReader(this);
+
+    public StringComparer NameComparer =>
+        Contract.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+
+    public JsonReaderOptions ReaderOptions => new()
+    {
+        MaxDepth = Contract.Options.MaxDepth,
+        AllowTrailingCommas = Contract.Options.AllowTrailingCommas,
+        CommentHandling = Contract.Options.ReadCommentHandling,
+    };
+
+    /// <summary>This shape, and those of all values that can be stored inside it.</summary>
+    public IReadOnlyCollection<Shape> Reachable => field ??= FindReachable();
+
+    /// <summary>Whether it has an enum that was stored as a number before cluster version 10.</summary>
+    public bool HasEnums => _hasEnums ??= Reachable.Any(shape => EnumNameConverter.AppliesTo(shape.Type));
+
+    /// <summary>Whether it, or a type inside it, has data that is not stored.</summary>
+    public bool LeavesOutMembers => _leavesOutMembers ??= Reachable.Any(shape => shape.State.LeavesOutFields);
+
     /// <summary>The member that names the subclass; null without declared polymorphism.</summary>
     public string? Discriminator => Contract.PolymorphismOptions?.TypeDiscriminatorPropertyName;
 
     public static Shape Of(Type type, JsonSerializerOptions given) =>
-        Roots.GetValue(given, static given => new Shape(typeof(object), Contracts.Complete(given), new())).Of(type);
+        Roots.GetValue(given, static given => new Shape(typeof(object), new CodecOptions(given), new())).Of(type);
 
     /// <summary>The shape of another type under the same options. A nullable struct has the struct's.</summary>
     public Shape Of(Type type) => _shapes.GetOrAdd(
         type,
         static (type, other) =>
         {
-            var shape = new Shape(type, other.Contract.Options, other._shapes);
+            var shape = new Shape(type, other.Options, other._shapes);
             return !shape.HasOwnConverter && Nullable.GetUnderlyingType(type) is { } inner ? other.Of(inner) : shape;
         },
         this);
@@ -96,10 +128,32 @@ internal sealed class Shape
     }
 
     /// <summary>The subclass that a discriminator's value names; null if this program lacks it.</summary>
-    public Shape? Derived(JsonElement discriminator) => Contract.PolymorphismOptions!.DerivedTypes
-        .Where(derived => $"{derived.TypeDiscriminator}" == discriminator.ToString())
+    public Shape? Derived(string discriminator) => Contract.PolymorphismOptions!.DerivedTypes
+        .Where(derived => $"{derived.TypeDiscriminator}" == discriminator)
         .Select(derived => Of(derived.DerivedType))
         .FirstOrDefault();
+
+    private HashSet<Shape> FindReachable()
+    {
+        HashSet<Shape> found = [this];
+        Stack<Shape> pending = new(found);
+        while (pending.TryPop(out Shape? shape))
+        {
+            IEnumerable<Shape?> inner =
+            [
+                shape.Key,
+                shape._layout.ElementType is null || shape.Kind == JsonTypeInfoKind.None ? null : shape.Element,
+                .. shape.Members.Select(member => member.Shape),
+                .. shape.Contract.PolymorphismOptions?.DerivedTypes.Select(each => Of(each.DerivedType)) ?? [],
+            ];
+            foreach (Shape next in inner.OfType<Shape>().Where(found.Add))
+            {
+                pending.Push(next);
+            }
+        }
+
+        return found;
+    }
 }
 
 /// <summary>A property or field in a type's contract.</summary>

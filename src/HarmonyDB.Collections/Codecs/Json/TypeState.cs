@@ -12,8 +12,8 @@ internal sealed class TypeState
     {
         if (shape.Kind == JsonTypeInfoKind.None)
         {
-            IsPlain = IsScalar =
-                shape.HasOwnConverter || (shape.Type != typeof(string) && shape.Type != typeof(object));
+            bool isText = shape.Type == typeof(string) || shape.Type == typeof(char);
+            IsPlain = IsScalar = shape.HasOwnConverter || (!isText && shape.Type != typeof(object));
             return;
         }
 
@@ -28,18 +28,18 @@ internal sealed class TypeState
         }
 
         HashSet<FieldInfo> ignored = [.. members.Where(member => IsLeftOut(shape, member)).SelectMany(ExposedBy)];
-        Hidden = [.. others.Where(field => !ignored.Contains(field) && !HoldsNoData(field.FieldType))];
+        FieldInfo[] leftOut = [.. others.Where(field => !TypeFields.HoldsNoData(field.FieldType))];
+        Hidden = [.. leftOut.Except(ignored)];
+        LeavesOutFields = leftOut is not [];
         if (shape.Contract.CreateObject is not null && !shape.Type.IsValueType
             && shape.Type.GetConstructor(TypeFields.Declared, []) is null)
         {
             Uninitialized = [.. others.Except(Hidden).Where(field => field.IsInitOnly)];
         }
 
-        if (shape.Kind == JsonTypeInfoKind.Object && shape.Type.IsClass && shape.Type.GetConstructors() is []
-            && shape.Contract.ConstructorAttributeProvider is null)
+        if (shape.Kind == JsonTypeInfoKind.Object && shape.Contract.ConstructorAttributeProvider is null)
         {
-            const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
-            Instances = [.. shape.Type.GetFields(Static).Where(field => field.FieldType == shape.Type)];
+            Instances = TypeFields.InstancesOf(shape.Type);
         }
 
         IsPlain = Hidden.Length + Uninitialized.Length + Instances.Length == 0
@@ -55,13 +55,16 @@ internal sealed class TypeState
     /// <summary>Whether every value reads back.</summary>
     public bool IsScalar { get; }
 
+    /// <summary>Whether any field with data is not stored, on purpose or not.</summary>
+    public bool LeavesOutFields { get; }
+
     /// <summary>The fields that are neither stored nor ignored.</summary>
     public FieldInfo[] Hidden { get; } = [];
 
     /// <summary>The ignored read-only fields of a class that is created without a constructor.</summary>
     public FieldInfo[] Uninitialized { get; } = [];
 
-    /// <summary>The static instances of a class that nothing else can create, such as an enumeration class.</summary>
+    /// <inheritdoc cref="TypeFields.InstancesOf"/>
     public FieldInfo[] Instances { get; } = [];
 
     // A view may show only a part of its field, so that field counts as hidden.
@@ -85,10 +88,6 @@ internal sealed class TypeState
                 || (member is PropertyInfo { GetMethod.IsPublic: true } property
                     && property.GetIndexParameters() is []))
             && !shape.Members.Any(known => known.Name == member.Name && known.Property.Get is not null));
-
-    private static bool HoldsNoData(Type type) =>
-        type.IsAssignableTo(typeof(Delegate)) || type.Namespace == typeof(Lock).Namespace
-        || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Lazy<>));
 
     private static bool IsCopied(JsonTypeInfo contract, ShapeMember member)
     {

@@ -34,7 +34,7 @@ internal static class UnknownMembers
                 return false;
             }
 
-            hasUnknown |= !IsReference(reader.ValueSpan);
+            hasUnknown |= !IsReference(reader.ValueSpan) && !shape.Outline.IsRemoved(reader.GetString()!);
             reader.Skip();
         }
 
@@ -47,11 +47,12 @@ internal static class UnknownMembers
         try
         {
             Utf8JsonReader reader = Open(shape, stored);
-            if (!Exist(shape, ref reader) || AreAll(shape, stored))
+            if (!Exist(shape, ref reader))
             {
                 return replacement;
             }
 
+            stored = shape.Reader.Update(stored) ?? stored;
             var merged = new ArrayBufferWriter<byte>();
             using (var writer = new Utf8JsonWriter(merged, new() { Encoder = shape.Contract.Options.Encoder }))
             {
@@ -62,7 +63,7 @@ internal static class UnknownMembers
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // A value that is not JSON must remain replaceable.
+            // A value that this program cannot read must remain replaceable.
             return replacement;
         }
     }
@@ -82,7 +83,7 @@ internal static class UnknownMembers
             {
                 if (IsDiscriminator(shape, ref reader))
                 {
-                    shape = shape.Derived(JsonElement.ParseValue(ref reader)) ?? shape;
+                    shape = shape.Derived(JsonElement.ParseValue(ref reader).ToString()) ?? shape;
                     continue;
                 }
 
@@ -222,7 +223,7 @@ internal static class UnknownMembers
 
     private static Shape? ClassOf(Shape shape, JsonElement json) =>
         shape.Discriminator is { } name && json.TryGetProperty(name, out JsonElement value)
-            ? shape.Derived(value)
+            ? shape.Derived(value.ToString())
             : shape;
 
     // Each write numbers its references afresh, so those in a kept member would point to other objects.
@@ -259,13 +260,7 @@ internal static class UnknownMembers
 
     private static Utf8JsonReader Open(Shape shape, ReadOnlySpan<byte> json)
     {
-        JsonSerializerOptions options = shape.Contract.Options;
-        var reader = new Utf8JsonReader(json, new JsonReaderOptions
-        {
-            MaxDepth = options.MaxDepth,
-            AllowTrailingCommas = options.AllowTrailingCommas,
-            CommentHandling = options.ReadCommentHandling,
-        });
+        var reader = new Utf8JsonReader(json, shape.ReaderOptions);
         reader.Read();
         return reader;
     }

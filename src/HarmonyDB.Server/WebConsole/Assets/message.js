@@ -3,8 +3,8 @@ import { el, notice } from './dom.js';
 import { visible } from './format.js';
 import { valueView } from './value.js';
 
-/** Akka.NET's default serializer. It keeps the type in the JSON, and writes no manifest. */
-const JSON_SERIALIZER = 1;
+/** Akka.NET's JSON and HarmonyDB's typed JSON. They keep the type in the JSON, and write no manifest. */
+const TYPED_SERIALIZERS = [1, 4056];
 export const TYPE_SEARCH_BYTES = 4096;
 const LEADING_TYPE = /^{(?:"\$id":"\d+",)?"\$type":"([^"\\]*)"/;
 
@@ -26,7 +26,7 @@ export function shortType(message) {
 export const messageView = message => [
   message.error && notice(message.error),
   el('p.mono', {}, visible(withoutAssemblies(storedType(message)))),
-  valueView(message.payload, message.serializer === JSON_SERIALIZER ? plainJson : undefined),
+  valueView(message.payload, TYPED_SERIALIZERS.includes(message.serializer) ? plainJson : undefined),
 ];
 
 function storedType({ manifest, payload }) {

@@ -6,7 +6,7 @@ using HarmonyDB.Streams;
 namespace HarmonyDB.RemoteAccess;
 
 /// <summary>A member's database, with what nodes without data need beyond the public interface.</summary>
-internal interface IMemberDatabase : IHarmonyDb
+internal interface IMemberDatabase : IHarmonyDb, IEmbeddedDatabase
 {
     /// <summary>Commits the commands of event streams, and runs their queries.</summary>
     StreamTransport StreamTransport { get; }
@@ -35,10 +35,6 @@ internal interface IMemberDatabase : IHarmonyDb
 
     /// <summary>The voters, after a quorum has confirmed that this member is up to date.</summary>
     Task<VoterSets> ConfirmVotersAsync(CancellationToken cancellationToken);
-
-    /// <summary>Completes if the cluster is at this version or a newer one.</summary>
-    /// <exception cref="ClusterVersionException">It is not.</exception>
-    Task RequireVersionAsync(int version, CancellationToken cancellationToken);
 
     /// <summary>A watch that fails if this member cannot start it in time, so that its caller tries another.</summary>
     IAsyncEnumerable<WatchResponse> WatchOrFailAsync(WatchRequest request, CancellationToken cancellationToken);

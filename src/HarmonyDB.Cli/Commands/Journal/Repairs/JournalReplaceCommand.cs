@@ -170,7 +170,7 @@ internal sealed class JournalReplaceCommand(CommandHost host, GlobalOptions glob
             bytes = PayloadFile.Read(Host, file, check, token);
         }
 
-        if (manifest is [_, ..] && serializer is null && old is { SerializerId: ReplacementCheck.JsonSerializerId })
+        if (manifest is [_, ..] && serializer is null && old is { SerializerId: SerializerIds.AkkaJson })
         {
             Host.Terminal.WriteRemark(
                 "warning: Akka.NET's JSON serializer takes a manifest for a .NET type, and fails on any other; "
