@@ -37,13 +37,6 @@ internal static class CollectionExamples
         var orders = collections.Open(Shop.Orders, ReadConsistency.Local);
     }
 
-    public static void Strict(AkkaConfigurationBuilder akka, IHarmonyDb db)
-    {
-        akka.WithHarmonyCollections(options => options.Strict = true);  // also for reminders and projections
-        var collections = new HarmonyCollections(db, new CollectionOptions { Strict = true });
-        var tester = new ProjectionTester(new Balances()) { Strict = true };
-    }
-
     public readonly record struct OrderId(Guid Value);
 
     public static class Shop

@@ -61,7 +61,7 @@ internal static class TestingExamples
 
     public static async Task ProjectionAsync()
     {
-        var tester = new ProjectionTester(new Balances()) { Strict = true };
+        var tester = new ProjectionTester(new Balances());
         await tester.HandleAsync("account-alice", new Deposited("alice", 5), new Deposited("alice", 7));
         Assert.Equal((true, 12), await tester.Model.Open(Balances.ByAccount).TryGetAsync("alice"));
     }

@@ -13,6 +13,7 @@ internal sealed class ActorLoads(ActorSystem system)
     private const int StartedAtOnce = 200;
 
     private IActorRef[] _residents = [];
+    private HarmonyProjections? _projections;
     private string _shape = "200";
 
     /// <summary>Runs the load that a line names, and returns its figures.</summary>
@@ -27,6 +28,7 @@ internal sealed class ActorLoads(ActorSystem system)
         ["shape", var shape] => [EventShape.Of(_shape = shape).MeanBytes],
         [JitTime.Command] => [Environment.ProcessId],
         ["recover", var events] => [await RecoveryRateAsync(Number(events))],
+        ["catch-up", var events] => [await CatchUpRateAsync(Number(events))],
         ["fill", var actors, var each, var atOnce, var tag] =>
             [await FillAsync((int)Number(actors), new(Number(each), (int)Number(atOnce)), tag)],
         ["pace", var events, var tag] => [await PaceAsync(Number(events), tag)],
@@ -128,6 +130,28 @@ internal sealed class ActorLoads(ActorSystem system)
         return recovered == events ? rate
             : recovered == 0 ? await RecoveryRateAsync(events)
             : throw new InvalidOperationException($"{recovered} of {events} events were recovered.");
+    }
+
+    // The first call writes the events. Each call then runs a new projection over them.
+    private async Task<double> CatchUpRateAsync(long events)
+    {
+        if (_projections is null)
+        {
+            await FillAsync(100, new(events / 100, AtOnce: 100), null);
+            _projections = new HarmonyProjections(system);
+        }
+
+        string name = $"revenues-{Guid.NewGuid():N}";
+        long started = Stopwatch.GetTimestamp();
+        _projections.Start(new Revenues(name));
+        await _projections.WaitAsync(name);
+        double seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
+        await _projections.SetPausedAsync(name, true);
+        long orders = await _projections.ReadModel(name).Open(Revenues.ByCustomer).ScanAsync()
+            .Select(entry => entry.Value.Orders).SumAsync();
+        return orders == events / 100 * 100
+            ? orders / seconds
+            : throw new InvalidOperationException($"The read model has {orders} of {events} orders.");
     }
 
     // 100 events a second.

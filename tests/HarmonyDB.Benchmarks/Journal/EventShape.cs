@@ -7,6 +7,9 @@ namespace HarmonyDB.Benchmarks.Journal;
 /// <summary>The sizes and bytes of a load's events. Making one costs a copy, whatever its size.</summary>
 internal sealed class EventShape
 {
+    /// <summary>The name of the shape whose events are objects, <see cref="OrderPlaced"/>, and not bytes.</summary>
+    public const string Typed = "typed";
+
     private const int SampleCount = 256;
     private const int OrdersPerEvent = 20;
 
@@ -20,15 +23,19 @@ internal sealed class EventShape
         var random = new Random(1);
         _samples = [.. Enumerable.Range(0, SampleCount).Select(i => name switch
         {
+            Typed => [],
             "json" => Json(i),
             "mix" => RandomBytes(random, LogNormal(random)),
             _ => RandomBytes(random, int.Parse(name, provider: null)),
         })];
         _isJson = name == "json";
+        IsTyped = name == Typed;
         MeanBytes = _samples.Average(sample => sample.Length);
     }
 
     public double MeanBytes { get; }
+
+    public bool IsTyped { get; }
 
     /// <param name="name">
     /// A number of random bytes; <c>mix</c> for log-normal sizes with a median of 1.5 KB; or <c>json</c> for 4 KB.

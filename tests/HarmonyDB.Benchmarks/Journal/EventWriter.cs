@@ -13,7 +13,7 @@ internal sealed class EventWriter(string id, string? tag, EventShape shape) : Un
     public override string PersistenceId => id;
 
     protected override void OnRecover(object message) =>
-        _recovered += message is byte[] data && shape.TryRead(data) ? 1 : 0;
+        _recovered += message is OrderPlaced || (message is byte[] data && shape.TryRead(data)) ? 1 : 0;
 
     protected override void OnCommand(object message)
     {
@@ -58,7 +58,7 @@ internal sealed class EventWriter(string id, string? tag, EventShape shape) : Un
             return OrderEvents.Data(Random.Shared.Next(1_000_000), (int)LastSequenceNr);
         }
 
-        byte[] data = shape.Next(_next++);
+        object data = shape.IsTyped ? OrderPlaced.Of(_next++) : shape.Next(_next++);
         return tag is null ? data : new Tagged(data, [tag]);
     }
 

@@ -10,6 +10,9 @@ internal sealed class JournalCluster(string parent, Network network, Cancellatio
     public string Root { get; } =
         Directory.CreateDirectory(Path.Combine(parent, $"harmony-journal-{Guid.NewGuid():N}")).FullName;
 
+    /// <summary>The program of its processes: this one, or a copy with the libraries of another build.</summary>
+    public string Program { get; init; } = typeof(JournalNode).Assembly.Location;
+
     public List<LineProcess> Nodes { get; } = [];
 
     /// <summary>The nodes, as the hosts of loads.</summary>
@@ -57,6 +60,6 @@ internal sealed class JournalCluster(string parent, Network network, Cancellatio
 
     private LineProcess Start(int node, int members, string option, string value, string hocon = "") => new(
         cancellationToken,
-        typeof(JournalNode).Assembly.Location, JournalNode.Verb, "--member", $"{node}", "--dir", DirectoryOf(node),
+        Program, JournalNode.Verb, "--member", $"{node}", "--dir", DirectoryOf(node),
         "--ports", string.Join(',', _ports.Take(members)), "--hocon", network.Hocon + hocon, option, value);
 }

@@ -127,7 +127,8 @@ public sealed class ChangedTypeTests : IDisposable
         Assert.Contains(
             "[FormerName(\"Shop.Gone\")]", Failure(() => Read(Stored(new Paid("ada", 70), form), "Shop.Gone, Shop")));
         Assert.Equal(new Moved("ada", 70), Read(Stored(new Paid("ada", 70), form), "Shop.Old.Payment, Shop"));
-        Assert.Equal(new Moved("ada", 70), Read(Stored(new Paid("ada", 70), form), "Any.Outer+Settled, Shop"));
+        Assert.Equal(new Moved("ada", 70), Read(Stored(new Paid("ada", 70), form), "Any.Outer+Cleared, Shop"));
+        Assert.Equal(new Settled("ada", 70), Read(Stored(new Paid("ada", 70), form), "Shop.Billing.Paid, Shop"));
         Assert.Equal([new Moved("ada", 70)],
             (List<Moved>)Read(Stored(new List<Paid> { new("ada", 70) }, form), "Shop.Old.Payment, Shop"));
     }
@@ -254,8 +255,11 @@ public sealed class ChangedTypeTests : IDisposable
 
     public sealed record Swapped([FormerName("Euros")] long Price, long Euros);
 
+    [FormerName("Shop.Billing.Paid")]
+    public sealed record Settled([FormerName("Customer")] string Payer, long Euros, string Currency = "EUR");
+
     [FormerName("Shop.Old.Payment")]
-    [FormerName("Settled")]
+    [FormerName("Cleared")]
     public sealed record Moved(string Customer, long Euros);
 
     public sealed record Both(Paid First, Paid Second);
