@@ -162,7 +162,7 @@ try
         "--entries", "--peer", "--log-percent", "--round-trip-ms", "--flush-ms", "--rate",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
         "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon",
-        "--rewrite-events");
+        "--rewrite-events", "--against");
     using var network = new Network(arguments);
     string[] only = arguments.Text("--only", "")
         .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

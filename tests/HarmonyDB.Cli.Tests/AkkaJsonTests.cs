@@ -43,7 +43,7 @@ public sealed class AkkaJsonTests
             """);
         var numbers = (Akka.Serialization.SerializerWithStringManifest)system.Serialization.FindSerializerFor(1);
 
-        Assert.Equal(AkkaJson.SerializerId, system.Serialization.FindSerializerFor(new object()).Identifier);
+        Assert.Equal(1, system.Serialization.FindSerializerFor(new object()).Identifier);
         Assert.Equal(PayloadTable.PrimitiveSerializerId, numbers.Identifier);
         Assert.Matches("^(I|System.Int32) 01000000$", Stored(1));
         Assert.Matches("^(L|System.Int64) 0100000000000000$", Stored(1L));

@@ -1,6 +1,5 @@
 using System.Text;
 using Akka.Actor;
-using Akka.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Query;
 using HarmonyDB.Client;
