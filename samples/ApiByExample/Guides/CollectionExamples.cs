@@ -3,7 +3,6 @@ using Akka.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
-using static Guides.ProjectionExamples;
 
 namespace Guides;
 
