@@ -30,7 +30,10 @@ internal sealed class ReminderRows() : AkkaRowSet("0.3.0")
         Message("get-only-list", new Shelf { Titles = { "Kim" } }) with { IsRefused = true },
         Message("subclass", Held<Medium>(new Disc(74)), held => held.Content.ToString()),
         Message("object-dictionary", new Dictionary<string, object> { ["card"] = Card, ["floor"] = 2 }),
-        Message("generated-id", new Recall("Kim"), recall => recall.Title),
+
+        // It is only read, since scheduling it again is refused.
+        new("reminder/generated-id", () => ScheduleAsync("generated-id", new Recall("Kim")), async () =>
+            ((Recall)(await Reminders.GetAsync("generated-id"))!.Message).Title),
         Message("cut-text", Held(CutText)),
         Message("comparer", Held(new HashSet<string>(StringComparer.OrdinalIgnoreCase) { "a" })),
         Message("private-cache", After(new Summary { Text = "a b" }, s => s.CountWords())),
