@@ -30,7 +30,7 @@ public sealed class ClusterStatusTests(RealCluster cluster) : IClassFixture<Real
 
         Assert.Equal((0, ExitCode.Unavailable), (plain.ExitCode, all.ExitCode));
         Assert.Matches($@"n{stopped + 1}\s+{stopped + 1}\s+follower\s+down\s", all.Output);
-        Assert.Matches(@"leader\s+up\s+0\s+9\s+now", all.Output);
+        Assert.Matches(@"leader\s+up\s+0\s+10\s+now", all.Output);
         Assert.All(all.Output.Split('\n'), line => Assert.InRange(line.Length, 0, 80));
         JsonElement member = JsonDocument.Parse(json.Output).RootElement.GetProperty("members")[stopped];
         Assert.True(member.GetProperty("down").GetBoolean());

@@ -25,7 +25,7 @@ public sealed class FormUpgradeTests
     public async Task BelowVersion10_OnlyWhatTheLastReleaseReadsIsWritten()
     {
         await using var nodes = new TestNodes();
-        ReleasedArchive.Extract("0.9.0", nodes.Root);
+        ReleasedArchive.Extract("0.10.0", nodes.Root);
         string url = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
         ActorSystem member = await nodes.StartAsync(akka => akka.WithEtcdApi(url)
             .WithHarmonyDb(nodes.In("stopped", "cluster.auto-upgrade = off")).WithHarmonyCollections()

@@ -29,7 +29,7 @@ public sealed class ReleasedFilesTests : IDisposable
         await RunAsync("data", "", async database =>
         {
             Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.LastRevision), await KeysAsync(database));
-            await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 9);
+            await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 10);
         });
 
         Assert.Equal(KeyspaceLayout.NewestFormat, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
@@ -43,14 +43,14 @@ public sealed class ReleasedFilesTests : IDisposable
         {
             await database.PutAsync("later"u8.ToArray(), default);
             NodeStatus status = await database.StatusAsync();
-            Assert.Equal((1, 9), (status.ClusterVersion, status.SupportedClusterVersion));
+            Assert.Equal((1, 10), (status.ClusterVersion, status.SupportedClusterVersion));
         });
         Assert.Equal(4u, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
 
         await RunAsync("data", Held, async database =>
         {
-            Assert.Equal(9, await database.FinalizeUpgradeAsync());
-            Assert.Equal(9, await database.FinalizeUpgradeAsync());
+            Assert.Equal(10, await database.FinalizeUpgradeAsync());
+            Assert.Equal(10, await database.FinalizeUpgradeAsync());
         });
         Assert.Equal(KeyspaceLayout.NewestFormat, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
     }
