@@ -110,8 +110,7 @@ public static class HarmonyConfig
 
     /// <summary>
     /// Reads a HOCON file. <c>${NAME}</c> is looked up in the file and then in the environment.
-    /// <c>include "other.conf"</c> is looked for beside this file, then beside the including one, and is skipped if it
-    /// is missing unless it is <c>required(...)</c>.
+    /// <c>include "other.conf"</c> is looked for beside this file, then beside the including one, and must exist.
     /// </summary>
     /// <param name="path">The file: UTF-8, or UTF-16 or UTF-32 with a byte order mark.</param>
     /// <returns>What the file says, without defaults.</returns>
@@ -129,7 +128,7 @@ public static class HarmonyConfig
     /// Settings as <c>path=value</c>, applied in order after the file's substitutions. A value is plain text unless
     /// it begins with <c>[</c>, <c>{</c> or <c>"</c>; <c>[::1]:2379</c> is plain text too.
     /// </param>
-    /// <param name="warn">Receives a sentence for each skipped include and each key that nothing reads.</param>
+    /// <param name="warn">Receives a sentence for each ambiguous include and each key that nothing reads.</param>
     /// <returns>What the file and the overrides say, without defaults.</returns>
     /// <exception cref="ConfigurationProblemException">
     /// As for <see cref="Load"/>, or a setting is misplaced.

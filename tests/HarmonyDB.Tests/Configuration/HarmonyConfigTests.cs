@@ -63,16 +63,11 @@ public sealed class HarmonyConfigTests : IDisposable
     [Fact]
     public void Load_Folder_IsAProblem() => AssertProblem(_folder.FullPath, "cannot be read", _folder.FullPath);
 
-    [Fact]
-    public void Load_MissingInclude_IsSkippedWithAWarningUnlessRequired()
-    {
-        var warnings = new List<string>();
-        string path = _folder.Write("node.conf", "include \"missing.conf\"\nharmony.name = n1");
-
-        Assert.Equal("n1", HarmonyConfig.LoadForNode(path, [], warnings.Add).GetString("harmony.name"));
-        Assert.Contains("\"missing.conf\" is skipped", Assert.Single(warnings), StringComparison.Ordinal);
-        AssertProblem(_folder.Write("node.conf", "include required(file(\"missing.conf\"))"), "does not exist");
-    }
+    [Theory]
+    [InlineData("include \"missing.conf\"\nharmony.name = n1")]
+    [InlineData("include required(file(\"missing.conf\"))")]
+    public void Load_MissingInclude_IsAProblem(string text) =>
+        AssertProblem(_folder.Write("node.conf", text), "\"missing.conf\" does not exist");
 
     [Fact]
     public void Load_Include_IsFoundBesideTheIncludingFileAndWithoutExtension()

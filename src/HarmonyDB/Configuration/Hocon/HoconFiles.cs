@@ -13,8 +13,8 @@ internal sealed partial class HoconFiles(string mainPath, Action<string> warn)
 
     public HoconSource ReadMain() => Read(mainPath);
 
-    /// <summary>The files that an include statement names; none if an optional one is missing.</summary>
-    public IEnumerable<HoconSource> Include(string name, bool isRequired, HoconPosition position)
+    /// <summary>The files that an include statement names.</summary>
+    public IEnumerable<HoconSource> Include(string name, HoconPosition position)
     {
         if (++_includes > HoconLimits.MaxIncludes)
         {
@@ -30,14 +30,10 @@ internal sealed partial class HoconFiles(string mainPath, Action<string> warn)
         }
 
         string[] found = nearMain.Length > 0 ? nearMain : nearIncluding;
-        if (found.Length == 0 && isRequired)
-        {
-            throw position.Error($"The required include \"{name}\" does not exist");
-        }
-
         if (found.Length == 0)
         {
-            warn($"include \"{name}\" is skipped: there is no such file ({position}).");
+            // HOCON skips a missing file, but the node would then run without its settings, such as the archive.
+            throw position.Error($"The include \"{name}\" does not exist; create that file, or remove the line");
         }
 
         return found.Select(Read);
@@ -49,7 +45,7 @@ internal sealed partial class HoconFiles(string mainPath, Action<string> warn)
         return Exists(path) ? [path] : Array.FindAll([path + ".json", path + ".conf"], Exists);
     }
 
-    // File.Exists is also false without permission, and such a file must not be skipped as missing.
+    // File.Exists is also false without permission, and such a file must not be reported as missing.
     private static bool Exists(string path)
     {
         try

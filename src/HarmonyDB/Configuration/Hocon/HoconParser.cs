@@ -196,7 +196,7 @@ internal sealed class HoconParser(HoconDocument document, HoconSource source, Ho
         }
 
         HoconFiles files = document.Files ?? throw start.Error("Only a file can include other files");
-        return files.Include(name, isRequired, start)
+        return files.Include(name, start)
             .SelectMany(included => new HoconParser(document, included, location, level + 1).ParseDocument().Fields);
     }
 
