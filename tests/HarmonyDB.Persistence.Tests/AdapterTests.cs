@@ -45,6 +45,27 @@ public sealed class AdapterTests
         ["Topped { Euros = 3 } ", "Gifted { Tens = 1 } "]);
 
     [Fact]
+    public Task TwoReadAdapters_ThatAmendAnEvent_GiveItOnceWithBothChanges() => CheckAsync(
+        journal => journal.AddReadEventAdapter<Adder<Topped>>("one", [typeof(IEvent)])
+            .AddReadEventAdapter<Adder<Gifted>>("two", [typeof(IEvent)]),
+        ["Topped { Euros = 3 } ", "Gifted { Tens = 1 } ", "Credited { Cents = 7 } "]);
+
+    [Fact]
+    public Task GeneralAdapter_DoesNotDropWhatASpecificOneReturns() => CheckAsync(
+        journal => journal.AddReadEventAdapter<Only<Gifted>>("gifted", [typeof(Gifted)])
+            .AddReadEventAdapter<Only<Topped>>("topped", [typeof(IEvent)]),
+        ["Topped { Euros = 3 } ", "Gifted { Tens = 1 } "]);
+
+    [Fact]
+    public void ConvertedEvent_HasTheManifestOfItsConverter()
+    {
+        var adapter = new CombinedAdapter(
+            [new(typeof(Topped), [new Writer("tagged", false)]), new(typeof(IEvent), [new Writer("cents", true)])]);
+
+        Assert.Equal("cents", adapter.Manifest(new Topped(3)));
+    }
+
+    [Fact]
     public async Task TwoWriteAdapters_OfOneBinding_FailTheStart()
     {
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => CheckAsync(
@@ -118,6 +139,20 @@ public sealed class AdapterTests
     {
         public IEventSequence FromJournal(object evt, string manifest) =>
             EventSequence.Single(evt is Gifted old ? new Credited(old.Tens * 1000) : evt);
+    }
+
+    // The type argument only makes two adapters of it.
+    public sealed class Adder<T> : IReadEventAdapter
+    {
+        public IEventSequence FromJournal(object evt, string manifest) =>
+            EventSequence.Single(evt is Credited old ? old with { Cents = old.Cents + 1 } : evt);
+    }
+
+    public sealed class Writer(string manifest, bool converts) : IWriteEventAdapter
+    {
+        public string Manifest(object evt) => manifest;
+
+        public object ToJournal(object evt) => converts ? new Credited(300) : new Tagged(evt, ["wallet"]);
     }
 
     public sealed class Only<T> : IReadEventAdapter

@@ -5,7 +5,7 @@ namespace HarmonyDB.Persistence;
 /// <summary>The adapters that are bound to a type, in the order of their registration.</summary>
 internal sealed record AdapterBinding(Type Type, object[] Adapters);
 
-/// <summary>All adapters that apply to one type of event. Each gets the event, and never another's result.</summary>
+/// <summary>All adapters that apply to one type of event. None gets another type that another has made.</summary>
 /// <param name="bindings">Their bindings, the most specific first.</param>
 internal sealed class CombinedAdapter(AdapterBinding[] bindings) : IEventAdapter
 {
@@ -14,9 +14,16 @@ internal sealed class CombinedAdapter(AdapterBinding[] bindings) : IEventAdapter
 
     private readonly IReadEventAdapter[][] _readers = ReadersOf(bindings);
 
-    /// <summary>The first manifest that is not empty.</summary>
-    public string Manifest(object evt) =>
-        _writers.Select(writer => writer.Manifest(evt)).FirstOrDefault(manifest => manifest is [_, ..]) ?? "";
+    /// <summary>The manifest of the adapter that converts the event, or else the first one that is not empty.</summary>
+    public string Manifest(object evt)
+    {
+        string? first = _writers.Select(writer => writer.Manifest(evt)).FirstOrDefault(text => text is [_, ..]);
+        return first is null || _writers is [_]
+            ? first ?? ""
+            : _writers.FirstOrDefault(writer => PayloadOf(writer.ToJournal(evt)) != evt)?.Manifest(evt) ?? first;
+
+        static object PayloadOf(object result) => result is Tagged tagged ? tagged.Payload : result;
+    }
 
     /// <summary>The result of the first adapter that converts the event, with the tags of all.</summary>
     public object ToJournal(object evt)
@@ -45,21 +52,32 @@ internal sealed class CombinedAdapter(AdapterBinding[] bindings) : IEventAdapter
 
     /// <summary>The events of the most specific binding that converts or drops the event.</summary>
     /// <remarks>
-    /// Adapters say that an event is not theirs in two ways: they return it as it is, or they return nothing. So within
-    /// a binding only conversions count, and the event is dropped only if no adapter returns anything.
+    /// Adapters say that an event is not theirs in two ways: they return it, or they return nothing. So the event is
+    /// dropped only if no adapter so far has returned anything. One that returns another instance of the event's type
+    /// has amended it, and the next adapter gets that.
     /// </remarks>
     public IEventSequence FromJournal(object evt, string manifest)
     {
+        bool isPassedOn = false;
         foreach (IReadEventAdapter[] readers in _readers)
         {
             List<object> converted = [];
-            bool isPassedOn = false;
             foreach (IReadEventAdapter reader in readers)
             {
                 object[] events = [.. reader.FromJournal(evt, manifest).Events];
-                bool isUnchanged = events is [var same] && same == evt;
-                isPassedOn |= isUnchanged;
-                converted.AddRange(isUnchanged ? [] : events);
+                int kept = converted.FindIndex(each => each == evt);
+                if (events is [var amended] && amended.GetType() == evt.GetType())
+                {
+                    (evt, isPassedOn) = (amended, true);
+                    if (kept >= 0)
+                    {
+                        converted[kept] = amended;
+                    }
+                }
+                else
+                {
+                    converted.AddRange(events.Where(each => kept < 0 || each != evt));
+                }
             }
 
             if (converted is not [] || !isPassedOn)
