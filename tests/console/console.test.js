@@ -814,8 +814,8 @@ describe('web console', () => {
       await see('Show dead letters');
       await search('3', ['"3"']);
       await row('PaymentOverdue').getByRole('button').click();
-      assert.deepEqual(JSON.parse(await page.getByLabel('Value').textContent()),
-        { $type: 'HarmonyDB.Samples.Orders.PaymentOverdue', Order: 3 });
+      await see('HarmonyDB.Samples.Orders.PaymentOverdue');
+      assert.deepEqual(JSON.parse(await page.getByLabel('Value').textContent()), { Order: 3 });
       await picture('sample-reminder');
     });
   });

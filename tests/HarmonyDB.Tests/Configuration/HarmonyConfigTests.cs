@@ -96,6 +96,7 @@ public sealed class HarmonyConfigTests : IDisposable
             _folder.Write($"{i}.conf", $"include \"{i + 1}.conf\"\ninclude \"{i + 1}.conf\"");
         }
 
+        _folder.Write("30.conf", "");
         AssertProblem(_folder.File("0.conf"), "More than 100 includes");
     }
 
