@@ -1,9 +1,12 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.Serialization;
 using System.Text;
+using Akka.Actor;
 using Akka.Util;
 using HarmonyDB.Collections;
+using Newtonsoft.Json;
 
 namespace HarmonyDB.Hosting;
 
@@ -26,6 +29,8 @@ internal sealed class FieldLayout(Func<object, byte[]> serialize) : Layout
 
     public override bool? ScalarEquals(object value, object copy) => value switch
     {
+        // The reference of an actor that has stopped reads back as another class.
+        IActorRef actor when copy is IActorRef other => actor.Equals(other) || actor.Path.Equals(other.Path),
         string or Enum or ISurrogated => value.Equals(copy),
         DateTime time => copy is DateTime other && time == other && time.Kind == other.Kind,
         DateTimeOffset time => copy is DateTimeOffset other && time.EqualsExact(other),
@@ -62,6 +67,11 @@ internal sealed class FieldLayout(Func<object, byte[]> serialize) : Layout
                 $" is {value.GetType().Name}.{TypeFields.NameOf(shared)}, and would read back as an unequal copy. Make "
                 + "it a record or an enum, or override its Equals.",
                 IsLoss: true);
+        }
+
+        if (value is Exception thrown && copy is Exception read && thrown.Message != read.Message)
+        {
+            return new Problem(" would lose its message. Store the message as a string.", IsLoss: true);
         }
 
         return Containers.LosesComparer(value, copy)
@@ -119,9 +129,21 @@ internal sealed class FieldLayout(Func<object, byte[]> serialize) : Layout
     private static bool IsPrivate(FieldInfo field) => !field.IsPublic && !field.Name.StartsWith('<');
 
     private static bool IsState(FieldInfo field) =>
-        !ShownData.IsIgnored(field) && !TypeFields.HoldsNoData(field.FieldType)
+        !ShownData.IsIgnored(field) && !TypeFields.HoldsNoData(field.FieldType) && !IsNotOptedIn(field)
         && !field.DeclaringType!.GetProperties(TypeFields.Declared).Any(property => ShownData.IsIgnored(property)
             && property.Name.Equals(TypeFields.NameOf(field).TrimStart('_'), StringComparison.OrdinalIgnoreCase));
+
+    // A type that lists its stored members means to leave the others out.
+    private static bool IsNotOptedIn(FieldInfo field)
+    {
+        Type type = field.DeclaringType!;
+        bool listsMembers = type.GetCustomAttribute<JsonObjectAttribute>() is { } json
+            ? json.MemberSerialization == MemberSerialization.OptIn
+            : type.IsDefined(typeof(DataContractAttribute));
+        return listsMembers
+            && !TypeFields.MembersOf(type).Where(LaterAttributes.IsStored).SelectMany(TypeFields.ReadBy)
+                .Contains(field);
+    }
 
     private sealed record Member(FieldInfo Field, string Name, bool IsHidden, bool IsInitializedOnly);
 }

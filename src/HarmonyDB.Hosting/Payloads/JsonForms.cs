@@ -113,10 +113,21 @@ internal sealed class JsonForms
     // Akka.NET's reader fails at the defaults of a few types, which its own writer leaves out.
     private Attempt TryCompatible(object value)
     {
-        Attempt whole = Try(() => Compatible.Write(value), value, Read);
-        return whole.Failure is null ? whole : Try(() => Compatible.WriteTerse(value), value, Read);
+        Attempt whole = TryBothReaders(() => Compatible.Write(value), value);
+        if (whole.IsEqual)
+        {
+            return whole;
+        }
 
-        object? Read(byte[] json) => _akka.FromBinary(json, null);
+        Attempt terse = TryBothReaders(() => Compatible.WriteTerse(value), value);
+        return terse.IsEqual || whole.Failure is not null ? terse : whole;
+    }
+
+    // Release 0.10.0 and other journals read this form with Akka.NET's reader.
+    private Attempt TryBothReaders(Func<byte[]> write, object value)
+    {
+        Attempt akkas = Try(write, value, json => _akka.FromBinary(json, null));
+        return akkas.IsEqual ? Try(() => akkas.Json, value, json => Compatible.Read(json)) : akkas;
     }
 
     private Attempt Try(Func<byte[]> write, object value, Func<byte[], object?> read)

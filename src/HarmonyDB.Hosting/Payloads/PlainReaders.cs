@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using HarmonyDB.Collections;
-using Newtonsoft.Json;
 
 namespace HarmonyDB.Hosting;
 
@@ -24,7 +23,9 @@ internal static class PlainReaders
 
     private static readonly JsonSerializerOptions Options = new(ValueCodec.JsonOptions)
     {
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(FollowAkkaAttributes),
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver()
+            .WithAddedModifier(LaterAttributes.Follow)
+            .WithAddedModifier(RefuseUntypedValues),
     };
 
     public static Shape ShapeOf(Type type) => Shape.Of(type, Options);
@@ -61,28 +62,38 @@ internal static class PlainReaders
         }
 
         return !ActiveTypes.Any(type.IsAssignableTo) && TypeFields.MembersOf(type).All(member =>
-            !TypeFields.HasSetterCode(member) || TypeFields.ReadBy(member).Any());
+            !TypeFields.HasSetterCode(member) || TypeFields.ReadBy(member).Any() || LaterAttributes.IsStored(member));
     }
 
-    // A type with such attributes is written as typed JSON. These two also matter for what it stored before it had
-    // them.
-    private static void FollowAkkaAttributes(JsonTypeInfo contract)
+    // Plain JSON has no value of type object, so such a member has had another type. It would become raw JSON.
+    private static void RefuseUntypedValues(JsonTypeInfo contract)
     {
-        if (contract.Kind != JsonTypeInfoKind.Object)
+        foreach (JsonPropertyInfo property in contract.Properties.Where(each => each.PropertyType == typeof(object)))
         {
-            return;
+            property.CustomConverter ??= new NoUntypedValue();
         }
 
-        foreach (JsonPropertyInfo property in contract.Properties)
+        if (contract.ElementType == typeof(object))
         {
-            var member = property.AttributeProvider as MemberInfo;
-            property.Name = member?.GetCustomAttribute<JsonPropertyAttribute>()?.PropertyName ?? property.Name;
+            contract.OnDeserialized += items =>
+            {
+                if (Containers.ItemsOf(items).Any(item => item is not null))
+                {
+                    throw Untyped();
+                }
+            };
         }
+    }
 
-        foreach (MethodInfo callback in TypeFields.MembersOf(contract.Type).OfType<MethodInfo>().Reverse()
-            .Where(method => method.IsDefined(typeof(OnDeserializedAttribute))))
-        {
-            contract.OnDeserialized += value => callback.Invoke(value, [default(StreamingContext)]);
-        }
+    private static JsonException Untyped() =>
+        new("A value is declared as object, and was stored without its class. Give its member the former type.");
+
+    private sealed class NoUntypedValue : JsonConverter<object>
+    {
+        public override object Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            throw Untyped();
+
+        public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) =>
+            throw new NotSupportedException("A member of type object is not written as plain JSON.");
     }
 }

@@ -142,6 +142,56 @@ public sealed class ChangedTypeTests : IDisposable
         Assert.Equal(("ada", 7000), (read.Payer, read.Cents));
     }
 
+    [Theory]
+    [MemberData(nameof(EventForms))]
+    public void AttributesOfAkkasJson_AlsoApplyToPrivateMembers(Form form)
+    {
+        var paid = new Paid("ada", 70);
+
+        Assert.Equal("ada 70", ReadAs<Encapsulated>(paid, form).ToString());
+        Assert.Equal(new Contracted("ada", 70), ReadAs<Contracted>(paid, form));
+        Assert.Null(ReadAs<Demanding>(paid, form).Tenant);
+    }
+
+    [Theory]
+    [InlineData(Form.Released)]
+    [InlineData(Form.Typed)]
+    public void ParameterWithAnotherStoredName_KeepsItsValue(Form form)
+    {
+        Assert.Equal(new Shortened("USD"), Read<Shortened>(Stored(new Shortened("USD"), form)));
+        Assert.Equal(new Shortened("EUR"), ReadAs<Shortened>(new Empty(), form));
+    }
+
+    [Theory]
+    [InlineData(Form.Plain)]
+    [InlineData(Form.Document)]
+    public void AddedMember_OfARecordWithTwoConstructors_HasItsDefault(Form form) =>
+        Assert.Equal(new Overloaded("ada", 70), ReadAs<Overloaded>(new Paid("ada", 70), form));
+
+    [Theory]
+    [MemberData(nameof(NewForms))]
+    public void ValueThatDoesNotFitItsNewType_IsUnreadable(Form form)
+    {
+        Failure(() => ReadAs<Box<int>>(new Box<double>(2.7), form));
+        Failure(() => ReadAs<Box<int>>(new Box<decimal>(2.7m), form));
+        Failure(() => ReadAs<Box<int>>(new Box<int?>(null), form));
+        Assert.Contains("[FormerName(\"Value\")]", Failure(() => ReadAs<Voucher>(new Box<string?>(null), form)));
+        Assert.Equal(2, ReadAs<Box<int>>(new Box<int?>(2), form).Value);
+    }
+
+    [Fact]
+    public void PlainMember_ThatTheTypeLacks_GoesToItsExtensionData() =>
+        Assert.Equal("70", $"{ReadAs<Extensible>(new Paid("ada", 70), Form.Plain).Others["Euros"]}");
+
+    [Fact]
+    public void PlainMember_ThatHasBecomeAnObject_IsUnreadable()
+    {
+        var paid = new Paid("ada", 70);
+
+        Assert.Contains("former type", Failure(() => ReadAs<Untyped>(new Box<Paid>(paid), Form.Plain)));
+        Assert.Contains("former type", Failure(() => ReadAs<UntypedList>(new Box<Paid[]>([paid]), Form.Plain)));
+    }
+
     [Fact]
     public void RemovedMember_WithAnObjectThatAnotherShares_IsUnreadable()
     {
@@ -261,6 +311,57 @@ public sealed class ChangedTypeTests : IDisposable
     [FormerName("Shop.Old.Payment")]
     [FormerName("Cleared")]
     public sealed record Moved(string Customer, long Euros);
+
+    public sealed record Empty;
+
+    public sealed record Extensible(string Customer)
+    {
+        [System.Text.Json.Serialization.JsonExtensionData]
+        public Dictionary<string, object> Others { get; init; } = [];
+    }
+
+    public sealed record Untyped(object Value);
+
+    public sealed record UntypedList(List<object> Value);
+
+    public sealed record Shortened([property: JsonProperty("cur")] string Currency = "EUR");
+
+    public sealed record Voucher
+    {
+        public string? Code { get; init; } = "WELCOME";
+    }
+
+    public sealed record Overloaded(string Customer, long Euros, string Currency = "EUR", Stage? Stage = Stage.Paid)
+    {
+        public Overloaded(long euros)
+            : this("", euros)
+        {
+        }
+
+        public bool IsActive { get; init; } = true;
+    }
+
+    public sealed record Demanding(string Customer, long Euros)
+    {
+        public required string Tenant { get; init; }
+    }
+
+    [DataContract]
+    public sealed record Contracted(
+        [property: DataMember(Name = "Customer")] string Payer, [property: DataMember] long Euros);
+
+    public sealed class Encapsulated
+    {
+        [JsonProperty("Euros")]
+        private readonly long _euros = -1;
+
+        public string Payer { get; set; } = "";
+
+        [JsonProperty("Customer")]
+        private string FormerPayer { set => Payer = value; }
+
+        public override string ToString() => $"{Payer} {_euros}";
+    }
 
     public sealed record Both(Paid First, Paid Second);
 

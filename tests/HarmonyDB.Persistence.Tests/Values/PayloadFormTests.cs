@@ -1,13 +1,16 @@
 using System.Collections.Immutable;
 using System.Runtime.Serialization;
 using System.Text;
+using System.Xml.Linq;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Serialization;
+using Akka.Util;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 using Newtonsoft.Json;
+using Newtonsoft.Json.Linq;
 using Xunit;
 using static HarmonyDB.Client.SerializerIds;
 
@@ -58,6 +61,24 @@ public sealed class PayloadFormTests : IDisposable
         Assert.Equal(1.25m, Copy(new Rounded(1.25m), Typed).Amount);
         Assert.Same(Tier.Gold, Copy(new Customer(), AkkaJson).Tier);
         Assert.Equal(2, Copy(ImmutableDictionary<string, IPayment>.Empty.Add("a", card).Add("b", card), Typed).Count);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ValuesThatAkkaConverts_AreKept(bool mayUseNewForms)
+    {
+        IActorRef stopped = _system.ActorOf(Props.Empty);
+        await stopped.GracefulStop(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(stopped.Path, Stored(new Box<IActorRef>(stopped)).Value.Path);
+        Assert.Equal("1", Stored(new Box<XElement>(new("a", new XElement("b", 1)))).Value.Value);
+        Assert.Equal([new Card("1")], Stored(new Converted { Cards = [new("1")] }).Cards);
+        Assert.False(Stored(new Box<Option<int>>(Option<int>.None)).Value.HasValue);
+        Assert.Equal(new Listed { Kept = 1 }, Stored(new Listed { Kept = 1, LeftOut = 2 }));
+        Assert.Throws<NotSupportedException>(() => Stored(new Box<FailedException>(new("no stock"))));
+
+        T Stored<T>(T value) => (T)Read(Write(value!, mayUseNewForms));
     }
 
     [Fact]
@@ -293,5 +314,33 @@ public sealed class PayloadFormTests : IDisposable
 
         public override void WriteJson(JsonWriter writer, Secret? value, JsonSerializer json) =>
             writer.WriteValue(string.Concat(value!.Text.Reverse()));
+    }
+
+    [DataContract]
+    public sealed record Listed
+    {
+        [DataMember]
+        public int Kept { get; init; }
+
+        public int LeftOut { get; init; }
+    }
+
+    public sealed class FailedException(string text) : Exception(text);
+
+    public sealed record Converted
+    {
+        [JsonProperty(ItemConverterType = typeof(CardConverter))]
+        public List<Card> Cards { get; init; } = [];
+    }
+
+    public sealed class CardConverter : JsonConverter<Card>
+    {
+        public override void WriteJson(JsonWriter writer, Card? value, JsonSerializer serializer) =>
+            new JObject { ["n"] = value!.Number }.WriteTo(writer);
+
+        public override Card ReadJson(
+            JsonReader reader, Type objectType, Card? existingValue, bool hasExistingValue,
+                JsonSerializer serializer) =>
+            new((string)JObject.Load(reader)["n"]!);
     }
 }

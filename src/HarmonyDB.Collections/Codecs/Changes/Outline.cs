@@ -24,6 +24,9 @@ internal abstract class Outline(Type type, StringComparer names)
     /// <summary>Whether <see cref="Rewrite"/> may change a text.</summary>
     public virtual bool RewritesText => FormerEnumNames.Count > 0;
 
+    /// <summary>Whether the reader would round a fraction to make it fit, and not fail.</summary>
+    public virtual bool RoundsNumbers => false;
+
     /// <summary>The former names of its members, or of an enum's.</summary>
     public IEnumerable<string> FormerNames => Members?.SelectMany(member => member.FormerNames) ?? FormerEnumNames.Keys;
 
@@ -51,6 +54,14 @@ internal abstract class Outline(Type type, StringComparer names)
     /// <summary>A stored text as today's reader needs it. Combined flags are a list of names.</summary>
     public virtual string Rewrite(string text) => string.Join(
         ", ", text.Split(',', StringSplitOptions.TrimEntries).Select(n => FormerEnumNames.GetValueOrDefault(n, n)));
+
+    /// <summary>Whether a member is declared as one that can be null.</summary>
+    protected static bool IsNullable(MemberInfo? member) => member switch
+    {
+        PropertyInfo property => new NullabilityInfoContext().Create(property).ReadState == NullabilityState.Nullable,
+        FieldInfo field => new NullabilityInfoContext().Create(field).ReadState == NullabilityState.Nullable,
+        _ => false,
+    };
 
     /// <summary>The names under which a member with this name in the source may have been stored.</summary>
     protected virtual IEnumerable<string> StoredAs(string name) => [name];
@@ -109,6 +120,12 @@ internal sealed record OutlineMember(string Name, string StoredName, Type Type, 
 
     /// <summary>Whether it is a parameter of the constructor.</summary>
     public bool IsParameter { get; init; }
+
+    /// <summary>Whether it is declared as one that can be null.</summary>
+    public bool IsNullable { get; init; }
+
+    /// <summary>Whether it cannot be null, and the reader would not fail at a stored null.</summary>
+    public bool ReadsNullAsZero { get; init; }
 
     /// <summary>Whether it is only read, as a member is that passes an old name's value on to a new one.</summary>
     public bool IsOnlyRead { get; init; }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 
@@ -36,14 +37,32 @@ internal sealed class TypeChanges
 
     // A parameter is how a type says that it needs a value. A property is suspect only if the stray value would fit it.
     private static bool MayBeSame(OutlineMember absent, Stray stray) =>
-        absent.IsExpected && (absent.IsParameter || (ValueKind.Of(absent.Type) & stray.Kind) != ValueKinds.None);
+        absent.IsExpected && (absent.IsParameter || Fits(absent, stray));
+
+    private static bool Fits(OutlineMember member, Stray stray) => stray.Kind == ValueKinds.None
+        ? member.IsNullable
+        : (ValueKind.Of(member.Type) & stray.Kind) != ValueKinds.None;
+
+    // Akka.NET's JSON puts a letter for its type before a wrapped number.
+    private static void ThrowIfRounded(in Utf8JsonReader reader, Outline outline)
+    {
+        if (outline.RoundsNumbers
+            && double.TryParse(reader.ValueSpan.TrimStart("FM"u8), CultureInfo.InvariantCulture, out double number)
+            && !double.IsInteger(number))
+        {
+            throw DoesNotFit(number.ToString(CultureInfo.InvariantCulture), outline.Type);
+        }
+    }
+
+    private static JsonException DoesNotFit(string stored, Type type) =>
+        new($"The stored {stored} is no {type}. Give the member its former type, or convert it in an event adapter.");
 
     private static void ThrowIfRenamed(Outline outline, List<OutlineMember> absent, List<Stray> strays)
     {
         var pairs = from member in absent
                     from stray in strays
                     where MayBeSame(member, stray)
-                    orderby (ValueKind.Of(member.Type) & stray.Kind) == ValueKinds.None
+                    orderby !Fits(member, stray)
                     select (member.Name, Stray: stray.Name);
         if (pairs.FirstOrDefault() is ({ } name, { } stored))
         {
@@ -74,6 +93,10 @@ internal sealed class TypeChanges
         else if (reader.TokenType == JsonTokenType.String)
         {
             VisitText(in reader, outline);
+        }
+        else if (reader.TokenType == JsonTokenType.Number)
+        {
+            ThrowIfRounded(in reader, outline);
         }
     }
 
@@ -116,6 +139,11 @@ internal sealed class TypeChanges
                     _present.Add(position);
                 }
 
+                if (reader.TokenType == JsonTokenType.Null && member.ReadsNullAsZero)
+                {
+                    throw DoesNotFit($"null of {member.Name}", member.Type);
+                }
+
                 Visit(ref reader, member.Value());
             }
             else if (name == declared.Discriminator && reader.TokenType is JsonTokenType.String or JsonTokenType.Number)
@@ -123,6 +151,10 @@ internal sealed class TypeChanges
                 outline = declared.Derived(reader.TokenType == JsonTokenType.String
                     ? reader.GetString()!
                     : Encoding.UTF8.GetString(reader.ValueSpan));
+            }
+            else if (name is "$" && outline is { RoundsNumbers: true } && reader.TokenType == JsonTokenType.String)
+            {
+                ThrowIfRounded(in reader, outline);
             }
             else if (name is "$ref")
             {

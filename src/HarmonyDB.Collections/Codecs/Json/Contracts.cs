@@ -61,8 +61,39 @@ internal static class Contracts
         {
             contract.CreateObject = type.GetConstructor(TypeFields.Declared, []) is { } constructor
                 ? () => constructor.Invoke(null)
-                : () => RuntimeHelpers.GetUninitializedObject(type);
+                : RecordCreator(type) ?? (() => RuntimeHelpers.GetUninitializedObject(type));
         }
+    }
+
+    // A record with several constructors is filled member by member. Its primary constructor runs first, with its
+    // defaults, so that a member which is not stored yet gets its default or its initializer.
+    private static Func<object>? RecordCreator(Type type)
+    {
+        MethodInfo? deconstruct = type.GetMethods(TypeFields.Declared).FirstOrDefault(method =>
+            method.Name == "Deconstruct" && method.IsDefined(typeof(CompilerGeneratedAttribute)));
+        ConstructorInfo? primary = deconstruct is null
+            ? null
+            : type.GetConstructor(
+                [.. deconstruct.GetParameters().Select(each => each.ParameterType.GetElementType()!)]);
+
+        // An ignored member would keep what its initializer has computed from those defaults.
+        if (primary is null || TypeFields.MembersOf(type).Any(IsIgnored))
+        {
+            return null;
+        }
+
+        object?[] defaults = [.. primary.GetParameters().Select(each => each.HasDefaultValue ? Type.Missing : null)];
+        try
+        {
+            Create();
+            return Create;
+        }
+        catch (TargetInvocationException)
+        {
+            return null;
+        }
+
+        object Create() => primary.Invoke([.. defaults]);
     }
 
     private static void KeepComparers(JsonTypeInfo contract)

@@ -27,6 +27,7 @@ internal sealed class JsonOutline(Shape shape) : Outline(shape.Type, shape.NameC
         {
             FormerNames = FormerNamesOf(member.Property.AttributeProvider as MemberInfo),
             IsExpected = member.IsAlwaysWritten && !shape.HandlesUnknownMembers,
+            IsNullable = IsNullable(member.Property.AttributeProvider as MemberInfo),
             IsOnlyRead = member.Property is { Get: null, Set: not null },
             IsParameter = member.Property.AssociatedParameter is { IsMemberInitializer: false },
         };

@@ -3,13 +3,14 @@ using System.Globalization;
 using System.Reflection;
 using HarmonyDB.Collections;
 using Newtonsoft.Json;
+using Newtonsoft.Json.Converters;
 using Newtonsoft.Json.Linq;
 using Newtonsoft.Json.Serialization;
 
 namespace HarmonyDB.Hosting;
 
 /// <summary>What Akka.NET's JSON expects of a type.</summary>
-internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contract)
+internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contract, bool followsType = true)
     : Outline(contract.UnderlyingType, StringComparer.OrdinalIgnoreCase)
 {
     // What a converter writes may have typed objects anywhere inside it.
@@ -18,15 +19,19 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
     public override OutlineMember[]? Members => field ??=
         contract is JsonObjectContract { ExtensionDataSetter: null } own && !_isOpaque ? Describe(own) : null;
 
-    public override Outline? Element =>
-        outlines.Of((_isOpaque ? null : CompleteContracts.ElementOf(contract)) ?? typeof(object));
+    public override Outline? Element => outlines.Of(
+        _isOpaque || contract is JsonContainerContract { ItemConverter: not (null or ValueBox) }
+            ? typeof(object)
+            : CompleteContracts.ElementOf(contract) ?? typeof(object));
 
     public override Outline? Key =>
         contract is JsonDictionaryContract { DictionaryKeyType: { } key } ? outlines.Of(key) : null;
 
-    public override string? Discriminator => "$type";
+    public override string? Discriminator => followsType ? "$type" : null;
 
     public override bool RewritesText => Type == typeof(DateTime) || base.RewritesText;
+
+    public override bool RoundsNumbers => Type.GetTypeCode(Type) is >= TypeCode.SByte and <= TypeCode.UInt64;
 
     public override Outline? Derived(string name) => outlines.Named(name);
 
@@ -50,28 +55,50 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
         return (isSkipped ? new DateTime(clock.Ticks) : clock).ToString("O", CultureInfo.InvariantCulture);
     }
 
-    private OutlineMember[] Describe(JsonObjectContract own) =>
-    [
-        .. from property in own.Properties.Concat(own.CreatorParameters)
-            .DistinctBy(each => each.PropertyName, StringComparer.OrdinalIgnoreCase)
-           let parameter = own.CreatorParameters.GetClosestMatchProperty(property.PropertyName!)
-           let isRead = !property.Ignored && (property.Writable || parameter is not null)
-           let type = property.PropertyType!
-           select new OutlineMember(
-               property.UnderlyingName!, property.PropertyName!, type, () => ValueOf(property, isRead))
-           {
-               FormerNames = FormerNamesOf(
-                   TypeFields.MembersOf(Type).FirstOrDefault(member => member.Name == property.UnderlyingName)),
-               IsExpected = isRead && property.Readable && property.ShouldSerialize is null,
-               IsOnlyRead = isRead && !property.Readable,
-               IsParameter = parameter is not null,
-               Default = isRead && parameter is not null ? DefaultOf(parameter, property) : null,
-           },
-    ];
+    // A property that is stored under another name still fills the parameter of its own name.
+    private static JsonProperty? ParameterOf(JsonObjectContract own, JsonProperty property) =>
+        own.CreatorParameters.GetClosestMatchProperty(property.PropertyName!)
+        ?? own.CreatorParameters.GetClosestMatchProperty(property.UnderlyingName!);
 
-    private Outline? ValueOf(JsonProperty property, bool isRead) => isRead
-        ? outlines.Of(property.Converter is null or ValueBox ? property.PropertyType! : typeof(object))
-        : null;
+    private OutlineMember[] Describe(JsonObjectContract own)
+    {
+        IEnumerable<JsonProperty?> filled = own.Properties.Select(property => ParameterOf(own, property));
+        return
+        [
+            .. own.Properties.Concat(own.CreatorParameters.Where(parameter => !filled.Contains(parameter)))
+                .DistinctBy(each => each.PropertyName, StringComparer.OrdinalIgnoreCase)
+                .Select(property => Describe(own, property)),
+        ];
+    }
+
+    private OutlineMember Describe(JsonObjectContract own, JsonProperty property)
+    {
+        JsonProperty? parameter = ParameterOf(own, property);
+        bool isRead = !property.Ignored && (property.Writable || parameter is not null);
+        MemberInfo? member = TypeFields.MembersOf(Type).FirstOrDefault(each => each.Name == property.UnderlyingName);
+        string[] alias = parameter?.PropertyName is { } name && own.Properties.GetClosestMatchProperty(name) is null
+            ? [name]
+            : [];
+        return new(property.UnderlyingName!, property.PropertyName!, property.PropertyType!, Value)
+        {
+            FormerNames = [.. FormerNamesOf(member), .. alias],
+            IsExpected = isRead && property.Readable && property.ShouldSerialize is null,
+            IsOnlyRead = isRead && !property.Readable,
+            IsParameter = parameter is not null,
+            IsNullable = IsNullable(member),
+            ReadsNullAsZero = isRead && outlines.IsComplete && property.Converter is null
+                && Type.GetTypeCode(property.PropertyType) is not (TypeCode.Object or TypeCode.String),
+            Default = isRead && parameter is not null ? DefaultOf(parameter, property) : null,
+        };
+
+        Outline? Value() => property switch
+        {
+            _ when !isRead => null,
+            { Converter: not (null or ValueBox) } => outlines.Of(typeof(object)),
+            { ItemConverter: not null } => outlines.ConvertedItems,
+            _ => outlines.Of(property.PropertyType!),
+        };
+    }
 
     // Akka.NET's own writer leaves out null, 0 and false. So there, an absent parameter is new only if it cannot be
     // null.
@@ -114,6 +141,10 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
 
         public bool IsComplete => isComplete;
 
+        /// <summary>A collection whose items a converter has written, whatever its own class says of them.</summary>
+        public TypedOutline ConvertedItems => field ??=
+            new(this, serializer.ContractResolver.ResolveContract(typeof(object)), followsType: false);
+
         /// <summary>Null for raw JSON, whose text is the application's.</summary>
         public TypedOutline? Of(Type type) => _byType.GetOrAdd(
             type,
@@ -144,6 +175,7 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
         }
 
         public bool HasConverter(JsonContract contract) => contract.Converter is not null
+            || contract.InternalConverter is not (null or KeyValuePairConverter)
             || serializer.Converters.Any(converter => converter.CanConvert(contract.UnderlyingType));
 
         public string Write(object value) => write(value);
