@@ -1,6 +1,6 @@
 namespace HarmonyDB.Persistence;
 
-/// <summary>Decides how long a plugin's calls are repeated. Thread-safe.</summary>
+/// <summary>Decides how long a call that has a time limit is repeated. Thread-safe.</summary>
 /// <param name="settings">The plugin's section. Only a default timeout is extended by an automatic restore.</param>
 /// <param name="awaitsRestore">Whether the database's requests wait for an automatic restore now.</param>
 /// <param name="time">The clock.</param>

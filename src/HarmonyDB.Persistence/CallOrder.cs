@@ -7,7 +7,7 @@ internal sealed class CallOrder
 {
     private readonly Dictionary<string, Task> _last = new(StringComparer.Ordinal);
 
-    /// <summary>Queues a call, which must dispose its turn after <see cref="Turn.Earlier"/> has completed.</summary>
+    /// <summary>Queues a call. It may run after <see cref="Turn.Earlier"/>, and must dispose its turn.</summary>
     public Turn Enter(string id)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -47,7 +47,23 @@ internal sealed class CallOrder
         /// <summary>Completes when all earlier calls have ended. It never fails.</summary>
         public Task Earlier => earlier;
 
-        /// <summary>Lets the next call run.</summary>
-        public void Dispose() => order.Leave(id, ended);
+        /// <summary>Lets the next call run, once the earlier ones have ended too.</summary>
+        public void Dispose()
+        {
+            if (earlier.IsCompleted)
+            {
+                order.Leave(id, ended);
+            }
+            else
+            {
+                _ = LeaveLaterAsync();
+            }
+        }
+
+        private async Task LeaveLaterAsync()
+        {
+            await earlier.ConfigureAwait(false);
+            order.Leave(id, ended);
+        }
     }
 }

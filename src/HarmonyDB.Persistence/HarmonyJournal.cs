@@ -28,7 +28,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     public HarmonyJournal(Config config)
     {
         var settings = PluginSettings.From(Context.System, Self.Path.Name, config);
-        _store = new PluginStore(Context.System, settings);
+        _store = new PluginStore(Context.System, settings) { WaitsOutOutages = true };
         _move = new UnfinishedMove(settings);
         ComposedAdapters.Install(this, Context.System, settings.PluginId);
         PluginShutdown.Register(Context, _store);

@@ -69,7 +69,7 @@ public sealed class HarmonyPersistence : IExtension
     /// <param name="persistenceId">The id. It need not exist.</param>
     /// <param name="pluginId">As for <see cref="Streams"/>. Snapshots under another journal name are kept.</param>
     /// <param name="cancellationToken">Cancels the wait; the purge may still happen.</param>
-    /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>call-timeout</c>.</exception>
+    /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>request-timeout</c>.</exception>
     public Task PurgeAsync(string persistenceId, string? pluginId = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(persistenceId);

@@ -21,8 +21,8 @@ namespace HarmonyDB.Persistence;
 /// that starts after it misses and repeats nothing. A query sees every write that was acknowledged before it started,
 /// and no deleted event. Live queries are pushed, and wait out any outage. A current query ends with what existed when
 /// it started, and fails with a <see cref="HarmonyException"/> if there is no quorum for the journal's
-/// <c>call-timeout</c>. A running query fails with <see cref="ClusterChangedException"/> if the database is restored or
-/// recovered, and with <see cref="UnreadableEventException"/> at an event that cannot be read.
+/// <c>request-timeout</c>. A running query fails with <see cref="ClusterChangedException"/> if the database is restored
+/// or recovered, and with <see cref="UnreadableEventException"/> at an event that cannot be read.
 /// </remarks>
 public sealed class HarmonyReadJournal :
     IEventsByPersistenceIdQuery,
@@ -99,7 +99,7 @@ public sealed class HarmonyReadJournal :
     /// up to that offset may then be ahead of the journal. A query from it gets all events since the restore.
     /// </summary>
     /// <returns>Null if the offset is not lost, or is not a <see cref="Sequence"/>.</returns>
-    /// <exception cref="HarmonyException">There was no quorum for the journal's <c>call-timeout</c>.</exception>
+    /// <exception cref="HarmonyException">There was no quorum for the journal's <c>request-timeout</c>.</exception>
     public Task<PositionLoss?> FindLossAsync(Offset? offset, CancellationToken cancellationToken = default) =>
         offset is Sequence { Value: > 0 and var position }
             ? _store.CallAsync("find_loss", "", s => s.FindLossAsync(position, cancellationToken), cancellationToken)

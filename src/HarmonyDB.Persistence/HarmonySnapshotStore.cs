@@ -19,7 +19,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     public HarmonySnapshotStore(Config config)
     {
         var settings = PluginSettings.From(Context.System, Self.Path.Name, config);
-        _store = new PluginStore(Context.System, settings);
+        _store = new PluginStore(Context.System, settings) { WaitsOutOutages = true };
         _backlog = new SnapshotBacklog(new SpillFile(Path.GetTempPath()), settings.CallTimeout);
         PluginShutdown.Register(Context, _store);
     }
@@ -61,7 +61,8 @@ public sealed class HarmonySnapshotStore : SnapshotStore
             id,
             RecoveredWriter.Of(_caller.Find()),
             streams => entry.UseAsync(s => streams.SaveSnapshotAsync(id, s, cancellationToken), cancellationToken),
-            cancellationToken).ConfigureAwait(false);
+            cancellationToken,
+            hasTimeLimit: !entry.IsWithinBudget).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

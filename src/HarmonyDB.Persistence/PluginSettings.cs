@@ -8,7 +8,7 @@ namespace HarmonyDB.Persistence;
 /// <param name="Database">The database's name; null for the unnamed one.</param>
 /// <param name="JournalName">The journal within the database.</param>
 /// <param name="Serializer">The serializer for types without a binding; null for that of <c>object</c>.</param>
-/// <param name="CallTimeout">How long a call waits for the database.</param>
+/// <param name="CallTimeout">The limit of one request, of a rule's run, and of a call that has a time limit.</param>
 internal sealed record PluginSettings(
     string PluginId, string? Database, string JournalName, string? Serializer, TimeSpan CallTimeout)
 {
@@ -35,7 +35,7 @@ internal sealed record PluginSettings(
         "recovery-event-timeout", "replay-filter.mode",
     ];
 
-    /// <summary>Whether the application has not set <see cref="CallTimeout"/>.</summary>
+    /// <summary>Whether the application has not limited all calls with <c>circuit-breaker.call-timeout</c>.</summary>
     public bool HasDefaultTimeout { get; init; }
 
     /// <summary>Whether new payloads are compressed.</summary>
@@ -54,7 +54,7 @@ internal sealed record PluginSettings(
         {
             bool isSnapshotStore =
                 section.GetString("class", "").Contains(nameof(HarmonySnapshotStore), StringComparison.Ordinal);
-            timeout = isSnapshotStore ? SnapshotTimeout : JournalTimeout;
+            timeout = section.GetTimeSpan("request-timeout", isSnapshotStore ? SnapshotTimeout : JournalTimeout);
         }
 
         return new PluginSettings(

@@ -75,26 +75,32 @@ internal sealed class PluginStore
     public PluginTelemetry Telemetry { get; }
 
     /// <summary>
+    /// Whether its calls have no time limit, unless the application has set one. It is for the plugins of actors, which
+    /// stop when a call fails.
+    /// </summary>
+    public bool WaitsOutOutages { get; init; }
+
+    /// <summary>
     /// Makes a call after all earlier ones for its persistence id, and repeats it while the database is unavailable or
-    /// overloaded, also if its outcome is unknown.
+    /// overloaded, also if its outcome is unknown. One that <c>hasTimeLimit</c> ignores <see cref="WaitsOutOutages"/>.
     /// </summary>
     public async Task<T> CallAsync<T>(
-        string operation, string persistenceId, Func<IFencedStreams, Task<T>> call, CancellationToken cancellationToken)
+        string operation,
+        string persistenceId,
+        Func<IFencedStreams, Task<T>> call,
+        CancellationToken cancellationToken,
+        bool hasTimeLimit = false)
     {
         PluginTelemetry.Operation timed = Telemetry.Start(operation, persistenceId);
         Exception? failure = null;
         try
         {
+            bool isEndless = WaitsOutOutages && _settings.HasDefaultTimeout && !hasTimeLimit;
             long started = _deadline.Start();
             using CallOrder.Turn turn = _order.Enter(persistenceId);
-            await turn.Earlier.ConfigureAwait(false);
+            await (isEndless || !_settings.HasDefaultTimeout ? turn.Earlier : AwaitInTimeAsync(turn.Earlier, started))
+                .ConfigureAwait(false);
             IFencedStreams streams = Streams;
-            if (_settings.HasDefaultTimeout && !_deadline.HasTime(started))
-            {
-                throw new RequestTimeoutException(
-                    "The call timed out behind earlier ones, and had no effect. Check that the database has a "
-                    + "quorum and free space, or set the plugin's circuit-breaker.call-timeout.");
-            }
 
             // Not a RetryLoop, which would add a state machine to every write.
             for (int attempt = 1; ; attempt++)
@@ -111,7 +117,7 @@ internal sealed class PluginStore
                         "The node is shutting down, and the database has no quorum. A write that was in progress "
                         + "may or may not have happened.");
                 }
-                catch (HarmonyException e) when (RetryLoop.MayRepeat(e) && _deadline.HasTime(started))
+                catch (HarmonyException e) when (RetryLoop.MayRepeat(e) && (isEndless || _deadline.HasTime(started)))
                 {
                     await PauseAsync(Backoff.After(attempt), cancellationToken).ConfigureAwait(false);
                 }
@@ -139,7 +145,8 @@ internal sealed class PluginStore
         string persistenceId,
         RecoveredWriter? writer,
         Func<IEventStreams, Task> call,
-        CancellationToken cancellationToken) =>
+        CancellationToken cancellationToken,
+        bool hasTimeLimit = false) =>
         CallAsync(
             operation,
             persistenceId,
@@ -149,7 +156,8 @@ internal sealed class PluginStore
                     .ConfigureAwait(false);
                 return true;
             },
-            cancellationToken);
+            cancellationToken,
+            hasTimeLimit);
 
     /// <summary>
     /// Runs a query, and repeats its start while the database is unavailable or overloaded: a live one forever. Once it
@@ -178,6 +186,9 @@ internal sealed class PluginStore
         ReadAsync((streams, token) => streams.ListAsync(follow: false, token), isLive: false, cancellationToken)
             .Select(stream => stream.Name);
 
+    /// <summary>Makes a linearizable read, which fails soon if the database has no quorum.</summary>
+    public Task ProbeAsync(CancellationToken token) => _streams.Value.Probe.GetAsync("health", token);
+
     /// <summary>Adds a linearizable read to the health of the plugin's circuit breaker.</summary>
     public async Task<PersistenceHealthCheckResult> CheckHealthAsync(
         Task<PersistenceHealthCheckResult> breaker, CancellationToken cancellationToken)
@@ -186,7 +197,7 @@ internal sealed class PluginStore
         PersistenceHealthCheckResult result = await breaker.ConfigureAwait(false);
         try
         {
-            await _streams.Value.Probe.GetAsync("health", cancellationToken).ConfigureAwait(false);
+            await ProbeAsync(cancellationToken).ConfigureAwait(false);
             return result;
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -208,7 +219,7 @@ internal sealed class PluginStore
         {
             try
             {
-                await _streams.Value.Probe.GetAsync("health").ConfigureAwait(false);
+                await ProbeAsync(CancellationToken.None).ConfigureAwait(false);
                 failures = 0;
                 _abandoned = _abandoned.IsCancellationRequested ? new() : _abandoned;
             }
@@ -242,6 +253,21 @@ internal sealed class PluginStore
             throw new RequestTimeoutException(
                 "A projection with StartsAtEnd has yet to record the journal's end. Check that the database has a "
                 + "quorum and free space.");
+        }
+    }
+
+    // The earlier calls may have no time limit.
+    private async Task AwaitInTimeAsync(Task earlier, long started)
+    {
+        while (!earlier.IsCompleted)
+        {
+            await earlier.WaitAsync(_settings.CallTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!_deadline.HasTime(started))
+            {
+                throw new RequestTimeoutException(
+                    "The call timed out behind earlier ones, and had no effect. Check that the database has a "
+                    + "quorum and free space, or raise the plugin's request-timeout.");
+            }
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed class SnapshotBacklog(SpillFile file, TimeSpan timeout, long max
         int bytes = snapshot.Data.Length;
         if (_memory.TryEnter(bytes) is null)
         {
-            return new InMemory(snapshot, new(_memory, bytes));
+            return new InMemory(snapshot, new(_memory, bytes)) { IsWithinBudget = true };
         }
 
         try
@@ -44,6 +44,9 @@ internal sealed class SnapshotBacklog(SpillFile file, TimeSpan timeout, long max
     /// <summary>A snapshot that waits. Dispose it once.</summary>
     internal abstract class Entry : IDisposable
     {
+        /// <summary>Whether it fits the budget. Others would fill the disk if they waited without a limit.</summary>
+        public bool IsWithinBudget { get; init; }
+
         /// <summary>Makes one attempt to save it.</summary>
         public abstract Task UseAsync(Func<StreamSnapshot, Task> save, CancellationToken token);
 

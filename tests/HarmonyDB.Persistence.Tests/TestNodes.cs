@@ -47,6 +47,9 @@ internal sealed class TestNodes : IAsyncDisposable
     /// <summary>Whether the local node, and node 3 of the cluster, use a connection string.</summary>
     public bool IsConnected { get; init; }
 
+    /// <summary>Further settings of each ActorSystem.</summary>
+    public string AkkaHocon { get; init; } = "";
+
     /// <summary>The last server that <see cref="DatabaseAsync"/> has started; null if none.</summary>
     public ActorSystem? Server { get; private set; }
 
@@ -77,7 +80,8 @@ internal sealed class TestNodes : IAsyncDisposable
         Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> configure, Action<IServiceCollection>? services = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddAkka("shop", akka => configure(akka.AddHocon(AkkaSettings, HoconAddMode.Prepend)));
+        builder.Services.AddAkka(
+            "shop", akka => configure(akka.AddHocon($"{AkkaSettings}\n{AkkaHocon}", HoconAddMode.Prepend)));
         services?.Invoke(builder.Services);
         IHost host = builder.Build();
         try

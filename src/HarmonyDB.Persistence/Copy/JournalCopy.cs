@@ -76,7 +76,7 @@ public sealed class JournalCopy
     /// <exception cref="JournalCopyException">The copy differs from the source.</exception>
     /// <exception cref="UnreadableEventException">An event of the source cannot be read or serialized.</exception>
     /// <exception cref="TimeoutException">The source has not responded.</exception>
-    /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>call-timeout</c>.</exception>
+    /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>request-timeout</c>.</exception>
     public async Task<JournalCopyProgress> RunAsync(
         Action<JournalCopyProgress>? progress = null, CancellationToken cancellationToken = default)
     {
@@ -110,7 +110,7 @@ public sealed class JournalCopy
     /// <exception cref="JournalCopyException">They differ.</exception>
     /// <exception cref="UnreadableEventException">An event of the source cannot be read.</exception>
     /// <exception cref="TimeoutException">The source has not responded.</exception>
-    /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>call-timeout</c>.</exception>
+    /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>request-timeout</c>.</exception>
     public async Task<long> VerifyAsync(CancellationToken cancellationToken = default)
     {
         await LeaveContext();

@@ -99,7 +99,7 @@ public sealed class HarmonyEvents
     /// <exception cref="ArgumentException">This node has no such rule.</exception>
     /// <exception cref="RuleAdoptionException">An old event breaks the rule, or is deleted.</exception>
     /// <exception cref="HarmonyException">
-    /// The database was unavailable for the journal's <c>call-timeout</c>.
+    /// The database was unavailable for the journal's <c>request-timeout</c>.
     /// </exception>
     public Task AdoptAsync(
         string name,

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using HarmonyDB.Client;
@@ -22,23 +21,20 @@ internal sealed class RuledWriteCall(
     private const int MaxKeys = 1536;
     private const int MaxBytes = 256 << 10;
 
-    // A timer may fire early. With this margin, the store's own clock also sees the timeout.
-    private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(100);
-
-    private readonly long _started = Stopwatch.GetTimestamp();
-
     // The last rejection of each write in any attempt, since one of unknown outcome may be the one that was stored.
     private readonly Dictionary<int, Rejection> _rejections = [];
     private int _maxWrites = int.MaxValue;
+    private CancellationTokenSource? _hang;
+    private LocalRule? _running;
     private bool _hasRunRules;
 
     /// <inheritdoc cref="WriteCall.StoreAsync"/>
     public async Task<IImmutableList<Exception?>?> StoreAsync(IFencedStreams streams)
     {
-        // A call that has waited for an automatic restore is past its timeout, and gets a new one.
-        TimeSpan left = store.CallTimeout - Stopwatch.GetElapsedTime(_started);
-        using var timeout = new CancellationTokenSource(left > TimeSpan.Zero ? left + TimerSlack : store.CallTimeout);
-        CancellationToken token = timeout.Token;
+        // Only a rule's own run has a time limit. The requests around it wait out an outage.
+        using var hang = new CancellationTokenSource();
+        CancellationToken token = hang.Token;
+        _hang = hang;
         try
         {
             // A rule may block its thread, and ignore the token.
@@ -46,10 +42,12 @@ internal sealed class RuledWriteCall(
         }
         catch (OperationCanceledException e) when (token.IsCancellationRequested)
         {
+            // The rule may have waited for a read in an outage. The probe's failure then causes another attempt.
             call.MayHaveHappened = true;
-            throw new OutcomeUnknownException(
-                $"The write and its rules took longer than the journal's call-timeout of {store.CallTimeout}. It may "
-                + "or may not have happened. Check that the database has a quorum, and that no rule hangs.",
+            await store.ProbeAsync(CancellationToken.None).ConfigureAwait(false);
+            throw new TimeoutException(
+                $"The rule \"{_running?.Rule.Name}\" has not returned for {store.CallTimeout}, so the write fails. A "
+                + "rule must not wait for anything but its own reads.",
                 e);
         }
     }
@@ -145,7 +143,7 @@ internal sealed class RuledWriteCall(
         return new Attempt(writes, journal);
     }
 
-    private static async ValueTask<Rejection?> JudgeAsync(
+    private async ValueTask<Rejection?> JudgeAsync(
         AtomicWrite write, LocalRule[] enforced, TransactionScope scope, CancellationToken token)
     {
         foreach (IPersistentRepresentation message in (IImmutableList<IPersistentRepresentation>)write.Payload)
@@ -154,7 +152,7 @@ internal sealed class RuledWriteCall(
             var e = new RuleEvent(message.PersistenceId, message.SequenceNr, payload);
             foreach (LocalRule rule in enforced)
             {
-                if (await rule.JudgeAsync(e, scope, token).ConfigureAwait(false) is { } cause)
+                if (await RunInTimeAsync(rule, e, scope, token).ConfigureAwait(false) is { } cause)
                 {
                     return new Rejection(rule, cause);
                 }
@@ -162,6 +160,24 @@ internal sealed class RuledWriteCall(
         }
 
         return null;
+    }
+
+    private async ValueTask<Exception?> RunInTimeAsync(
+        LocalRule rule, RuleEvent e, TransactionScope scope, CancellationToken token)
+    {
+        _running = rule;
+        _hang!.CancelAfter(store.CallTimeout);
+        try
+        {
+            return await rule.JudgeAsync(e, scope, token).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (!token.IsCancellationRequested)
+            {
+                _hang.CancelAfter(Timeout.InfiniteTimeSpan);
+            }
+        }
     }
 
     // Takes the next writes as they were stored.

@@ -118,7 +118,7 @@ public sealed class RuleTests(SharedNodes nodes)
     [InlineData("hang", false)]
     public async Task DatabaseError_InARule_IsAWaitOrAFailure_ButNoRejection(string kind, bool succeeds)
     {
-        var shop = new Shop(Add(nodes.Local, kind == "hang" ? "circuit-breaker.call-timeout = 1s" : null));
+        var shop = new Shop(Add(nodes.Local, kind == "hang" ? "request-timeout = 1s" : null));
         int runs = 0;
         var late = new TaskCompletionSource();
         shop.AddRule().Before = (_, _) => (++runs, kind) switch
