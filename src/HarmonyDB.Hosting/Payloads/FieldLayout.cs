@@ -23,7 +23,7 @@ internal sealed class FieldLayout(Func<object, byte[]> serialize) : Layout
     public override string FieldRemedy =>
         "To store it, mark it with Newtonsoft.Json's [JsonProperty]. If it may be lost, mark it [IgnoreDataMember].";
 
-    public override string TypeRemedy(Type type) => "Declare it with its own type.";
+    public override string TypeRemedy(Type type) => "Put it in a property that is declared with its own type.";
 
     public override bool Skips(object? value, object? copy) => value is Delegate;
 
