@@ -44,7 +44,7 @@ internal static class Node
                 Roles = ["harmony"],
                 SeedNodes = [.. seedPorts.Select(seed => $"akka.tcp://bank@127.0.0.1:{seed}")],
             })
-            .WithHarmonyDb(db => (db.DataDirectory, db.Transport) = (directory, HarmonyTransport.Sockets))
+            .WithHarmonyDb(db => db.DataDirectory = directory)
             .WithHarmonyPersistence()
             .WithHarmonyRule<UniqueName>()
             .WithHarmonyRule<DepositOnce>()

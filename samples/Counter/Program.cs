@@ -25,7 +25,7 @@ foreach (int port in nodes.Ports)
         .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{nodes.Ports[0]}"], Roles = ["harmony"] })
         .WithHarmonyDb(db =>
         {
-            (db.DataDirectory, db.Transport) = (nodes.DirectoryOf(port), HarmonyTransport.Sockets);
+            db.DataDirectory = nodes.DirectoryOf(port);
             db.LeaseReads = LeaseReadMode.Everywhere;
         })
         .WithActors((system, registry, resolver) =>

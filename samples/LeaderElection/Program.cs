@@ -16,7 +16,6 @@ foreach (var port in nodes.Ports)
         .WithHarmonyDb(db =>
         {
             db.DataDirectory = nodes.DirectoryOf(port);
-            db.Transport = HarmonyTransport.Sockets;
             db.Members = [.. nodes.Ports.Select(member => $"127.0.0.1:{member}")];
         }));
 

@@ -23,7 +23,7 @@ string[] seeds = [.. Enumerable.Range(4051, 3).Select(seed => $"akka.tcp://shop@
 builder.Services.AddAkka("shop", akka => akka
     .WithRemoting("127.0.0.1", port)
     .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] })
-    .WithHarmonyDb(db => (db.DataDirectory, db.Transport) = ($"data/{port}", HarmonyTransport.Sockets))
+    .WithHarmonyDb(db => db.DataDirectory = $"data/{port}")
     .WithHarmonyPersistence()
     .WithHarmonyProjection<EventCounts>());
 

@@ -15,7 +15,7 @@ builder.Services.AddAuthentication().AddCookie();
 builder.Services.AddAkka("shop", akka => akka
     .WithRemoting("127.0.0.1", port)
     .WithClustering(new() { SeedNodes = [.. seeds.Select(p => $"akka.tcp://shop@127.0.0.1:{p}")], Roles = ["harmony"] })
-    .WithHarmonyDb(db => (db.DataDirectory, db.Transport) = ($"data/{port}", HarmonyTransport.Sockets)));
+    .WithHarmonyDb(db => db.DataDirectory = $"data/{port}"));
 
 WebApplication app = builder.Build();
 app.UseSession();

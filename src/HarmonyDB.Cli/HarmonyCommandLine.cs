@@ -60,6 +60,7 @@ internal sealed class HarmonyCommandLine
         Add(config, new ConfigInitCommand(host, _globals));
         Add(config, new ConfigCheckCommand(host, _globals));
         Add(config, new ConfigShowCommand(host, _globals));
+        Add(_root, new NewClusterKeyCommand(host, _globals));
         Add(_root, new PlaygroundCommand(host, _globals));
         Add(_root, new PutCommand(host, _globals));
         Add(_root, new GetCommand(host, _globals));

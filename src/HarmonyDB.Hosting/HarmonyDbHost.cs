@@ -95,7 +95,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     // Without remoting, and so without a port.
     private static ActorSystem CreateLocalSystem(Config settings) => ActorSystem.Create(
         settings.WithFallback(HarmonyConfig.Reference).GetString("harmony.cluster.actor-system"),
-        ConnectionStrings.Hide(settings).WithFallback(HarmonyConfig.Parse(
+        Secrets.Hide(settings).WithFallback(HarmonyConfig.Parse(
             $"akka {{ loglevel = WARNING, log-dead-letters = off }}\n{RemotingDefaults.StopTimeout}")));
 
     private IHarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)

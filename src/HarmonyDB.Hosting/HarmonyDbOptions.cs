@@ -47,6 +47,17 @@ public sealed class HarmonyDbOptions
     public IReadOnlyList<string> Members { get; set; } = [];
 
     /// <summary>
+    /// <c>harmony.peer.cluster-key</c>: the secret that all nodes share. It gives the ActorSystem's remoting mutual
+    /// TLS, the application's messages included, and leaves its addresses as they are. A node whose remoting is beyond
+    /// loopback does not start without it or certificates. <c>harmony new-cluster-key</c> prints one.
+    /// </summary>
+    /// <remarks>
+    /// A key is 32 random bytes in base64; anything else fails the start. To change it by rolling restarts, give a list
+    /// with commas: a node uses the first entry and accepts all, and <c>none</c> stands for clear text.
+    /// </remarks>
+    public string? ClusterKey { get; set; }
+
+    /// <summary>
     /// <c>cluster.role</c>: the Akka.Cluster role of the nodes that hold data. Default: <c>harmony</c>.
     /// </summary>
     public string? Role { get; set; }
@@ -86,7 +97,8 @@ public sealed class HarmonyDbOptions
 
     /// <summary>
     /// <c>transport</c>: Akka.Remote's transport for the whole ActorSystem, the application's messages included. The
-    /// start fails if databases disagree, or if it cannot honour a setting of remoting. Default: DotNetty.
+    /// start fails if databases disagree, or if it cannot honour a setting of remoting. Default: sockets, unless a
+    /// setting of remoting needs DotNetty.
     /// </summary>
     public HarmonyTransport? Transport { get; set; }
 
@@ -147,8 +159,13 @@ public sealed class HarmonyDbOptions
             {(Members.Count == 0 ? "" : $"cluster.members = [{string.Join(", ", members)}]")}
             """;
         Config section = HarmonyConfig.Parse(options).WithFallback(HarmonyConfig.Parse(Hocon ?? ""));
-        return section.IsEmpty
+        Config own = section.IsEmpty
             ? Config.Empty
             : Enumerable.Reverse(SectionOf(Name).Split('.')).Aggregate(section, (inner, key) => inner.Root.AtKey(key));
+
+        // Remoting has one key for all databases.
+        return ClusterKey is null
+            ? own
+            : own.WithFallback(HarmonyConfig.Parse($"{Configuration.ClusterKey.Setting} = {Quote(ClusterKey)}"));
     }
 }

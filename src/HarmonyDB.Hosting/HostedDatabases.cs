@@ -111,6 +111,11 @@ internal sealed class HostedDatabases : Setup, IExtension
             _problems.Add($"HarmonyDbOptions.Hocon of {Describe(name)}: {e.Message}");
         }
 
+        if (options.ClusterKey is { } key && _databases.Exists(other => (other.ClusterKey ?? key) != key))
+        {
+            _problems.Add("The databases have different values of ClusterKey, but share one port. Set it once.");
+        }
+
         _databases.Add(options);
         Defaults.AddDatabase();
         _builder.WithHealthCheck(

@@ -250,6 +250,22 @@ public sealed class EtcdFlagsTests : IDisposable
     }
 
     [Fact]
+    public async Task ClusterKey_OpensThePeerPort_AndOnlyConfigInitWritesIt()
+    {
+        string key = (await RunAsync(["new-cluster-key"])).Output.Trim();
+        string[] flags = ["--initial-advertise-peer-urls", "http://node.invalid:2380"];
+
+        CommandRun refused = await RunAsync(["config", "check", .. flags]);
+        CommandRun shown = await RunAsync(["config", "show", .. flags, "--cluster-key", key]);
+        CommandRun written = await RunAsync(["config", "init", "-o", "-", .. flags, "--cluster-key", key]);
+
+        Assert.Contains("--cluster-key or HARMONY_CLUSTER_KEY", refused.Error, StringComparison.Ordinal);
+        Assert.Contains("harmony.peer.cluster-key = \"***\"", shown.Output, StringComparison.Ordinal);
+        Assert.Contains($"harmony.peer.cluster-key = \"{key}\"", written.Output, StringComparison.Ordinal);
+        Assert.NotEqual(key, (await RunAsync(["new-cluster-key"])).Output.Trim());
+    }
+
+    [Fact]
     public async Task ConfigCheck_ReadsTheTlsFiles()
     {
         const string Flags = "--listen-peer-urls https://localhost:1 --peer-cert-file missing.pem --peer-key-file k";

@@ -12,7 +12,9 @@ namespace HarmonyDB.Hosting.Tests;
 public sealed class TransportTests
 {
     [Theory]
-    [InlineData("remoting default", "DotNetty.TcpTransport")]
+    [InlineData("remoting default", "SocketTransport")]
+    [InlineData("remoting dotnetty", "DotNetty.TcpTransport")]
+    [InlineData("remoting default own-class", "DotNetty.TcpTransport")]
     [InlineData("remoting option", "SocketTransport")]
     [InlineData("option remoting", "SocketTransport")]
     [InlineData("hocon default remoting", "SocketTransport")]
@@ -57,6 +59,10 @@ public sealed class TransportTests
         {
             "remoting" => akka.WithRemoting("127.0.0.1", 0),
             "hocon" => akka.AddHocon("harmony.transport = sockets", HoconAddMode.Append),
+            "own-class" => akka.AddHocon(
+                "akka.remote.dot-netty.tcp.transport-class = "
+                + "\"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"",
+                HoconAddMode.Append),
             "option" => akka.WithHarmonyDb(hosts.In("a", db => db.Transport = HarmonyTransport.Sockets)),
             "dotnetty" => akka.WithHarmonyDb(hosts.In("a", db => db.Transport = HarmonyTransport.DotNetty)),
             "named" => akka.WithHarmonyDb(

@@ -27,7 +27,7 @@ namespace HarmonyDB.Hosting.Tests;
 public sealed class UsualHostsTests(UsualHostsTests.Server server)
     : IClassFixture<UsualHostsTests.Server>, IDisposable
 {
-    private const string OpenPort = "Anyone who reaches it";
+    private const string Insecure = "harmony.server.insecure = on";
 
     // What each way warns of if it embeds the database, beside the mistake that all of them have.
     private static readonly Dictionary<string, string[]> Ways = new()
@@ -36,8 +36,8 @@ public sealed class UsualHostsTests(UsualHostsTests.Server server)
         ["WebApplication"] = [],
         ["ActorSystem"] = [],
         ["Serilog"] = [],
-        ["TLS from options"] = [OpenPort, "ValidateCertificateHostname"],
-        ["TLS from HOCON"] = [OpenPort, "validate-certificate-hostname"],
+        ["TLS from options"] = ["ValidateCertificateHostname"],
+        ["TLS from HOCON"] = ["validate-certificate-hostname"],
         ["TLS with a callback"] = ["own validator"],
         ["beside harmony start"] = [],
     };
@@ -77,6 +77,7 @@ public sealed class UsualHostsTests(UsualHostsTests.Server server)
             akka { loggers = ["{{typeof(AkkaSink).AssemblyQualifiedName}}"], stdout-loglevel = OFF }
             harmony { {{place}}, {{mistake}}, limits.request-timeout = 50s, slow-operation-threshold = 1m }
             harmony { {{members}} }
+            {{(way.StartsWith("TLS from", StringComparison.Ordinal) && !isConnected ? Insecure : "")}}
             """;
         using IHost? host = way == "ActorSystem" ? null : Build(way, hocon);
         await (host?.StartAsync() ?? Task.CompletedTask);

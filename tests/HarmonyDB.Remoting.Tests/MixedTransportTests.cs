@@ -122,9 +122,12 @@ public sealed class MixedTransportTests() : NodeSystems("sockets")
         Config supported = NodeConfig($"{HarmonyConfig.Tcp}.ssl.certificate.path = n1.pfx");
         Config config = HarmonyConfig.Parse($"{HarmonyConfig.Tcp}.{key} = {value}").WithFallback(supported);
 
-        Assert.Equal((true, false), (HarmonyConfig.SupportsSockets(supported), HarmonyConfig.SupportsSockets(config)));
+        Assert.Equal((true, false), (ChoosesSockets(supported), ChoosesSockets(config)));
         var rejected = Assert.Throws<ConfigurationProblemException>(() => Create(config));
         Assert.Contains(key, rejected.Message, StringComparison.Ordinal);
+
+        static bool ChoosesSockets(Config config) => TransportSettings.ChoosesSockets(
+            new SettingsReader(HarmonyConfig.Parse("harmony.transport = auto").WithFallback(config)));
     }
 
     [SkippableFact]

@@ -24,6 +24,7 @@ internal static class ClusterExamples
             {
                 db.DataDirectory = "harmony-data";    // the default; if you have set another, keep that
                 db.AllowBootstrap = false;            // the database exists already
+                db.ClusterKey = builder.Configuration["Harmony:ClusterKey"];
             })
             .WithHarmonyPersistence());               // and your other calls, as before
     }

@@ -60,7 +60,7 @@ internal static class EmbeddingExamples
 
     public static void Transport(AkkaConfigurationBuilder akka)
     {
-        akka.WithHarmonyDb(db => db.Transport = HarmonyTransport.Sockets);
+        akka.WithHarmonyDb(db => db.Transport = HarmonyTransport.DotNetty);
     }
 
     public static void WithoutAkkaHosting(IHostApplicationBuilder builder)

@@ -124,5 +124,5 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf, Func<Akka
     // Akka.Hosting's AddHocon converts a section in this way.
     private static bool IsIn(Config hocon, IConfigurationSection key) =>
         hocon.GetValue(key.Path.ToLowerInvariant().Replace(':', '.').Replace('_', '-')) is { } value
-        && (key.Value is null ? value.IsArray() : key.Value == (ConnectionStrings.Reveal(value) ?? value.GetString()));
+        && (key.Value is null ? value.IsArray() : key.Value == Secrets.Reveal(value));
 }

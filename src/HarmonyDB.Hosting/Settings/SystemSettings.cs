@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Hosting;
+using Akka.Remote.Transport.DotNetty;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Hosting;
@@ -46,11 +47,12 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
 
         AreApplied = true;
         HasOwnHook = Given.HasPath(ShutdownSignals.Hook);
-        var reader = new SettingsReader(ConnectionStrings.Hide(Given));
+        var reader = new SettingsReader(Secrets.Hide(Given));
         Embedded = [.. databases.Where(database => ConnectionStrings.Of(Given, database) is null)];
 
         // With connection strings alone, remoting changes only if the application asks for our transport or its TLS.
-        if (databases is [] || Embedded.Count > 0 || reader.HasPeerPemFiles || TransportSettings.AsksForSockets(reader))
+        bool asksForOurs = reader.HasClusterKey || reader.HasPeerPemFiles || TransportSettings.AsksForSockets(reader);
+        if (databases is [] || Embedded.Count > 0 || asksForOurs)
         {
             AddRemoting(reader);
         }
@@ -81,7 +83,8 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
             Append($"{HarmonyConfig.Tcp}.enable-ssl = off");
         }
 
-        Append($"{RemotingDefaults.ForAnySystem(Given)}\n{RemotingDefaults.QuietLog}");
+        DotNettySslSetup? ssl = builder.Setups.OfType<DotNettySslSetup>().LastOrDefault();
+        Append($"{RemotingDefaults.ForAnySystem(Given, ssl)}\n{RemotingDefaults.QuietLog}");
         builder.AddHocon(HarmonyConfig.Akka, HoconAddMode.Append);
     }
 

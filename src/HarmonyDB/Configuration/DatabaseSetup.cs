@@ -43,7 +43,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
             throw new ArgumentException(problem, nameof(database));
         }
 
-        ConnectionStrings.Hide(system.Settings.Config);
+        Secrets.Hide(system.Settings.Config);
         Config given = database is null ? system.Settings.Config : SectionOf(system.Settings.Config, database);
         Config config = given.WithFallback(HarmonyConfig.Reference);
         var reader = new SettingsReader(config)
@@ -140,7 +140,6 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
             """);
         var reader = new SettingsReader(derived.WithFallback(config))
         {
-            IsAutomatic = true,
             ConfigureArchive = given.ConfigureArchive,
             CompactionCause = given.CompactionCause,
             SslSetup = given.SslSetup,

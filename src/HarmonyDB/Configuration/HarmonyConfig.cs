@@ -46,17 +46,18 @@ public static class HarmonyConfig
 
     /// <summary>
     /// Adds what any ActorSystem with a node needs of remoting: frames that hold the largest request, quick
-    /// reconnection, TLS if a peer certificate is configured, the <c>harmony.transport</c>, and <see cref="Akka"/>. It
+    /// reconnection, TLS by a cluster key or certificates, the <c>harmony.transport</c>, and <see cref="Akka"/>. It
     /// chooses neither provider nor address, and closes nothing. The configuration's own values take precedence.
     /// </summary>
     /// <param name="config">Any configuration; its <c>harmony</c> section need not be complete.</param>
+    /// <exception cref="ConfigurationProblemException">The cluster key cannot be used.</exception>
     public static Config ForRemoting(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
         bool followsCluster = new SettingsReader(config).Switch("harmony.cluster.members-from-akka-cluster");
         string downing = followsCluster ? DowningDefaults.For(null) : "";
         string defaults = $"{RemotingDefaults.ForAnySystem(config)}\n{RemotingDefaults.QuietLog}\n{downing}";
-        return config.WithFallback(Parse(defaults)).WithFallback(Akka);
+        return Secrets.Hide(config).WithFallback(Parse(defaults)).WithFallback(Akka);
     }
 
     /// <summary>
@@ -83,17 +84,6 @@ public static class HarmonyConfig
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     public static ActorSystem CreateActorSystem(Config config) =>
         ActorSystem.Create(HarmonySettings.From(config).ActorSystemName, ForActorSystem(config));
-
-    /// <summary>
-    /// Whether <c>harmony.transport = sockets</c> can honour all of a configuration's Akka.Remote settings. If so,
-    /// <c>harmony start</c> uses sockets by default.
-    /// </summary>
-    /// <param name="config">A configuration without Akka.NET's defaults.</param>
-    internal static bool SupportsSockets(Config config)
-    {
-        ArgumentNullException.ThrowIfNull(config);
-        return TransportSettings.FindUnsupported(new SettingsReader(config)) is null;
-    }
 
     /// <summary>
     /// Parses HOCON text. Unlike <see cref="ConfigurationFactory.ParseString(string)"/> it follows the HOCON
@@ -191,7 +181,7 @@ public static class HarmonyConfig
     {
         try
         {
-            return ConnectionStrings.Hide(read());
+            return Secrets.Hide(read());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

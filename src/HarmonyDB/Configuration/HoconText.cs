@@ -14,26 +14,32 @@ internal static partial class HoconText
     public static string List(IEnumerable<string> texts) => $"[{string.Join(", ", texts.Select(Quote))}]";
 
     /// <summary>Each value in a section, with its full path, in the order of the paths.</summary>
-    public static IEnumerable<(string Path, string Value)> Settings(HoconValue section, string prefix = "") =>
+    /// <param name="section">The section.</param>
+    /// <param name="revealsSecrets">Whether <see cref="Secrets"/> are written, instead of <c>***</c>.</param>
+    public static IEnumerable<(string Path, string Value)> Settings(HoconValue section, bool revealsSecrets = false) =>
+        Settings(section, "", revealsSecrets ? Secrets.Reveal : value => value.GetString());
+
+    private static IEnumerable<(string Path, string Value)> Settings(
+        HoconValue section, string prefix, Func<HoconValue, string?> textOf) =>
         section.GetObject().Items.OrderBy(item => item.Key, StringComparer.Ordinal).SelectMany(item =>
             item.Value.IsObject()
-                ? Settings(item.Value, $"{prefix}{Key(item.Key)}.")
-                : [(prefix + Key(item.Key), Format(item.Value, isOutermost: true))]);
+                ? Settings(item.Value, $"{prefix}{Key(item.Key)}.", textOf)
+                : [(prefix + Key(item.Key), Format(item.Value, textOf, isOutermost: true))]);
 
-    private static string Format(HoconValue value, bool isOutermost = false)
+    private static string Format(HoconValue value, Func<HoconValue, string?> textOf, bool isOutermost = false)
     {
         if (value.IsObject())
         {
-            var fields = value.GetObject().Items.Select(item => $"{Key(item.Key)} = {Format(item.Value)}");
+            var fields = value.GetObject().Items.Select(item => $"{Key(item.Key)} = {Format(item.Value, textOf)}");
             return $"{{ {string.Join(", ", fields)} }}";
         }
 
         if (!value.Values.Exists(element => element.IsArray()))
         {
-            return value.GetString() is not { } text ? "null" : Word(text);
+            return textOf(value) is not { } text ? "null" : Word(text);
         }
 
-        string[] items = [.. value.GetArray().Select(item => Format(item))];
+        string[] items = [.. value.GetArray().Select(item => Format(item, textOf))];
         return isOutermost && items is [['{', ..], ..]
             ? $"[\n  {string.Join("\n  ", items)}\n]"
             : $"[{string.Join(", ", items)}]";

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Akka.Remote.Transport.DotNetty;
 
 namespace HarmonyDB.Configuration;
@@ -14,7 +15,7 @@ internal enum PeerProtection
     /// <summary>A peer with a certificate from any authority that the process trusts.</summary>
     ProcessAuthorities,
 
-    /// <summary>A peer with a certificate from the authorities in <c>harmony.peer.tls</c>.</summary>
+    /// <summary>A peer with the cluster key, or a certificate from the CAs in <c>harmony.peer.tls</c>.</summary>
     OwnAuthorities,
 }
 
@@ -28,6 +29,11 @@ internal static class PeerProtections
     /// <param name="setup">That of the ActorSystem; null if it has none, or is not known.</param>
     public static PeerProtection Of(SettingsReader reader, DotNettySslSetup? setup)
     {
+        if (reader.HasClusterKey)
+        {
+            return PeerProtection.OwnAuthorities;
+        }
+
         if (!reader.UsesPeerTls)
         {
             return PeerProtection.None;
@@ -50,6 +56,18 @@ internal static class PeerProtections
 
         bool suppressesValidation = setup?.SuppressValidation ?? reader.Switch($"{Ssl}.suppress-validation");
         return suppressesValidation ? PeerProtection.None : PeerProtection.ProcessAuthorities;
+    }
+
+    /// <summary>How many authorities of this process can certify peers; 0 when no certificate makes a peer.</summary>
+    public static int CountAuthorities(SettingsReader reader, DotNettySslSetup? setup)
+    {
+        if (Of(reader, setup) != PeerProtection.ProcessAuthorities)
+        {
+            return 0;
+        }
+
+        using var trusted = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+        return trusted.Certificates.Count;
     }
 
     /// <summary>Whether remoting listens on a transport other than the one whose settings are judged here.</summary>

@@ -17,6 +17,12 @@ public sealed record PeerSettings
 
     internal TransportSettings Transport { get; private init; }
 
+    /// <summary>The cluster key; null if there is none.</summary>
+    internal ClusterKey? Key { get; private init; }
+
+    /// <summary>The setting that takes the port beyond loopback; null if none does, or it may be insecure.</summary>
+    internal string? ExposedBy { get; private init; }
+
     internal static PeerSettings From(SettingsReader reader, MemberSettings self, bool isInsecure)
     {
         const string ListenPath = "harmony.peer.listen";
@@ -26,6 +32,7 @@ public sealed record PeerSettings
         {
             Listen = listen.Length > 0 ? reader.Endpoint(ListenPath, listen) : null,
             Tls = PeerTlsSettings.From(reader),
+            Key = ClusterKey.From(reader),
             Transport = TransportSettings.From(reader),
             UrlScheme = reader.Text("harmony.peer.url-scheme"),
         };
@@ -42,12 +49,20 @@ public sealed record PeerSettings
             ($"{HostnamePath} {reader.Text(HostnamePath)}", reader.Text(HostnamePath)),
         ];
         string? open = Array.Find(hosts, h => h.Host is { Length: > 0 } && !HarmonySettings.IsLoopback(h.Host)).Setting;
-        if (open is not null && !isInsecure)
+        if (settings.Key is { AcceptsClearText: true })
         {
-            CheckProtection(reader, open);
+            reader.Warnings.Add(
+                $"{ClusterKey.Setting} (ClusterKey) has the entry none, so peers need no key yet. Finish the steps "
+                + "in docs/operate/security.md#change-the-key.");
         }
 
-        return settings;
+        if (open is null || isInsecure)
+        {
+            return settings;
+        }
+
+        CheckProtection(reader, open);
+        return settings with { ExposedBy = open };
     }
 
     private static void CheckProtection(SettingsReader reader, string open)
@@ -55,19 +70,26 @@ public sealed record PeerSettings
         PeerProtection protection = PeerProtections.Of(reader, reader.SslSetup);
         if (protection == PeerProtection.None)
         {
-            // Only what the HOCON shows fails a start. Earlier releases did not see a setup, and accepted it.
-            bool isRefused = !reader.IsAutomatic && PeerProtections.Of(reader, null) == PeerProtection.None;
-            (isRefused ? reader.Problems : reader.Warnings).Add(
-                $"This member's {open} is not loopback, and its peers need no certificate. Anyone who reaches it can "
-                + "read and write everything: set cert-file, key-file and trusted-ca-file in harmony.peer.tls, or "
-                + "harmony.server.insecure = on if the network is private.");
+            reader.Problems.Add(
+                $"This member's {open} is not loopback, and its peers need no key or certificate. Anyone who reaches "
+                + $"it could read and write everything. Give all nodes the same {ClusterKey.Setting} (ClusterKey); "
+                + $"{ClusterKey.HowToMake}. In a cluster that already runs without one, begin with \"none,KEY\": see "
+                + "docs/operate/security.md#change-the-key. Or set harmony.server.insecure = on if the network is "
+                + "protected otherwise.");
         }
-        else if (protection == PeerProtection.Unknown || PeerProtections.HasOtherTransport(reader))
+        else if (PeerProtections.HasOtherTransport(reader))
+        {
+            reader.Problems.Add(
+                $"This member's {open} is not loopback, and akka.remote.enabled-transports has a transport that "
+                + "HarmonyDB does not protect. Any peer that it accepts can read and write everything. Remove it, or "
+                + "set harmony.server.insecure = on if it accepts only your nodes.");
+        }
+        else if (protection == PeerProtection.Unknown)
         {
             reader.Warnings.Add(
-                $"This member's {open} is not loopback, and the application's own validator or transport decides who "
-                + "may connect. Any peer that it accepts can read and write everything. If it accepts only your "
-                + "nodes, set harmony.server.insecure = on to end this warning, or use harmony.peer.tls.");
+                $"This member's {open} is not loopback, and the application's own validator decides who may connect. "
+                + "Any peer that it accepts can read and write everything. If it accepts only your nodes, "
+                + "set harmony.server.insecure = on to end this warning, or use harmony.peer.tls.");
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Akka.Configuration;
+using Akka.Remote.Transport.DotNetty;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Configuration;
@@ -25,12 +26,7 @@ internal static class RemotingDefaults
     /// <summary>The largest request that any member may allow, and room for its envelope.</summary>
     public const int FrameBytes = LimitSettings.RequestBytesLargest + (1 << 20);
 
-    private static string Tls => $$"""
-
-        {{HarmonyConfig.Tcp}} { enable-ssl = on, transport-class = "{{TlsTransport}}, HarmonyDB" }
-        """;
-
-    private static string Sockets => $"\nharmony.transport = sockets\n{SocketTransportClass}";
+    private const string TlsTransportClass = $"{HarmonyConfig.Tcp}.transport-class = \"{TlsTransport}, HarmonyDB\"";
 
     private static string Common => $$"""
         {{StopTimeout}}
@@ -72,17 +68,26 @@ internal static class RemotingDefaults
         """;
 
     /// <summary>What a node needs in any ActorSystem, an application's too.</summary>
-    public static string ForAnySystem(Config config)
+    /// <param name="config">The application's configuration.</param>
+    /// <param name="ssl">The system's TLS from code; null if it has none, or that is not known.</param>
+    /// <exception cref="ConfigurationProblemException">The cluster key cannot be used.</exception>
+    public static string ForAnySystem(Config config, DotNettySslSetup? ssl = null)
     {
-        var reader = new SettingsReader(config);
+        var reader = new SettingsReader(config) { SslSetup = ssl };
+        if (reader.HasClusterKey && ClusterKey.From(reader) is null)
+        {
+            // Remoting would report the same, but buried in its log.
+            throw new ConfigurationProblemException([.. reader.Problems.Distinct()]);
+        }
 
         // Nodes that share a certificate would all reject each other.
         bool sharesCertificate = reader.Switch($"{HarmonyConfig.Tcp}.ssl.suppress-validation")
             || Pkcs12File.IsForAnotherHost(config.GetConfig(HarmonyConfig.Tcp) ?? Config.Empty);
         return Common
             + (sharesCertificate ? "" : $"\n{HostNameCheck} = on")
-            + (reader.UsesPeerTls ? Tls : "")
-            + (TransportSettings.AsksForSockets(reader) ? Sockets : "");
+            + (reader.UsesPeerTls ? $"\n{HarmonyConfig.Tcp}.enable-ssl = on" : "")
+            + (reader.UsesPeerTls || reader.HasClusterKey ? $"\n{TlsTransportClass}" : "")
+            + (TransportSettings.ChoosesSockets(reader) ? $"\n{SocketTransportClass}" : "");
     }
 
     /// <summary>What a system gets that is made for the node: its provider, log, scheduler and address.</summary>

@@ -12,7 +12,9 @@ internal static partial class SettingOverride
         if (setting.Split('=', 2, StringSplitOptions.TrimEntries) is not [string path, string value]
             || !PathPattern().IsMatch(path))
         {
-            throw new ConfigurationProblemException($"The setting '{setting}' is not of the form path=value.");
+            // Without the rest, which may be a key or a password.
+            string start = setting.Split('=', ':', ' ')[0];
+            throw new ConfigurationProblemException($"The setting '{start}' is not of the form path=value.");
         }
 
         bool isHocon = value is ['[' or '{' or '"', ..] && !Ipv6Pattern().IsMatch(value);

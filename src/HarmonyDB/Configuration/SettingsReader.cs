@@ -26,11 +26,6 @@ internal sealed class SettingsReader
     /// <summary>Values that are accepted, but may not mean what their author thinks.</summary>
     public List<string> Warnings { get; } = [];
 
-    /// <summary>
-    /// Whether the node takes its address from an application's remoting, whose security is the application's.
-    /// </summary>
-    public bool IsAutomatic { get; init; }
-
     /// <summary>The application's changes to <c>harmony.archive</c>; null if it adds no archive in code.</summary>
     public Func<Archive.ArchiveOptions, Archive.ArchiveOptions>? ConfigureArchive { get; init; }
 
@@ -40,13 +35,16 @@ internal sealed class SettingsReader
     /// <summary>The ActorSystem's TLS from code; null if it has none, or if there is no system yet.</summary>
     public Akka.Remote.Transport.DotNetty.DotNettySslSetup? SslSetup { get; init; }
 
-    /// <summary>Whether remoting encrypts.</summary>
+    /// <summary>Whether remoting uses certificates.</summary>
     public bool UsesPeerTls => Switch(
         $"{HarmonyConfig.Tcp}.enable-ssl",
         otherwise: HasPeerPemFiles || Text($"{HarmonyConfig.Tcp}.ssl.certificate.path").Length > 0);
 
     /// <summary>Whether peer TLS is configured in <c>harmony.peer.tls</c> rather than in Akka.NET's section.</summary>
     public bool HasPeerPemFiles => Text("harmony.peer.tls.cert-file").Length > 0;
+
+    /// <summary>Whether a cluster key is set, be it a valid one or not.</summary>
+    public bool HasClusterKey => Texts(ClusterKey.Setting).Length > 0;
 
     /// <summary>The type name of remoting's transport, without its assembly; empty if it is not set yet.</summary>
     public string TransportClass => Text($"{HarmonyConfig.Tcp}.transport-class").Split(',')[0].Trim();
@@ -236,8 +234,8 @@ internal sealed class SettingsReader
         }
 
         return value is null ? []
-            : value.GetString() is { Length: > 0 } single ? [single]
-            : [.. value.GetArray().Select(item => item.GetString() ?? "")];
+            : Secrets.Reveal(value) is { Length: > 0 } single ? [single]
+            : [.. value.GetArray().Select(item => Secrets.Reveal(item) ?? "")];
     }
 
     // Null if it is missing, or is no single value.
@@ -254,7 +252,7 @@ internal sealed class SettingsReader
             return null;
         }
 
-        return value.GetString() ?? "";
+        return Secrets.Reveal(value) ?? "";
     }
 
     private T? Parse<T>(string path, Func<string, T?> parse, string forms)

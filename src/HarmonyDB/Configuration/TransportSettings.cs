@@ -31,10 +31,11 @@ internal readonly record struct TransportSettings(bool UsesSockets, int MaxConne
                 FindUnsupported(reader) is { } setting ? Unsupported(setting) : null,
             ("sockets", var other) => $"{Path} = sockets would be ignored: this ActorSystem's transport is {other}. "
                 + $"Create it with HarmonyConfig.ForRemoting or WithHarmonyDb, and leave {Tcp}.transport-class unset.",
-            ("dotnetty", RemotingDefaults.SocketTransport) => $"{Path} = dotnetty would be ignored: another setting "
-                + "has chosen sockets. An ActorSystem has one transport; set it in one place, for all databases.",
-            ("dotnetty", _) => null,
-            _ => $"{Path} is \"{name}\"; it must be sockets or dotnetty.",
+            ("dotnetty", RemotingDefaults.SocketTransport) when !NeedsBothProtocols(reader) =>
+                $"{Path} = dotnetty would be ignored: this ActorSystem was made with sockets. It has one transport; "
+                + "set it in one place, for all databases, before the system is made.",
+            ("dotnetty" or "auto", _) => null,
+            _ => $"{Path} is \"{name}\"; it must be auto, sockets or dotnetty.",
         };
         if (problem is not null)
         {
@@ -43,10 +44,21 @@ internal readonly record struct TransportSettings(bool UsesSockets, int MaxConne
     }
 
     /// <summary>Whether any database asks for sockets, which then serve the whole ActorSystem.</summary>
-    public static bool AsksForSockets(SettingsReader reader) => reader.Keys(DatabaseSetup.Databases)
-        .Select(name => $"{DatabaseSetup.Databases}.{name}.transport")
-        .Append(Path)
-        .Any(path => reader.Text(path) == "sockets");
+    public static bool AsksForSockets(SettingsReader reader) => IsNamed(reader, "sockets");
+
+    /// <summary>Whether an ActorSystem gets sockets: it does, unless a setting names or needs DotNetty.</summary>
+    public static bool ChoosesSockets(SettingsReader reader)
+    {
+        if (AsksForSockets(reader) || NeedsBothProtocols(reader))
+        {
+            return true;
+        }
+
+        // Without a file, the certificate comes from a DotNettySslSetup, which a configuration does not show.
+        bool hasTlsInCode = reader.SslSetup is not null
+            || (reader.UsesPeerTls && !reader.HasPeerPemFiles && reader.Text(Pkcs12File.Setting) is []);
+        return !IsNamed(reader, "dotnetty") && !hasTlsInCode && FindUnsupported(reader) is null;
+    }
 
     /// <summary>A setting of Akka.Remote that the socket transport cannot honour; null if there is none.</summary>
     public static string? FindUnsupported(SettingsReader reader)
@@ -83,6 +95,15 @@ internal readonly record struct TransportSettings(bool UsesSockets, int MaxConne
                 : null;
     }
 
-    public static string Unsupported(string setting) => $"{Path} = sockets cannot honour {setting}. Remove that "
-        + $"(certificates can go in {PeerTlsSettings.Section}), or set {Path} = dotnetty.";
+    public static string Unsupported(string setting) => $"The socket transport cannot honour {setting}. Remove "
+        + $"that (certificates can go in {PeerTlsSettings.Section}), or set {Path} = dotnetty.";
+
+    // DotNetty cannot take both TLS and clear text at one port.
+    private static bool NeedsBothProtocols(SettingsReader reader) =>
+        ClusterKey.From(reader) is { AcceptsClearText: true };
+
+    private static bool IsNamed(SettingsReader reader, string transport) => reader.Keys(DatabaseSetup.Databases)
+        .Select(name => $"{DatabaseSetup.Databases}.{name}.transport")
+        .Append(Path)
+        .Any(path => reader.Text(path) == transport);
 }

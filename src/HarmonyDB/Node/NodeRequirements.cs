@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
@@ -92,11 +91,6 @@ internal static class NodeRequirements
             log.DoubtfulSetting(warning);
         }
 
-        if (CountPeerAuthorities(config, ssl) is > OwnAuthoritiesMaximum and var authorities)
-        {
-            log.TrustsMany(authorities);
-        }
-
         var reader = new SettingsReader(config);
         if (PeerProtections.MissingHostNameCheck(reader, ssl) is { } setting)
         {
@@ -116,18 +110,6 @@ internal static class NodeRequirements
         {
             log.PassiveConnections();
         }
-    }
-
-    /// <summary>How many authorities of this process can certify peers; 0 when no certificate makes a peer.</summary>
-    public static int CountPeerAuthorities(Config config, DotNettySslSetup? ssl = null)
-    {
-        if (PeerProtections.Of(new SettingsReader(config), ssl) != PeerProtection.ProcessAuthorities)
-        {
-            return 0;
-        }
-
-        using var trusted = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
-        return trusted.Certificates.Count;
     }
 
     /// <summary>
@@ -195,6 +177,11 @@ internal static class NodeRequirements
         }
 
         Address own = system.Provider.DefaultAddress;
+        if (own.Host is not null && PortProblemOf(system, settings.Peer) is { } open)
+        {
+            yield return open;
+        }
+
         if (hasPeers && PeerProblemOf(system, settings) is { } problem)
         {
             yield return problem;
@@ -208,6 +195,30 @@ internal static class NodeRequirements
                 + $"{own.Host}:{own.Port}: no other member would reach it. Make both the same on this node, and in "
                 + "harmony.cluster.members on all (akka.remote.dot-netty.tcp.hostname or public-hostname, and port).";
         }
+    }
+
+    // The settings alone show neither what the transport was made with, nor what this process trusts.
+    private static string? PortProblemOf(ActorSystem system, PeerSettings peer)
+    {
+        if (peer.Key is { } key && !ClusterKeyTrust.IsInUse(system, key))
+        {
+            return $"{ClusterKey.Setting} (ClusterKey) would be ignored: remoting has started without it, or with "
+                + "another one. Set it once for all databases, as an option of WithHarmonyDb or in the configuration "
+                + $"that HarmonyConfig.ForRemoting gets, and leave {HarmonyConfig.Tcp}.transport-class unset.";
+        }
+
+        var reader = new SettingsReader(system.Settings.Config);
+        if (peer.ExposedBy is { } setting
+            && PeerProtections.CountAuthorities(reader, DatabaseSetup.SslSetupOf(system)) is var count
+            && count > OwnAuthoritiesMaximum)
+        {
+            return $"This member's {setting} is not loopback, and a certificate from any of the {count} CAs that this "
+                + $"process trusts would make a peer. Name your own CA in {PeerTlsSettings.Section}.trusted-ca-file, "
+                + "with cert-file and key-file; or on Linux set SSL_CERT_FILE=peers-ca.pem and an empty SSL_CERT_DIR. "
+                + "Or set harmony.server.insecure = on if the network is protected otherwise.";
+        }
+
+        return null;
     }
 
     // Sockets complete on the thread pool, which adds threads beyond its minimum only about once a second.

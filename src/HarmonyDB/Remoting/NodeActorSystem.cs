@@ -66,7 +66,7 @@ public static class NodeActorSystem
         if (settings.Peer.Tls is { } tls)
         {
             // Remoting would report the same, but buried in its log.
-            _ = PeerTrust.Open(tls);
+            _ = CertificateTrust.Open(tls);
         }
 
         Config tcp = HarmonyConfig.ForActorSystem(config).GetConfig(HarmonyConfig.Tcp);

@@ -17,7 +17,7 @@ namespace HarmonyDB.Remoting;
 /// When an outbound TLS handshake fails, the transport runs the coordinated shutdown of its ActorSystem. One peer with
 /// an expired certificate, or one that dies during a handshake, would stop every node that connects to it. Here that
 /// shutdown runs in a system where it does nothing. That system also carries the <see cref="DotNettySslSetup"/> for
-/// <c>harmony.peer.tls</c>, so configuration alone is enough to turn it on.
+/// a cluster key or <c>harmony.peer.tls</c>, so configuration alone is enough to turn it on.
 /// </remarks>
 internal sealed class TlsTransport : Transport
 {
@@ -40,9 +40,10 @@ internal sealed class TlsTransport : Transport
 
     private readonly ActorSystem _host;
     private readonly Transport _tcp;
+    private readonly bool _hasKey;
 
     /// <summary>Called by Akka.Remote, for <c>transport-class</c>.</summary>
-    /// <exception cref="ConfigurationProblemException">The files in <c>harmony.peer.tls</c> cannot be used.</exception>
+    /// <exception cref="ConfigurationProblemException">The key or the certificates cannot be used.</exception>
     public TlsTransport(ActorSystem system, Config config)
     {
         System = system;
@@ -50,10 +51,18 @@ internal sealed class TlsTransport : Transport
         ILoggingAdapter log = Logging.GetLogger(system, "HarmonyDB.Remoting");
         ActorSystemSetup setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(
             HarmonyConfig.Parse($"{HostDefaults}\nakka.loglevel = {system.Settings.LogLevel}")));
-        PeerTrust? trust = null;
-        if (PeerTlsSettings.From(new SettingsReader(system.Settings.Config)) is { } tls)
+        var reader = new SettingsReader(system.Settings.Config);
+        CertificateTrust? trust = null;
+        if (reader.HasClusterKey)
         {
-            trust = PeerTrust.Open(tls);
+            ClusterKey key = ClusterKey.From(reader) ?? throw new ConfigurationProblemException(reader.Problems[0]);
+            setup = setup.WithSetup(CreateSslSetup(ClusterKeyTrust.For(system, key)));
+            config = HarmonyConfig.Parse("enable-ssl = on").WithFallback(config);
+            _hasKey = true;
+        }
+        else if (PeerTlsSettings.From(reader) is { } tls)
+        {
+            trust = CertificateTrust.Open(tls);
             setup = setup.WithSetup(CreateSslSetup(trust));
         }
         else if (system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } own)
@@ -82,11 +91,16 @@ internal sealed class TlsTransport : Transport
         }
     }
 
-    public override string SchemeIdentifier => _tcp.SchemeIdentifier;
+    // Addresses identify the nodes of an Akka.Cluster, so a key that is added to a running one must not change them.
+    public override string SchemeIdentifier => _hasKey ? "tcp" : _tcp.SchemeIdentifier;
 
     public override long MaximumPayloadBytes => _tcp.MaximumPayloadBytes;
 
-    public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen() => _tcp.Listen();
+    public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
+    {
+        (Address address, var ready) = await _tcp.Listen().ConfigureAwait(false);
+        return (address.WithProtocol(SchemeIdentifier), ready);
+    }
 
     public override bool IsResponsibleFor(Address remote) => _tcp.IsResponsibleFor(remote);
 
@@ -94,10 +108,10 @@ internal sealed class TlsTransport : Transport
 
     public override Task<bool> Shutdown() => _tcp.Shutdown();
 
-    private static DotNettySslSetup CreateSslSetup(PeerTrust trust)
+    private static DotNettySslSetup CreateSslSetup(IPeerTrust trust)
     {
         return DotNettySslSetup.FromSource(
-            TlsCertificateSource.FromCallback(() => trust.Current.Certificate.TargetCertificate),
+            TlsCertificateSource.FromCallback(() => trust.Certificate.TargetCertificate),
             suppressValidation: false,
             requireMutualAuthentication: true,
             validateCertificateHostname: true,

@@ -82,13 +82,6 @@ internal sealed partial class NodeLog
         }
     }
 
-    /// <summary>Authorities other than the cluster's own can issue peer certificates.</summary>
-    [LoggerMessage(
-        EventId = 24, Level = LogLevel.Warning,
-        Message = "This process trusts {Authorities} CAs, and a certificate from any of them is accepted as a peer. "
-            + "Trust only the cluster's own CA, or use harmony.peer.tls.")]
-    public partial void TrustsMany(int authorities);
-
     /// <summary>Akka.Remote responds through connections that peers have opened.</summary>
     [LoggerMessage(
         EventId = 26, Level = LogLevel.Warning,

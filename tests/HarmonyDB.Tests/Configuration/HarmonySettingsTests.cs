@@ -328,7 +328,7 @@ public sealed class HarmonySettingsTests
             text += "\nakka.remote.dot-netty.tcp.enable-ssl = off";
         }
 
-        Assert.Contains("its peers need no certificate", TestSettings.Problem(text), StringComparison.Ordinal);
+        Assert.Contains("its peers need no key or certificate", TestSettings.Problem(text), StringComparison.Ordinal);
     }
 
     [Fact]

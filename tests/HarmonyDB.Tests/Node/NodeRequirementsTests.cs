@@ -88,8 +88,8 @@ public sealed class NodeRequirementsTests : TestKit
     [Trait("Speed", "Slow")]
     public void A8_AuthoritiesOfPeers_CountWhereTheyMakePeers(string tcp, bool count)
     {
-        int authorities = NodeRequirements.CountPeerAuthorities(
-            ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"));
+        int authorities = PeerProtections.CountAuthorities(
+            new SettingsReader(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")), null);
         using var trusted = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
         Assert.Equal(count ? trusted.Certificates.Count : 0, authorities);
     }

@@ -44,7 +44,7 @@ public sealed class CertificateExpiryTests() : Akka.TestKit.Xunit2.TestKit(TestS
         var stopped = new TaskCompletionSource();
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
 
-        new PeerTrust(Files(ca.Issue("n1"), ca.Pem), []).ReloadUntil(stopped.Task, Sys.Log);
+        new CertificateTrust(Files(ca.Issue("n1"), ca.Pem), []).ReloadUntil(stopped.Task, Sys.Log);
 
         ExpectLine<Warning>("CN=ending in harmony.peer.tls expires");
         Assert.InRange(DaysLeft("CN=ending"), 0.9, 1.1);

@@ -24,6 +24,18 @@ internal sealed record PemFile(string Setting, string Path)
         }
     }
 
+    /// <summary>Prepares a certificate for TLS whose private key is in memory.</summary>
+    public static SslStreamCertificateContext ContextOf(X509Certificate2 certificate, X509Certificate2Collection? chain)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            // Its TLS takes no key that is in memory alone.
+            certificate = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
+        }
+
+        return SslStreamCertificateContext.Create(certificate, chain, offline: true);
+    }
+
     /// <summary>
     /// The first certificate of this file's text with its key, to be shown with those that follow it.
     /// </summary>
@@ -43,14 +55,7 @@ internal sealed record PemFile(string Setting, string Path)
 
         try
         {
-            var certificate = X509Certificate2.CreateFromPem(text, key);
-            if (OperatingSystem.IsWindows())
-            {
-                // Its TLS takes no key that is in memory alone.
-                certificate = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
-            }
-
-            return SslStreamCertificateContext.Create(certificate, chain, offline: true);
+            return ContextOf(X509Certificate2.CreateFromPem(text, key), chain);
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {

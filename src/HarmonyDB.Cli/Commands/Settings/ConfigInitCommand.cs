@@ -14,7 +14,7 @@ internal sealed class ConfigInitCommand(CommandHost host, GlobalOptions globals)
         # every setting. Relative paths begin at the directory in which the node is started.
         #
         # For a cluster, give all nodes the same harmony.cluster.members, and each its own name and addresses.
-        # Addresses beyond loopback need harmony.server.tls and harmony.peer.tls, or harmony.server.insecure = on.
+        # Addresses beyond loopback need harmony.peer.cluster-key, and harmony.server.tls with logins.
 
 
         """;
@@ -53,7 +53,8 @@ internal sealed class ConfigInitCommand(CommandHost host, GlobalOptions globals)
     {
         string output = arguments.GetRequiredValue(_output);
         string? path = output == "-" ? null : NewFile.FullPath(output);
-        var settings = HoconText.Settings(_node.Load(arguments, readsDefaultFile: false).Config.Root);
+        LoadedConfig loaded = _node.Load(arguments, readsDefaultFile: false);
+        var settings = HoconText.Settings(loaded.Config.Root, revealsSecrets: true);
         string text = Header + string.Concat(settings.Select(setting => $"{setting.Path} = {setting.Value}\n"));
         if (path is null)
         {
@@ -61,7 +62,14 @@ internal sealed class ConfigInitCommand(CommandHost host, GlobalOptions globals)
             return ExitCode.Success;
         }
 
-        await using (var file = new FileStream(path, FileMode.CreateNew))
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows() && !settings.SequenceEqual(HoconText.Settings(loaded.Config.Root)))
+        {
+            // It has a secret.
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        await using (var file = new FileStream(path, options))
         {
             await file.WriteAsync(Encoding.UTF8.GetBytes(text), cancellationToken);
         }

@@ -25,7 +25,7 @@ internal sealed class ConfigShowCommand(CommandHost host, GlobalOptions globals)
     ];
 
     /// <inheritdoc/>
-    public string Notes => "Takes the arguments of harmony start, and prints HOCON. Passwords are masked.";
+    public string Notes => "Takes the arguments of harmony start, and prints HOCON. Secrets are masked.";
 
     /// <inheritdoc/>
     public Command Describe()
@@ -71,7 +71,6 @@ internal sealed class ConfigShowCommand(CommandHost host, GlobalOptions globals)
                where setting.Path.Split('.')[0] is "harmony" or "akka"
                let isSecret = setting.Path.Contains("password", StringComparison.OrdinalIgnoreCase)
                    || setting.Path.Contains("secret", StringComparison.OrdinalIgnoreCase)
-                   || (setting.Path.Contains(".archive.keys", StringComparison.Ordinal) && setting.Value != "[]")
                select $"{setting.Path} = {(isSecret ? "\"***\"" : setting.Value)}";
     }
 }

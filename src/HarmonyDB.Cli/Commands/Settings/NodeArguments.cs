@@ -30,6 +30,7 @@ internal sealed class NodeArguments(CommandHost host)
 
     private const string Insecure = "harmony.server.insecure";
     private const string InsecureVariable = "HARMONY_INSECURE";
+    private const string KeyVariable = "HARMONY_CLUSTER_KEY";
 
     private readonly Option<string> _config = new("--config", "-c")
     {
@@ -48,13 +49,20 @@ internal sealed class NodeArguments(CommandHost host)
         Description = $"Allows clear text beyond loopback. [env, without a HOCON file: {InsecureVariable}=on]",
     };
 
+    private readonly Option<string> _clusterKey = new("--cluster-key")
+    {
+        Description = "The secret that all nodes share; harmony new-cluster-key prints one. Other processes can see "
+            + $"arguments. [env: {KeyVariable}]",
+        HelpName = "KEY",
+    };
+
     private readonly Option<string[]> _flags = new(EtcdCommandLine.FlagOption) { Hidden = true };
     private readonly Option<bool> _asEtcd = new(EtcdCommandLine.AsEtcdOption) { Hidden = true };
 
     /// <summary>What differs from the reference in a node that has the process to itself.</summary>
     public static Config ProcessDefaults(Config given) => HarmonyConfig.Parse($"""
         harmony.min-pool-threads = off
-        harmony.transport = {(HarmonyConfig.SupportsSockets(given) ? "sockets" : "dotnetty")}
+        harmony.transport = {(TransportSettings.ChoosesSockets(new SettingsReader(given)) ? "sockets" : "dotnetty")}
         """);
 
     public static CommandException Misconfigured(ConfigurationProblemException exception) => new(
@@ -65,7 +73,7 @@ internal sealed class NodeArguments(CommandHost host)
 
     public void AddTo(Command command)
     {
-        foreach (Option option in (Option[])[_config, _set, _insecure, _flags, _asEtcd])
+        foreach (Option option in (Option[])[_config, _set, _clusterKey, _insecure, _flags, _asEtcd])
         {
             command.Add(option);
         }
@@ -78,8 +86,13 @@ internal sealed class NodeArguments(CommandHost host)
     public LoadedConfig Load(ParseResult arguments, bool readsDefaultFile = true)
     {
         string[] flags = arguments.GetValue(_flags) ?? [];
-        string[] overrides = arguments.GetValue(_set) ?? [];
-        overrides = arguments.GetValue(_insecure) ? [.. overrides, $"{Insecure}=on"] : overrides;
+        string[] overrides =
+        [
+            .. Override(ClusterKey.Setting, host.EnvironmentVariable(KeyVariable)),
+            .. arguments.GetValue(_set) ?? [],
+            .. Override(ClusterKey.Setting, arguments.GetValue(_clusterKey)),
+            .. Override(Insecure, arguments.GetValue(_insecure) ? "on" : null),
+        ];
         try
         {
             if (arguments.GetValue(_config) is { } file)
@@ -109,6 +122,9 @@ internal sealed class NodeArguments(CommandHost host)
             throw Misconfigured(exception);
         }
     }
+
+    private static string[] Override(string path, string? value) =>
+        string.IsNullOrEmpty(value) ? [] : [$"{path}={HoconText.Quote(value)}"];
 
     // The archive's store rejects a URL with a credential, before a command can print it.
     private HarmonySettings Check(Config config)
@@ -148,11 +164,7 @@ internal sealed class NodeArguments(CommandHost host)
     {
         EtcdFlagValues flags = translation.Flags;
         flags.Notes.ForEach(Warn);
-        if (host.EnvironmentVariable(InsecureVariable) is { Length: > 0 } insecure)
-        {
-            overrides = [$"{Insecure}={insecure}", .. overrides];
-        }
-
+        overrides = [.. Override(Insecure, host.EnvironmentVariable(InsecureVariable)), .. overrides];
         try
         {
             Config config = HarmonyConfig.WithOverrides(translation.Config, overrides, Warn);
@@ -163,7 +175,8 @@ internal sealed class NodeArguments(CommandHost host)
         {
             throw new ConfigurationProblemException([.. exception.Problems.Select(problem => translation
                 .Explain(problem)
-                .Replace($"{Insecure} = on", $"--insecure or {InsecureVariable}=on", StringComparison.Ordinal))]);
+                .Replace($"{ClusterKey.Setting} (ClusterKey)", $"--cluster-key or {KeyVariable}")
+                .Replace($"{Insecure} = on", $"--insecure or {InsecureVariable}=on"))]);
         }
     }
 

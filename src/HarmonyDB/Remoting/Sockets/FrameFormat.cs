@@ -19,7 +19,7 @@ internal readonly record struct FrameFormat(int MaxPayloadBytes, bool IsBigEndia
             ? HeaderBytes + (int)length
             : throw new InvalidDataException(
                 "what came in on the peer port is not a peer's message. The sender may be a client at the wrong port, "
-                + "a peer with TLS while this node has none, or one with a larger maximum-frame-size");
+                + "a peer with a cluster key or TLS while this node has none, or one with a larger maximum-frame-size");
     }
 
     public void Write(Stream stream, ReadOnlySpan<byte> payload)

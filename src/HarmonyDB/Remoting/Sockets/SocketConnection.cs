@@ -31,7 +31,7 @@ internal sealed class SocketConnection(
     public void RunInbound(Socket socket, IAssociationEventListener listener)
     {
         SocketStream stream = Attach(socket);
-        _stream = tls?.Accept(stream, $"{RemoteAddress.Host}:{RemoteAddress.Port}") ?? (Stream)stream;
+        _stream = tls?.Accept(stream, $"{RemoteAddress.Host}:{RemoteAddress.Port}") ?? stream;
 
         // Akka.Remote's connecting side sends first, so port probes need not cost an actor.
         using var frames = new FrameReader(_stream, settings.Frames);
@@ -47,7 +47,7 @@ internal sealed class SocketConnection(
     public void RunOutbound(TaskCompletionSource<AssociationHandle> connected)
     {
         SocketStream stream = Connect();
-        _stream = tls?.Connect(stream, RemoteAddress) ?? (Stream)stream;
+        _stream = tls?.Connect(stream, RemoteAddress) ?? stream;
         using var frames = new FrameReader(_stream, settings.Frames);
         Establish();
         connected.SetResult(this);

@@ -13,6 +13,7 @@ internal sealed class SocketStream : Stream
     private readonly Socket _socket;
     private readonly Func<TimeSpan> _timeLeft;
     private bool _mayHaveMore;
+    private Memory<byte> _peeked;
 
     /// <param name="socket">A non-blocking socket, which the stream owns.</param>
     /// <param name="timeLeft">The time until the deadline, which may move during a wait.</param>
@@ -61,8 +62,24 @@ internal sealed class SocketStream : Stream
         return (SocketError)(int)_socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
     }
 
+    /// <summary>Waits for the stream's first bytes, which reads then return too. Fewer if it ends before.</summary>
+    public ReadOnlySpan<byte> Peek(int count)
+    {
+        byte[] first = new byte[count];
+        _peeked = first.AsMemory(0, ReadAtLeast(first, count, throwOnEndOfStream: false));
+        return _peeked.Span;
+    }
+
     public override int Read(Span<byte> buffer)
     {
+        if (!_peeked.IsEmpty)
+        {
+            int taken = Math.Min(_peeked.Length, buffer.Length);
+            _peeked.Span[..taken].CopyTo(buffer);
+            _peeked = _peeked[taken..];
+            return taken;
+        }
+
         while (true)
         {
             TimeSpan wait = NextWait();

@@ -9,21 +9,21 @@ using HarmonyDB.Tls;
 
 namespace HarmonyDB.Remoting.Sockets;
 
-/// <summary>TLS handshakes by <c>harmony.peer.tls</c>, or by Akka.Remote's settings for a PKCS #12 file.</summary>
+/// <summary>TLS handshakes by a cluster key, <c>harmony.peer.tls</c>, or Akka.Remote's PKCS #12 file.</summary>
 /// <remarks>Thread-safe. Sessions are not resumed, so each connection is checked against the current files.</remarks>
 internal sealed class SocketTls
 {
     private readonly ILoggingAdapter _log;
-    private readonly PeerTrust? _trust;
+    private readonly IPeerTrust? _trust;
     private readonly SslStreamCertificateContext? _pkcs12;
     private readonly SslPolicyErrors _ignored;
     private readonly bool _isMutual = true;
 
-    /// <param name="trust">The PEM files; null to use <paramref name="ssl"/>.</param>
+    /// <param name="trust">The key or the PEM files; null to use <paramref name="ssl"/>.</param>
     /// <param name="ssl">The section <c>akka.remote.dot-netty.tcp.ssl</c>.</param>
     /// <param name="log">Receives the reasons for failed handshakes.</param>
     /// <exception cref="ConfigurationProblemException">The PKCS #12 file cannot be used.</exception>
-    public SocketTls(PeerTrust? trust, Config ssl, ILoggingAdapter log)
+    public SocketTls(IPeerTrust? trust, Config ssl, ILoggingAdapter log)
     {
         _trust = trust;
         _log = log;
@@ -36,31 +36,52 @@ internal sealed class SocketTls
         }
     }
 
-    /// <summary>The certificate of the PKCS #12 file; null with PEM files.</summary>
+    /// <summary>The certificate of the PKCS #12 file; null without one.</summary>
     public X509Certificate2? Pkcs12Certificate => _pkcs12?.TargetCertificate;
 
-    private SslStreamCertificateContext Certificate => _pkcs12 ?? _trust!.Current.Certificate;
+    /// <inheritdoc cref="ClusterKey.AcceptsClearText"/>
+    public bool AcceptsClearText { get; init; }
+
+    /// <inheritdoc cref="ClusterKey.SendsClearText"/>
+    public bool SendsClearText { get; init; }
+
+    private SslStreamCertificateContext Certificate => _pkcs12 ?? _trust!.Certificate;
 
     /// <summary>Blocks during the handshake with a peer that connected.</summary>
-    public SslStream Accept(SocketStream socket, string peer) =>
-        Handshake(socket, peer, null, stream => stream.AuthenticateAsServer(new SslServerAuthenticationOptions
+    public Stream Accept(SocketStream socket, string peer)
+    {
+        // TLS begins with a handshake record and its version. As a frame's length, these bytes would be above 64 KiB,
+        // and Akka.Remote's first frame is far smaller.
+        if (AcceptsClearText && socket.Peek(3) is not [0x16, 0x03, > 0])
+        {
+            return socket;
+        }
+
+        var options = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = Certificate,
             ClientCertificateRequired = _isMutual,
-            CertificateChainPolicy = _trust?.Current.Anchors!.CreatePolicy(TrustAnchors.ClientUsage),
+            CertificateChainPolicy = _trust?.CreatePolicy(TrustAnchors.ClientUsage),
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             AllowRenegotiation = false,
             AllowTlsResume = false,
-        }));
+        };
+        return Handshake(socket, peer, null, stream => stream.AuthenticateAsServer(options));
+    }
 
     /// <summary>Blocks during the handshake with a peer that this node connected to.</summary>
-    public SslStream Connect(SocketStream socket, Address peer)
+    public Stream Connect(SocketStream socket, Address peer)
     {
+        if (SendsClearText)
+        {
+            return socket;
+        }
+
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = peer.Host!.Trim('[', ']'),
             ClientCertificateContext = _isMutual ? Certificate : null,
-            CertificateChainPolicy = _trust?.Current.Anchors!.CreatePolicy(TrustAnchors.ServerUsage),
+            CertificateChainPolicy = _trust?.CreatePolicy(TrustAnchors.ServerUsage),
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             AllowRenegotiation = false,
             AllowTlsResume = false,
@@ -103,7 +124,8 @@ internal sealed class SocketTls
             else if (dialedHost is not null || socket.HasReceived)
             {
                 _log.Error(
-                    "TLS handshake failed with {0}: {1}. Check that both nodes use TLS, and the other node's log.",
+                    "TLS handshake failed with {0}: {1}. Check that both nodes have a cluster key, or both have "
+                    + "certificates, and see the other node's log.",
                     peer, e.GetBaseException().Message.TrimEnd('.'));
             }
 

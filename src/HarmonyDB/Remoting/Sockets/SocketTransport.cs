@@ -11,8 +11,8 @@ using HarmonyDB.Configuration;
 namespace HarmonyDB.Remoting.Sockets;
 
 /// <summary>
-/// Akka.Remote's transport for <c>harmony.transport = sockets</c>. It has the DotNetty transport's settings, addresses
-/// and frames. A sender writes to the socket itself, and each connection has a thread that reads.
+/// HarmonyDB's transport for Akka.Remote. It has the DotNetty transport's settings, addresses and frames.
+/// A sender writes to the socket itself, and each connection has a thread that reads.
 /// </summary>
 internal sealed class SocketTransport : Transport
 {
@@ -22,6 +22,7 @@ internal sealed class SocketTransport : Transport
     private readonly ILoggingAdapter _log;
     private readonly SocketSettings _settings;
     private readonly SocketTls? _tls;
+    private readonly bool _usesCertificates;
     private readonly ConnectionSet _inbound;
     private readonly ConnectionSet _outbound;
     private Socket? _listener;
@@ -39,6 +40,7 @@ internal sealed class SocketTransport : Transport
         var reader = new SettingsReader(system.Settings.Config.WithFallback(HarmonyConfig.Reference));
         var own = TransportSettings.From(reader);
         var pem = PeerTlsSettings.From(reader);
+        var key = ClusterKey.From(reader);
         string? unsupported = system.Settings.Setup.Get<DotNettySslSetup>().HasValue
             ? $"a {nameof(DotNettySslSetup)}"
             : TransportSettings.FindUnsupported(reader);
@@ -47,7 +49,7 @@ internal sealed class SocketTransport : Transport
             reader.Problems.Add(TransportSettings.Unsupported(unsupported));
         }
 
-        bool usesTls = reader.UsesPeerTls;
+        _usesCertificates = reader.UsesPeerTls;
         if (reader.Problems.Count > 0)
         {
             throw new ConfigurationProblemException([.. reader.Problems.Distinct()]);
@@ -56,8 +58,20 @@ internal sealed class SocketTransport : Transport
         _settings = new(config, own, system.Settings.Config.GetTimeSpan("akka.remote.flush-wait-on-shutdown"));
         _inbound = new(own.MaxConnections);
         _outbound = new(own.MaxConnections);
-        PeerTrust? trust = pem is null ? null : PeerTrust.Open(pem);
-        _tls = usesTls ? new SocketTls(trust, config.GetConfig("ssl"), _log) : null;
+        CertificateTrust? trust = pem is null ? null : CertificateTrust.Open(pem);
+        if (key is not null)
+        {
+            _tls = new SocketTls(ClusterKeyTrust.For(system, key), Config.Empty, _log)
+            {
+                AcceptsClearText = key.AcceptsClearText,
+                SendsClearText = key.SendsClearText,
+            };
+        }
+        else if (_usesCertificates)
+        {
+            _tls = new SocketTls(trust, config.GetConfig("ssl"), _log);
+        }
+
         trust?.ReloadUntil(system.WhenTerminated, _log);
         if (_tls?.Pkcs12Certificate is { } certificate)
         {
@@ -65,7 +79,7 @@ internal sealed class SocketTransport : Transport
         }
     }
 
-    public override string SchemeIdentifier => _tls is null ? "tcp" : "ssl.tcp";
+    public override string SchemeIdentifier => _usesCertificates ? "ssl.tcp" : "tcp";
 
     public override long MaximumPayloadBytes => _settings.Frames.MaxPayloadBytes;
 

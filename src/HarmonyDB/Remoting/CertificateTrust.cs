@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Event;
 using HarmonyDB.Configuration;
@@ -8,16 +9,16 @@ namespace HarmonyDB.Remoting;
 
 /// <summary>Decides whether a certificate is a peer's, by <c>harmony.peer.tls</c> alone.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> allowedNames)
+internal sealed class CertificateTrust(CertificateFiles files, IReadOnlyList<string> allowedNames) : IPeerTrust
 {
-    public CertificateFiles.Contents Current => files.Current;
+    public SslStreamCertificateContext Certificate => files.Current.Certificate;
 
     /// <exception cref="ConfigurationProblemException">The files cannot be used.</exception>
-    public static PeerTrust Open(PeerTlsSettings tls)
+    public static CertificateTrust Open(PeerTlsSettings tls)
     {
         try
         {
-            return new PeerTrust(
+            return new CertificateTrust(
                 new CertificateFiles(PeerTlsSettings.Section, tls.CertificateFile, tls.KeyFile, tls.TrustedCaFile),
                 tls.AllowedNames);
         }
@@ -52,10 +53,8 @@ internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> al
         });
     }
 
-    /// <summary>Why a certificate is rejected; null if it is accepted.</summary>
-    /// <param name="certificate">The peer's certificate.</param>
-    /// <param name="presented">Other certificates that the peer sent.</param>
-    /// <param name="dialedHost">The host that this node connected to; null if the peer connected.</param>
+    public X509ChainPolicy CreatePolicy(string usage) => files.Current.Anchors!.CreatePolicy(usage);
+
     public string? FindProblem(X509Certificate2 certificate, X509Certificate2Collection presented, string? dialedHost)
     {
         CertificateFiles.Contents contents = files.Current;
