@@ -1,14 +1,18 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
+using Akka.Persistence.Fsm;
 using Akka.Persistence.Snapshot;
 using HarmonyDB.Client;
+using HarmonyDB.Collections;
+using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
 /// <summary>The snapshot store <c>akka.persistence.snapshot-store.harmony</c>. Akka.Persistence creates it.</summary>
 public sealed class HarmonySnapshotStore : SnapshotStore
 {
+    private readonly PayloadCodec _codec = PayloadCodec.Of(Context.System);
     private readonly PluginStore _store;
     private readonly CurrentCaller _caller = new(Context.System);
     private readonly SnapshotBacklog _backlog;
@@ -53,6 +57,11 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     protected override async Task SaveAsync(
         SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
+        foreach (object wrapped in WrappedIn(snapshot).OfType<object>())
+        {
+            _codec.CheckAkkas(wrapped, WritePolicy.Default);
+        }
+
         // Before the first await, whatever the load: some applications go on changing the object.
         using SnapshotBacklog.Entry entry = _backlog.Add(_store.Serializer.ToSnapshot(metadata, snapshot));
         string id = metadata.PersistenceId;
@@ -110,6 +119,16 @@ public sealed class HarmonySnapshotStore : SnapshotStore
             _caller.Exit();
         }
     }
+
+    // Akka.Persistence's serializer of these snapshots passes the application's objects on to their own serializers.
+    private static IEnumerable<object?> WrappedIn(object snapshot) => snapshot switch
+    {
+        AtLeastOnceDeliverySnapshot sent => sent.UnconfirmedDeliveries.Select(object? (each) => each.Message),
+        _ when snapshot.GetType() is { IsGenericType: true } type
+            && type.GetGenericTypeDefinition() == typeof(PersistentFSM.PersistentFSMSnapshot<>) =>
+            [type.GetProperty(nameof(PersistentFSM.PersistentFSMSnapshot<>.Data))!.GetValue(snapshot)],
+        _ => [],
+    };
 
     private static SnapshotCriteria Convert(SnapshotSelectionCriteria criteria) => new()
     {

@@ -18,6 +18,7 @@ public sealed class ReminderMessageTests
             Of<object>(Account.With(1)), Of(system.DeadLetters), Of(ImmutableList.Create(1, 2)), Of<int?>(null),
             Of(new HashSet<string> { "a", "b" }), Of(new ConcurrentDictionary<string, int> { ["a"] = 1, ["b"] = 2 }),
             Of<IReadOnlyList<string>>(new List<string> { "a" }), new Lossy { Ignored = 1 }, Of(long.MaxValue),
+            Of<IReadOnlyList<int>>([1, 2]), Of(new TimeOnly(8, 15)),
         ];
         (object Message, string Member)[] differing =
         [
@@ -30,6 +31,7 @@ public sealed class ReminderMessageTests
         [
             (new Lossy { Lines = { "a" } }, "$.Lines"), (new Shapes.Secret(1), "$._count"),
             (new StrictnessTests.Entity<int>().Pay(150), "$._cents"),
+            (Of(new TimeOnly(8, 15, 42)), "seconds of a TimeOnly"),
         ];
         var strict = new WritePolicy(IsStrict: true);
 

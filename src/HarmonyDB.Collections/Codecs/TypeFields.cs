@@ -36,11 +36,18 @@ internal static class TypeFields
         type is null ? [] : type.GetMembers(Declared).Concat(MembersOf(type.BaseType));
 
     /// <summary>The static instances of a class that nothing else can create, such as an enumeration class.</summary>
-    public static FieldInfo[] InstancesOf(Type type) => type.IsClass && type.GetConstructors() is []
-        ? Array.FindAll(
-            type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic),
-            field => field.FieldType == type)
-        : [];
+    public static FieldInfo[] InstancesOf(Type type)
+    {
+        FieldInfo[] instances = type.IsClass && type.GetConstructors() is []
+            ? Array.FindAll(
+                type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic),
+                field => field.FieldType == type)
+            : [];
+
+        // One instance beside a method that gives others is only a first value, as State.Empty is.
+        bool isFirstValue = instances is [_] && type.GetMethods(Declared | BindingFlags.Static).Any(MayCreateOwnType);
+        return isFirstValue ? [] : instances;
+    }
 
     /// <summary>The name in the source, also of a field that the compiler made.</summary>
     public static string NameOf(FieldInfo field) => field.Name.TrimStart('<').Split('>')[0];
@@ -79,6 +86,11 @@ internal static class TypeFields
     public static bool HasSetterCode(ICustomAttributeProvider? member) =>
         member is PropertyInfo { SetMethod: { } setter } && !setter.IsDefined(typeof(CompilerGeneratedAttribute));
 
+    /// <summary>Whether a property's getter reads its object, also through another member.</summary>
+    public static bool ReadsOwner(MemberInfo member) => ReadBy(member).Any()
+        || GetterOf(member).AsSpan().IndexOf([LoadThis, Call]) >= 0
+        || GetterOf(member).AsSpan().IndexOf([LoadThis, CallVirtual]) >= 0;
+
     /// <summary>Whether a constructor assigns one of its parameters unchanged to a field.</summary>
     public static bool Assigns(ConstructorInfo constructor, int position, FieldInfo field)
     {
@@ -90,6 +102,9 @@ internal static class TypeFields
             && BinaryPrimitives.TryReadInt32LittleEndian(code[(start + assignment.Length)..], out int token)
             && Resolve(constructor, token) == field;
     }
+
+    private static bool MayCreateOwnType(MethodInfo method) =>
+        !method.IsPrivate && !method.IsSpecialName && method.ReturnType == method.DeclaringType;
 
     private static byte[] GetterOf(ICustomAttributeProvider? member) =>
         (member as PropertyInfo)?.GetMethod?.GetMethodBody()?.GetILAsByteArray() ?? [];

@@ -176,14 +176,7 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
     // The keys of times are instants, which must be the same in every time zone.
     private TValue DecodeInstants(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        LocalTimeConverter.ReadsInstants = true;
-        try
-        {
-            return stored.Decode(_codec, key, value);
-        }
-        finally
-        {
-            LocalTimeConverter.ReadsInstants = false;
-        }
+        using LocalTimeConverter.InstantScope scope = LocalTimeConverter.ReadInstants();
+        return stored.Decode(_codec, key, value);
     }
 }

@@ -12,13 +12,18 @@ namespace HarmonyDB.Hosting;
 
 /// <summary>An event, a snapshot or a message as its fields that are not ignored.</summary>
 /// <param name="serialize">Serializes any value, within the limit of depth.</param>
-internal sealed class FieldLayout(Func<object, byte[]> serialize) : Layout
+/// <param name="isAkkas">Whether Akka.NET's own JSON must hold it.</param>
+internal sealed class FieldLayout(Func<object, byte[]> serialize, bool isAkkas) : Layout
 {
     private static readonly ConcurrentDictionary<Type, Member[]> Members = new();
     private static readonly ConcurrentDictionary<Type, FieldInfo[]> Instances = new();
 
-    public override string ChangeRemedy => "Make it a public property with a setter or a constructor parameter, which "
-        + "keeps the value that it is given. If it may be lost, mark it [IgnoreDataMember].";
+    public override string ChangeRemedy => (isAkkas
+        ? "Here it must pass Akka.NET's JSON, which loses a member without a setter or a constructor parameter, a "
+            + "null, 0 or false beside an initializer, and the seconds of a TimeOnly. Add the setter, remove the "
+            + "initializer, or use a TimeSpan."
+        : "Make it a public property with a setter or a constructor parameter, which keeps the value that it is given.")
+        + " If it may be lost, mark it [IgnoreDataMember].";
 
     public override string FieldRemedy =>
         "To store it, mark it with Newtonsoft.Json's [JsonProperty]. If it may be lost, mark it [IgnoreDataMember].";
@@ -36,6 +41,9 @@ internal sealed class FieldLayout(Func<object, byte[]> serialize) : Layout
         DateTimeOffset time => copy is DateTimeOffset other && time.EqualsExact(other),
         byte[] bytes when copy is byte[] others => bytes.AsSpan().SequenceEqual(others),
         Uri uri => copy is Uri other && uri.OriginalString == other.OriginalString,
+
+        // The default of an ImmutableArray cannot be enumerated.
+        IEnumerable and ValueType when IsFramework(value.GetType()) && value.Equals(copy) => true,
         IEnumerable or Exception => null,
         _ when !IsFramework(value.GetType()) || value.GetType().IsGenericType => null,
         _ => value.GetType() == copy.GetType()

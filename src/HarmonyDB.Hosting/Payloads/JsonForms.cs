@@ -12,13 +12,15 @@ internal sealed class JsonForms
 {
     private readonly NewtonSoftJsonSerializer _akka;
     private readonly FieldLayout _layout;
+    private readonly FieldLayout _akkasLayout;
 
     public JsonForms(ExtendedActorSystem system, NewtonSoftJsonSerializer akka)
     {
         _akka = akka;
         Typed = new TypedJson(system, akka, isComplete: true);
         Compatible = new TypedJson(system, akka, isComplete: false);
-        _layout = new FieldLayout(Compatible.Write);
+        _layout = new FieldLayout(Compatible.Write, isAkkas: false);
+        _akkasLayout = new FieldLayout(Compatible.Write, isAkkas: true);
     }
 
     /// <summary>The form of <see cref="SerializerIds.TypedJson"/>.</summary>
@@ -38,7 +40,7 @@ internal sealed class JsonForms
             return first;
         }
 
-        Attempt typed = Try(() => Typed.Write(value), value, json => Typed.Read(json));
+        Attempt typed = Try(() => Typed.Write(value), value, json => Typed.Read(json), _layout);
         if (typed.IsEqual)
         {
             return new(SerializerIds.TypedJson, "", typed.Json);
@@ -51,27 +53,65 @@ internal sealed class JsonForms
 
         // Akka.NET's reader leaves a member without a setter to the constructor, which may well be right.
         Attempt last = TryCompatible(value);
-        return last.IsEqual
-            ? new(_akka.Identifier, "", last.Json)
-            : Judge(value, typed.Failure is null || last.Failure is not null ? typed : last, WritePolicy.Default);
+        if (last.IsEqual)
+        {
+            return new(_akka.Identifier, "", last.Json);
+        }
+
+        // A type that is usually plain must not be refused whenever two of its members are Money.Zero.
+        return (plain is null ? null : TryPlain(value, plain, copiesRecords: true))
+            ?? Judge(value, typed.Failure is null || last.Failure is not null ? typed : last, WritePolicy.Default);
     }
 
     /// <summary>Writes a value for Akka.NET's own serializer.</summary>
     /// <exception cref="NotSupportedException">That cannot read it, or the policy refuses a difference.</exception>
     public Payload WriteCompatible(object value, WritePolicy policy) => Judge(value, TryCompatible(value), policy);
 
-    /// <summary>The differences between the fields of two values.</summary>
-    public List<Difference> Compare(object? value, object? copy)
+    /// <summary>Judges what Akka.NET's own writer and reader make of a value.</summary>
+    /// <exception cref="NotSupportedException">They fail, or the policy refuses a difference.</exception>
+    public void CheckAkkas(object value, WritePolicy policy)
     {
-        List<Difference> differences = CopyComparer.Compare(_layout, value, copy);
+        // This also limits the depth, which Akka.NET's writer does not.
+        WriteCompatible(value, policy);
+        Attempt own = Try(() => _akka.ToBinary(value), value, ReadAkkas, _akkasLayout);
+        if (own.Failure is { } failure)
+        {
+            throw new NotSupportedException(
+                $"A {value.GetType()} cannot be stored, since it must pass Akka.NET's JSON. {failure.Message} Use an "
+                + "array or a List in place of a collection expression or a query, or bind a serializer of your own.",
+                failure);
+        }
+
+        policy.Check(value.GetType(), own.Differences);
+    }
+
+    /// <summary>The differences between the fields of two values.</summary>
+    public List<Difference> Compare(object? value, object? copy) => Compare(_layout, value, copy);
+
+    private static Attempt Try(Func<byte[]> write, object value, Func<byte[], object?> read, FieldLayout layout)
+    {
+        try
+        {
+            byte[] json = write();
+            return new(json, Compare(layout, value, read(json)), null);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return new([], [], e);
+        }
+    }
+
+    private static List<Difference> Compare(FieldLayout layout, object? value, object? copy)
+    {
+        List<Difference> differences = CopyComparer.Compare(layout, value, copy);
         if (differences is [])
         {
             return differences;
         }
 
         // Computed properties have filled the caches of the original when it was written.
-        _layout.TextOf(copy);
-        return CopyComparer.Compare(_layout, value, copy);
+        layout.TextOf(copy);
+        return CopyComparer.Compare(layout, value, copy);
     }
 
     private Payload Judge(object value, Attempt attempt, WritePolicy policy)
@@ -89,11 +129,11 @@ internal sealed class JsonForms
         return new(_akka.Identifier, "", attempt.Json);
     }
 
-    private Payload? TryPlain(object value, PlainType type)
+    private Payload? TryPlain(object value, PlainType type, bool copiesRecords = false)
     {
         try
         {
-            if (!PlainWalk.Fits(type.Shape, value))
+            if (!PlainWalk.Fits(type.Shape, value, copiesRecords))
             {
                 return null;
             }
@@ -126,22 +166,11 @@ internal sealed class JsonForms
     // Release 0.10.0 and other journals read this form with Akka.NET's reader.
     private Attempt TryBothReaders(Func<byte[]> write, object value)
     {
-        Attempt akkas = Try(write, value, json => _akka.FromBinary(json, null));
-        return akkas.IsEqual ? Try(() => akkas.Json, value, json => Compatible.Read(json)) : akkas;
+        Attempt akkas = Try(write, value, ReadAkkas, _akkasLayout);
+        return akkas.IsEqual ? Try(() => akkas.Json, value, json => Compatible.Read(json), _akkasLayout) : akkas;
     }
 
-    private Attempt Try(Func<byte[]> write, object value, Func<byte[], object?> read)
-    {
-        try
-        {
-            byte[] json = write();
-            return new(json, Compare(value, read(json)), null);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            return new([], [], e);
-        }
-    }
+    private object? ReadAkkas(byte[] json) => _akka.FromBinary(json, null);
 
     private readonly record struct Attempt(byte[] Json, List<Difference> Differences, Exception? Failure)
     {

@@ -47,6 +47,19 @@ internal sealed class PayloadCodec
             (Codec: this, Value: value, Name: serializerName, MayUseNewForms: mayUseNewForms, Policy: policy),
             static call => call.Codec.WriteWithTransport(call.Value, call.Name, call.MayUseNewForms, call.Policy));
 
+    /// <summary>Checks a value that Akka.NET serializes by itself, to send it or as a part of another one.</summary>
+    /// <exception cref="NotSupportedException">Its JSON would not read back equal.</exception>
+    public void CheckAkkas(object value, WritePolicy policy) => Serialization.WithTransport(_system, () =>
+    {
+        Serializer serializer = _system.Serialization.FindSerializerFor(value);
+        if (serializer.GetType() == typeof(NewtonSoftJsonSerializer))
+        {
+            FormsOf((NewtonSoftJsonSerializer)serializer).CheckAkkas(value, policy);
+        }
+
+        return true;
+    });
+
     /// <summary>Deserializes what any release has stored.</summary>
     public object Read(int serializerId, string manifest, ReadOnlyMemory<byte> bytes)
     {

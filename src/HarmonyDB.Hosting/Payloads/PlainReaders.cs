@@ -62,7 +62,7 @@ internal static class PlainReaders
         }
 
         return !ActiveTypes.Any(type.IsAssignableTo) && TypeFields.MembersOf(type).All(member =>
-            !TypeFields.HasSetterCode(member) || TypeFields.ReadBy(member).Any() || LaterAttributes.IsStored(member));
+            !TypeFields.HasSetterCode(member) || TypeFields.ReadsOwner(member) || LaterAttributes.IsStored(member));
     }
 
     // Plain JSON has no value of type object, so such a member has had another type. It would become raw JSON.

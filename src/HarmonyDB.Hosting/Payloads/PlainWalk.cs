@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
@@ -11,8 +12,16 @@ internal struct PlainWalk
 {
     private HashSet<object>? _seen;
     private object? _first;
+    private bool _copiesRecords;
 
-    public static bool Fits(Shape shape, object value) => new PlainWalk { _first = value }.FitsInside(shape, value, 0);
+    /// <param name="shape">The value's type.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="copiesRecords">Whether two references to an immutable record may read back as two.</param>
+    public static bool Fits(Shape shape, object value, bool copiesRecords) =>
+        new PlainWalk { _first = value, _copiesRecords = copiesRecords }.FitsInside(shape, value, 0);
+
+    private static bool IsImmutableRecord(Type type) => type.GetMethod("<Clone>$") is not null
+        && TypeFields.MembersOf(type).OfType<FieldInfo>().All(field => field.IsInitOnly);
 
     private static bool IsLeaf(Shape shape) => shape.Kind == JsonTypeInfoKind.None;
 
@@ -44,12 +53,14 @@ internal struct PlainWalk
             return true;
         }
 
-        if (depth > StoredJsonLimits.MaxDepth || (HasIdentity(shape, value) && !IsNew(value)))
+        if (depth > StoredJsonLimits.MaxDepth)
         {
             return false;
         }
 
-        return FitsInside(shape, value, depth);
+        return !HasIdentity(shape, value) || IsNew(value)
+            ? FitsInside(shape, value, depth)
+            : _copiesRecords && IsImmutableRecord(value.GetType());
     }
 
     private bool FitsInside(Shape shape, object value, int depth)

@@ -106,8 +106,12 @@ internal static class TypeNames
     // An assembly is loaded at the first use of one of its types, which may be this read.
     private static HashSet<Assembly> ApplicationAssemblies()
     {
+        // An application may have named itself Akka.Shop.
         HashSet<Assembly> found =
-            [.. AppDomain.CurrentDomain.GetAssemblies().Where(each => !IsPlatform(each.GetName()))];
+        [
+            .. AppDomain.CurrentDomain.GetAssemblies()
+                .Where(each => !IsPlatform(each.GetName()) || UsesAttribute(each)),
+        ];
         Stack<Assembly> pending = new(found.Where(each => !each.IsDynamic));
         while (pending.TryPop(out Assembly? assembly))
         {

@@ -39,7 +39,9 @@ internal static class ReminderMessage
         try
         {
             Payload sent = codec.Write(message, null, mayUseNewForms: false, policy);
-            codec.Read(sent.SerializerId, sent.Manifest, sent.Bytes);
+
+            // It is the copy that is sent, in which a collection expression has become a list.
+            codec.CheckAkkas(codec.Read(sent.SerializerId, sent.Manifest, sent.Bytes), policy);
             return sent;
         }
         catch (Exception e) when (e is not (NotSupportedException or OutOfMemoryException))

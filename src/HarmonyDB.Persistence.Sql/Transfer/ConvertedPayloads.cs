@@ -69,8 +69,12 @@ internal sealed class ConvertedPayloads(Func<ActorSystem> system)
         return stored with { SerializerId = id, SerializerManifest = manifest, Bytes = bytes };
     }
 
-    private object Read(StoredPayload stored) =>
-        Codec.Read(stored.SerializerId, stored.SerializerManifest, stored.Bytes);
+    // Akka.NET's reader keeps the instant of a local time, which must not depend on the zone in which the move runs.
+    private object Read(StoredPayload stored)
+    {
+        using LocalTimeConverter.InstantScope scope = LocalTimeConverter.ReadInstants();
+        return Codec.Read(stored.SerializerId, stored.SerializerManifest, stored.Bytes);
+    }
 
     private object ReadAsSql(StoredPayload row) =>
         system().Serialization.Deserialize(row.Bytes.ToArray(), row.SerializerId, row.SerializerManifest);

@@ -1,12 +1,18 @@
+using System.Collections.Immutable;
+using System.Reflection;
+using System.Reflection.Emit;
 using System.Runtime.Serialization;
 using System.Text;
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
+using HarmonyDB.Persistence.Sql;
 using HarmonyDB.Testing;
 using Newtonsoft.Json;
+using Newtonsoft.Json.Converters;
 using Xunit;
+using Json = System.Text.Json;
 
 namespace HarmonyDB.Persistence.Tests;
 
@@ -179,6 +185,75 @@ public sealed class ChangedTypeTests : IDisposable
         Assert.Equal(2, ReadAs<Box<int>>(new Box<int?>(2), form).Value);
     }
 
+    [Theory]
+    [MemberData(nameof(Forms))]
+    public void NumberOrList_ThatFitsItsNewType_IsRead(Form form)
+    {
+        var stored = new Narrow(5, 6, 7, 1.10m, 1.5f, 8, 1, [1, 2], [3], [4]);
+
+        Assert.Equivalent(
+            new Wide(5, 6, 7, 1.10m, 1.5, 8, Stage.Paid, [1, 2], [3], [4]), ReadAs<Wide>(stored, form), strict: true);
+        Failure(() => ReadAs<Box<long>>(new Box<decimal>(2.7m), form));
+    }
+
+    [Theory]
+    [MemberData(nameof(NewForms))]
+    public void RenamedEnumMember_IsRead_ThroughTheConverterOfItsProperty(Form form)
+    {
+        Assert.Equal(LaterStage.Withdrawn, ReadAs<ByJson>(new Box<Stage>(Stage.Cancelled), form).Value);
+        Assert.Equal(LaterStage.Withdrawn, ReadAs<ByNewtonsoft>(new Box<Stage>(Stage.Cancelled), form).Value);
+    }
+
+    [Fact]
+    public void RenamedMembers_AreFound_UnderTheOptionsOfAWebApi()
+    {
+        var options = new Json.JsonSerializerOptions(Json.JsonSerializerDefaults.Web)
+        {
+            DefaultIgnoreCondition = Json.Serialization.JsonIgnoreCondition.WhenWritingNull,
+            Converters = { new Json.Serialization.JsonStringEnumConverter(Json.JsonNamingPolicy.SnakeCaseLower) },
+        };
+
+        Assert.Contains("[FormerName(\"payer\")]", Failure(() => Decode<Paid>("""{"payer":"ada","euros":70}"""u8)));
+        Assert.Null(Decode<Box<string?>>("""{"added":"later"}"""u8).Value);
+        Assert.Equal(LaterStage.Withdrawn, Decode<Box<LaterStage>>("""{"value":"cancelled"}"""u8).Value);
+
+        T Decode<T>(ReadOnlySpan<byte> json) => ValueCodec.Json<T>(options).Decode(json);
+    }
+
+    [Theory]
+    [MemberData(nameof(Forms))]
+    public void AddedProperty_ThatConvertsAnother_NeedsNothing(Form form) =>
+        Assert.Equal(7000, ReadAs<Converting>(new Paid("ada", 70), form).Cents);
+
+    [Fact]
+    public void FormerName_IsFound_InAnAssemblyThatIsNamedLikeAkkas()
+    {
+        var assembly = new PersistedAssemblyBuilder(new("Akka.Shop"), typeof(object).Assembly);
+        TypeBuilder type = assembly.DefineDynamicModule("Akka.Shop").DefineType("Shop.Opened", TypeAttributes.Public);
+        type.SetCustomAttribute(new(typeof(FormerNameAttribute).GetConstructors()[0], ["Shop.Founded"]));
+        type.CreateType();
+        using var image = new MemoryStream();
+        assembly.Save(image);
+        Assembly.Load(image.ToArray());
+
+        Assert.Equal("Shop.Opened", TypeNames.Resolve("Shop.Founded, Akka.Shop").FullName);
+    }
+
+    [Theory]
+    [MemberData(nameof(EventForms))]
+    public void LocalTime_KeepsItsInstant_IfTheMoveBackRunsInAnotherZone(Form form)
+    {
+        using var zone = new LocalZone("Etc/UTC");
+        var written = new Box<DateTime>(new(2026, 1, 8, 10, 0, 0, DateTimeKind.Local));
+        (int serializer, string manifest, byte[] bytes) = Stored(written, form);
+
+        zone.Use("Europe/Vienna");
+        StoredPayload row = new ConvertedPayloads(() => _system).ForSql(new(serializer, manifest, bytes), "a");
+
+        zone.Use("Etc/UTC");
+        Assert.Equal(written, _system.Serialization.Deserialize(row.Bytes.ToArray(), row.SerializerId, ""));
+    }
+
     [Fact]
     public void PlainMember_ThatTheTypeLacks_GoesToItsExtensionData() =>
         Assert.Equal("70", $"{ReadAs<Extensible>(new Paid("ada", 70), Form.Plain).Others["Euros"]}");
@@ -275,6 +350,26 @@ public sealed class ChangedTypeTests : IDisposable
     public sealed record Added(string Customer, long Euros, string Currency = "EUR", int Parts = 1)
     {
         public string Channel { get; init; } = "web";
+    }
+
+    public sealed record Narrow(
+        int A, int B, int C, decimal D, float E, long F, int G, int[] H, List<int> I, List<int> J);
+
+    public sealed record Wide(
+        long A, int? B, decimal C, decimal? D, double E, decimal F, Stage G, List<int> H, IReadOnlyList<long> I,
+        ImmutableArray<int> J);
+
+    public sealed record ByJson(
+        [property: Json.Serialization.JsonConverter(typeof(Json.Serialization.JsonStringEnumConverter))]
+        LaterStage? Value);
+
+    public sealed record ByNewtonsoft([property: JsonConverter(typeof(StringEnumConverter))] LaterStage Value);
+
+    public sealed class Converting
+    {
+        public long Euros { get; set; }
+
+        public long Cents { get => Euros * 100; set => Euros = value / 100; }
     }
 
     public sealed record Dropped(string Customer);

@@ -81,6 +81,23 @@ public sealed class PayloadFormTests : IDisposable
         T Stored<T>(T value) => (T)Read(Write(value!, mayUseNewForms));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void EmptyStates_AreKept(bool mayUseNewForms)
+    {
+        Assert.Empty(((Basket)Read(Write(Basket.Empty, mayUseNewForms))).Items);
+        Assert.Equal(new Labeled("a"), Read(Write(new Labeled("a"), mayUseNewForms)));
+        Assert.Throws<NotSupportedException>(() => Write(new Box<Tier>(Tier.Gold), mayUseNewForms));
+    }
+
+    [Fact]
+    public void SharedRecord_IsCopied_IfOnlyPlainJsonHoldsItsOwner()
+    {
+        Assert.Equal(new Twice<Card>(new("1")), Copy(new Twice<Card>(new("1")), PlainJson));
+        Assert.Throws<NotSupportedException>(() => Write(new Twice<Dictionary<int, int>>([])));
+    }
+
     [Fact]
     public void RecordsAndUnionsOfFSharp_ReadBackEqual() =>
         Assert.All(FSharpEvents.all, e => Assert.Equal(e, Read(Write(e))));
@@ -104,8 +121,8 @@ public sealed class PayloadFormTests : IDisposable
         Payload payload = Write(sold, mayUseNewForms: false);
 
         Assert.Equivalent(sold, _system.Serialization.Deserialize(payload.Bytes, payload.SerializerId, ""));
-        Assert.Contains(
-            nameof(Sold.WantsMail),
+        Assert.Matches(
+            "WantsMail.*remove the initializer",
             Assert.Throws<NotSupportedException>(() => Write(sold with { WantsMail = false }, false)).Message);
     }
 
@@ -209,6 +226,28 @@ public sealed class PayloadFormTests : IDisposable
     public sealed record Box<T>(T Value);
 
     public sealed record Two<T>(T First, T Second);
+
+    public sealed record Twice<T>(T First, T Second)
+    {
+        public Twice(T both)
+            : this(both, both)
+        {
+        }
+    }
+
+    public sealed record Labeled(string Name, ImmutableArray<string> Tags = default);
+
+    public sealed class Basket
+    {
+        public static readonly Basket Empty = new([]);
+
+        [JsonConstructor]
+        private Basket(ImmutableList<int> items) => Items = items;
+
+        public ImmutableList<int> Items { get; }
+
+        public Basket Add(int item) => new(Items.Add(item));
+    }
 
     public sealed record Card(string Number) : IPayment;
 

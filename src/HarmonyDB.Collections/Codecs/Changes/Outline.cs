@@ -52,8 +52,16 @@ internal abstract class Outline(Type type, StringComparer names)
     public bool IsRemoved(string name) => Removed.Contains(name);
 
     /// <summary>A stored text as today's reader needs it. Combined flags are a list of names.</summary>
-    public virtual string Rewrite(string text) => string.Join(
-        ", ", text.Split(',', StringSplitOptions.TrimEntries).Select(n => FormerEnumNames.GetValueOrDefault(n, n)));
+    public virtual string Rewrite(string text) =>
+        string.Join(", ", text.Split(',', StringSplitOptions.TrimEntries).Select(CurrentEnumName));
+
+    /// <summary>The JSON in which today's reader needs a stored number; null if the stored one will do.</summary>
+    /// <param name="letter">The letter with which Akka.NET's JSON has wrapped it; null for a bare number.</param>
+    /// <param name="digits">The number.</param>
+    public virtual string? RewriteNumber(char? letter, ReadOnlySpan<byte> digits) => null;
+
+    /// <summary>The name to read in place of a stored class that this type replaces; null for any other.</summary>
+    public virtual string? RewriteClass(Outline stored) => null;
 
     /// <summary>Whether a member is declared as one that can be null.</summary>
     protected static bool IsNullable(MemberInfo? member) => member switch
@@ -77,6 +85,16 @@ internal abstract class Outline(Type type, StringComparer names)
             .SelectMany(former => StoredAs(former.Name))
             .Distinct(names),
     ];
+
+    private static bool AreAlike(string name, string other) =>
+        name.Where(char.IsLetterOrDigit).Select(char.ToUpperInvariant)
+            .SequenceEqual(other.Where(char.IsLetterOrDigit).Select(char.ToUpperInvariant));
+
+    // A converter's naming policy may have stored NotPaid as not_paid.
+    private string CurrentEnumName(string stored) => FormerEnumNames.GetValueOrDefault(stored)
+        ?? (Enum.GetNames(type).Any(name => AreAlike(name, stored))
+            ? stored
+            : FormerEnumNames.FirstOrDefault(former => AreAlike(former.Key, stored)).Value ?? stored);
 
     private Dictionary<string, int> ListPositions()
     {

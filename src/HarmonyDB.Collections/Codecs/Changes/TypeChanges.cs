@@ -43,16 +43,11 @@ internal sealed class TypeChanges
         ? member.IsNullable
         : (ValueKind.Of(member.Type) & stray.Kind) != ValueKinds.None;
 
-    // Akka.NET's JSON puts a letter for its type before a wrapped number.
-    private static void ThrowIfRounded(in Utf8JsonReader reader, Outline outline)
-    {
-        if (outline.RoundsNumbers
-            && double.TryParse(reader.ValueSpan.TrimStart("FM"u8), CultureInfo.InvariantCulture, out double number)
-            && !double.IsInteger(number))
-        {
-            throw DoesNotFit(number.ToString(CultureInfo.InvariantCulture), outline.Type);
-        }
-    }
+    private static string? NumberFor(Outline outline, char? letter, ReadOnlySpan<byte> digits) =>
+        outline.RoundsNumbers && double.TryParse(digits, CultureInfo.InvariantCulture, out double number)
+        && !double.IsInteger(number)
+            ? throw DoesNotFit(number.ToString(CultureInfo.InvariantCulture), outline.Type)
+            : outline.RewriteNumber(letter, digits);
 
     private static JsonException DoesNotFit(string stored, Type type) =>
         new($"The stored {stored} is no {type}. Give the member its former type, or convert it in an event adapter.");
@@ -94,9 +89,9 @@ internal sealed class TypeChanges
         {
             VisitText(in reader, outline);
         }
-        else if (reader.TokenType == JsonTokenType.Number)
+        else if (reader.TokenType == JsonTokenType.Number && NumberFor(outline, null, reader.ValueSpan) is { } number)
         {
-            ThrowIfRounded(in reader, outline);
+            _edits.Add(new Edit((int)reader.TokenStartIndex..(int)reader.BytesConsumed, number));
         }
     }
 
@@ -112,6 +107,8 @@ internal sealed class TypeChanges
     private void VisitObject(ref Utf8JsonReader reader, Outline declared)
     {
         Outline? outline = declared;
+        int start = (int)reader.TokenStartIndex;
+        string? number = null;
         int first = _present.Count;
         bool isEmpty = true;
         List<Stray>? strays = null;
@@ -148,13 +145,13 @@ internal sealed class TypeChanges
             }
             else if (name == declared.Discriminator && reader.TokenType is JsonTokenType.String or JsonTokenType.Number)
             {
-                outline = declared.Derived(reader.TokenType == JsonTokenType.String
-                    ? reader.GetString()!
-                    : Encoding.UTF8.GetString(reader.ValueSpan));
+                outline = VisitClass(in reader, declared);
             }
-            else if (name is "$" && outline is { RoundsNumbers: true } && reader.TokenType == JsonTokenType.String)
+            else if (name is "$" && outline is { Members: null, Key: null }
+                && reader is { TokenType: JsonTokenType.String, ValueSpan: [var letter, .. var digits] })
             {
-                ThrowIfRounded(in reader, outline);
+                // Akka.NET's JSON puts a letter for its type before a wrapped number.
+                number = NumberFor(outline, (char)letter, digits);
             }
             else if (name is "$ref")
             {
@@ -192,7 +189,25 @@ internal sealed class TypeChanges
             AddDefaults(absent, (int)reader.TokenStartIndex, isEmpty);
         }
 
+        if (number is not null)
+        {
+            _edits.Add(new Edit(start..(int)reader.BytesConsumed, number));
+        }
+
         _present.RemoveRange(first, _present.Count - first);
+    }
+
+    private Outline? VisitClass(in Utf8JsonReader reader, Outline declared)
+    {
+        Outline? stored = declared.Derived(
+            reader.TokenType == JsonTokenType.String ? reader.GetString()! : Encoding.UTF8.GetString(reader.ValueSpan));
+        if (stored is null || declared.RewriteClass(stored) is not { } name)
+        {
+            return stored;
+        }
+
+        _edits.Add(new Edit(TextAt(reader), Quoted(name)));
+        return declared;
     }
 
     // Returns the members that are still absent. A former name beside the current one is left to be ignored.

@@ -18,10 +18,13 @@ internal sealed class LocalTimeConverter : JsonConverter<DateTime>
     private static bool _readsInstants;
 
     /// <summary>Whether this thread converts local times to its own zone, and so keeps their instants.</summary>
-    public static bool ReadsInstants
+    public static bool ReadsInstants => _readsInstants;
+
+    /// <summary>Turns on <see cref="ReadsInstants"/> until the result is disposed.</summary>
+    public static InstantScope ReadInstants()
     {
-        get => _readsInstants;
-        set => _readsInstants = value;
+        _readsInstants = true;
+        return default;
     }
 
     /// <summary>The clock time of a text such as 2026-03-04T05:06:07+01:00; null if it has no offset.</summary>
@@ -56,5 +59,11 @@ internal sealed class LocalTimeConverter : JsonConverter<DateTime>
         DateTime? clock = ClockTimeOf(reader.GetString());
         return (ReadsInstants || clock == converted ? converted : null) ?? clock ?? converted
             ?? throw new JsonException();
+    }
+
+    /// <summary>The time in which a thread reads instants.</summary>
+    internal readonly ref struct InstantScope : IDisposable
+    {
+        public void Dispose() => _readsInstants = false;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Reflection;
+using System.Text;
 using HarmonyDB.Collections;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Converters;
@@ -15,6 +16,12 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
 {
     // What a converter writes may have typed objects anywhere inside it.
     private readonly bool _isOpaque = outlines.HasConverter(contract);
+
+    /// <summary>Whether it is a number that no converter of the application reads.</summary>
+    private bool IsNumber { get; init; }
+
+    /// <summary>The letter with which Akka.NET's JSON wraps it; null if that is a bare number.</summary>
+    private char? Letter { get; init; }
 
     public override OutlineMember[]? Members => field ??=
         contract is JsonObjectContract { ExtensionDataSetter: null } own && !_isOpaque ? Describe(own) : null;
@@ -43,7 +50,7 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
             return base.Rewrite(text);
         }
 
-        if (LocalTimeConverter.ClockTimeOf(text) is not { } clock
+        if (LocalTimeConverter.ReadsInstants || LocalTimeConverter.ClockTimeOf(text) is not { } clock
             || (DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time)
                 && time.LocalDateTime == clock))
         {
@@ -54,6 +61,24 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
         bool isSkipped = clock.ToUniversalTime().ToLocalTime() != clock;
         return (isSkipped ? new DateTime(clock.Ticks) : clock).ToString("O", CultureInfo.InvariantCulture);
     }
+
+    // Akka.NET's converter gives a wrapped number its stored type, and reads no bare one as a decimal.
+    public override string? RewriteNumber(char? letter, ReadOnlySpan<byte> digits) => (letter, Letter) switch
+    {
+        _ when !IsNumber || letter == Letter => null,
+        (_, 'M') => $$"""{"$":"M{{Encoding.UTF8.GetString(digits)}}"}""",
+        (null, _) => null,
+        _ => Encoding.UTF8.GetString(digits),
+    };
+
+    // A list keeps all items of any other collection, which a set would not.
+    public override string? RewriteClass(Outline stored) =>
+        contract is JsonArrayContract && !_isOpaque && !stored.Type.IsAssignableTo(Type)
+        && TypeFields.IsFramework(stored.Type) && stored.Key is null && Containers.ItemTypeOf(stored.Type) is not null
+        && !Containers.HasComparer(Type)
+        && Type.GetInterfaces().Append(Type).Any(face => face.Name is "IList`1" or "IReadOnlyList`1")
+            ? TypeNames.Of(Type)
+            : null;
 
     // A property that is stored under another name still fills the parameter of its own name.
     private static JsonProperty? ParameterOf(JsonObjectContract own, JsonProperty property) =>
@@ -94,8 +119,8 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
         Outline? Value() => property switch
         {
             _ when !isRead => null,
-            { Converter: not (null or ValueBox) } => outlines.Of(typeof(object)),
-            { ItemConverter: not null } => outlines.ConvertedItems,
+            { Converter: not (null or ValueBox or StringEnumConverter) } => outlines.Of(typeof(object)),
+            { ItemConverter: not (null or StringEnumConverter) } => outlines.ConvertedItems,
             _ => outlines.Of(property.PropertyType!),
         };
     }
@@ -180,7 +205,18 @@ internal sealed class TypedOutline(TypedOutline.Set outlines, JsonContract contr
 
         public string Write(object value) => write(value);
 
-        private TypedOutline Create(Type type) =>
-            new(this, serializer.ContractResolver.ResolveContract(Nullable.GetUnderlyingType(type) ?? type));
+        private TypedOutline Create(Type type)
+        {
+            JsonContract contract =
+                serializer.ContractResolver.ResolveContract(Nullable.GetUnderlyingType(type) ?? type);
+            JsonConverter? converter =
+                contract.Converter ?? serializer.Converters.FirstOrDefault(each => each.CanConvert(type));
+            return new(this, contract)
+            {
+                IsNumber = Type.GetTypeCode(contract.UnderlyingType) is >= TypeCode.SByte and <= TypeCode.Decimal
+                    && (converter is null or StringEnumConverter || converter.CanConvert(typeof(object))),
+                Letter = type == typeof(int) ? 'I' : type == typeof(float) ? 'F' : type == typeof(decimal) ? 'M' : null,
+            };
+        }
     }
 }
