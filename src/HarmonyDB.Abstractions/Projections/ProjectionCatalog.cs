@@ -197,7 +197,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
                         .LastAsync(checkpoint.Position, target ?? long.MaxValue, cancellationToken)
                         .ConfigureAwait(false);
 
-                // With StartsAtEnd the checkpoint exists before the first owner, which rewrites it.
+                // The checkpoint exists before the first owner, which rewrites it.
                 if (target is null && (stored.Owner is not null || value.Version > 1))
                 {
                     return;
@@ -216,11 +216,13 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
     /// <summary>Completes a drop, if one has begun. Any number of callers may do that at the same time.</summary>
     internal async Task FinishDropAsync(ProjectionKeys keys, CancellationToken cancellationToken)
     {
-        if ((await ReadAsync(keys, cancellationToken).ConfigureAwait(false)).Dropping is not { } marker)
+        StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+        if (stored.Dropping is not { } marker)
         {
             return;
         }
 
+        await PreviousVersion.RecordAsync(database, stored, cancellationToken).ConfigureAwait(false);
         foreach (byte[] prefix in new[] { keys.Data, keys.Parked })
         {
             var rest = new RangeRequest(prefix, RangeEnd.OfPrefix(prefix))

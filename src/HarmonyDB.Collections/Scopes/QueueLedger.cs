@@ -21,7 +21,7 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
     public const int TrimStep = 512;
 
     private const int BlockDigits = 16;
-    private const int MaxParked = 4096;
+    private const int MaxParked = PreviousVersion.MaxParked;
     private const int MaxVersions = 64;
 
     private static readonly JsonSerializerOptions Json =
@@ -29,6 +29,9 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
 
     private readonly string _prefix = $"{projection.Outbox(journal)}{queue}/";
     private Summary? _summary;
+
+    /// <summary>How far the previous version had got. The events up to there are closed.</summary>
+    public long PreviousPosition { get; init; }
 
     /// <summary>Whether no version had used the queue before this transaction.</summary>
     public bool IsNew { get; private set; }
@@ -113,7 +116,7 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
     private async ValueTask<Summary> JoinAsync(long position, CancellationToken token)
     {
         Summary? summary = await ReadSummaryAsync(token).ConfigureAwait(false);
-        if (summary?.Versions.Contains(projection.Version) == true)
+        if (summary?.Versions.Contains(projection.Version) == true && summary.Before > PreviousPosition)
         {
             return summary;
         }
@@ -122,7 +125,7 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
         long? firstUse = summary is null ? await FirstPositionAsync(token).ConfigureAwait(false) : null;
         IsNew = summary is null && firstUse is null;
         summary ??= new Summary(0, [], []);
-        summary = summary with { Versions = [.. summary.Versions.TakeLast(MaxVersions - 1), projection.Version] };
+        summary = summary with { Versions = [.. summary.Versions.Union([projection.Version]).TakeLast(MaxVersions)] };
         return await CloseAsync(summary, firstUse ?? position, token).ConfigureAwait(false);
     }
 
@@ -143,6 +146,11 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
             parked.UnionWith(await NumbersAsync(range, version.Keys.Parked.Length, MaxParked + 1, token)
                 .ConfigureAwait(false));
         }
+
+        before = Math.Max(before, PreviousPosition + 1);
+        RangeResult dropped = await tx.Reader.RangeAsync(new(projection.Dropped(journal)), token).ConfigureAwait(false);
+        parked.UnionWith(dropped.KeyValues.SelectMany(record => ProjectionJson.DecodeDropped(record).Parked)
+            .Where(position => position >= summary.Before));
 
         // Earlier exceptions give way to new ones.
         before = Math.Max(summary.Before, parked.Skip(MaxParked).Append(before).Min());

@@ -24,6 +24,9 @@ internal sealed class WriterOutbox(
     /// <summary>Others write the queues too, so its reads are guarded, and trust no cached descriptor.</summary>
     public Transaction Transaction { get; } = new(reader, TransactionMode.Guarded) { IsRetry = true };
 
+    /// <inheritdoc cref="QueueLedger.PreviousPosition"/>
+    public long PreviousPosition { get; init; }
+
     /// <summary>The queues that the batch has used, and whether it was the first of any version to do so.</summary>
     public IEnumerable<(string Name, bool IsNew)> Queues =>
         _ledgers.Select(used => (used.Key, used.Value.Ledger.IsNew));
@@ -55,7 +58,8 @@ internal sealed class WriterOutbox(
     {
         if (!_ledgers.TryGetValue(queue, out (QueueLedger Ledger, long) used))
         {
-            _ledgers[queue] = used = (new QueueLedger(Transaction, projection, journal, queue), _position);
+            var ledger = new QueueLedger(Transaction, projection, journal, queue) { PreviousPosition = PreviousPosition };
+            _ledgers[queue] = used = (ledger, _position);
         }
 
         bool isFirst = await used.Ledger.TryUseAsync(_position, cancellationToken).ConfigureAwait(false);

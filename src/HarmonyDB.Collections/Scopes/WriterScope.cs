@@ -33,24 +33,17 @@ internal sealed class WriterScope(Catalog catalog, ICollectionReader reader, Wri
     /// <summary>Whether no commit can hold the batch.</summary>
     public bool IsTooLarge => WriteCount > Transaction.MaxWrites || outbox?.Transaction.Reads.IsOverLimit == true;
 
-    /// <summary>Judges a write that commits on its own, if the caller is part of a batch.</summary>
+    /// <summary>Refuses a write that commits on its own, if the caller is part of a batch.</summary>
     public static void CheckOutsideWrite()
     {
-        if (Current.Value is not ({ HasEnded: false } batch, var handler))
+        if (Current.Value is ({ HasEnded: false }, var handler))
         {
-            return;
+            throw new InvalidOperationException(
+                $"The projection {handler} writes outside of its model, which every retry and rebuild repeats. Use "
+                + "model.Open(queue) for a queue, and In(model) for reminders. To change another collection of the "
+                + "application, enqueue an item whose worker does that. If the write may be repeated, make it inside "
+                + "HarmonyCollections.OutsideTransactionAsync.");
         }
-
-        string text = $"The projection {handler} writes outside of its model, which every retry and rebuild repeats. "
-            + "Use model.Open(queue) for a queue, and In(model) for reminders. To change another collection of the "
-            + "application, enqueue an item whose worker does that. If the write may be repeated, make it inside "
-            + "HarmonyCollections.OutsideTransactionAsync.";
-        if (batch.Catalog.Policy.IsStrict)
-        {
-            throw new InvalidOperationException(text);
-        }
-
-        batch.Catalog.Policy.Warn(handler, "", text);
     }
 
     /// <summary>Takes the rest of the calling async method out of its batch.</summary>

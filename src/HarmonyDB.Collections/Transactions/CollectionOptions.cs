@@ -40,8 +40,8 @@ public sealed record CollectionOptions
 
     /// <summary>Whether to refuse every write that would not read back equal. Default: true.</summary>
     /// <remarks>
-    /// That is a value or a reminder's message with any difference, a local time as a key, and a projection's write
-    /// outside of its model. False accepts them with a warning, unless data is lost that a type shows to its users.
+    /// That is a value or a reminder's message with any difference, and a local time as a key. False accepts them with
+    /// a warning, unless data is lost that a type shows to its users.
     /// </remarks>
     public bool Strict { get; init; } = true;
 

@@ -20,7 +20,12 @@ internal static class FirstCheckpoint
                 .ConfigureAwait(false)
                 ?? await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false)
             : 0;
-        var first = new ProjectionCheckpoint(context.Definition, clusterId) { Start = start, Position = start };
+        var first = new ProjectionCheckpoint(context.Definition, clusterId)
+        {
+            Start = start,
+            Position = start,
+            PreviousPosition = await PreviousPositionAsync(context, started, cancellationToken).ConfigureAwait(false),
+        };
         return new PutRequest(context.Keys.Checkpoint, ProjectionJson.Encode(first));
     }
 
@@ -46,13 +51,26 @@ internal static class FirstCheckpoint
 
                 return;
             }
-            catch (Exception e) when (e is HarmonyException or OperationCanceledException)
+            catch (Exception e) when (e is InvalidDataException or AuthException && !context.Projection.StartsAtEnd)
+            {
+                // The projection's runner meets the same error, and reports it.
+                return;
+            }
+            catch (Exception e) when (e is HarmonyException or InvalidDataException or OperationCanceledException)
             {
                 await Task.Delay(Backoff.After(failures), stopping)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
+
+    // The previous version may already have passed events of the new program, and have ignored them.
+    private static async Task<long?> PreviousPositionAsync(
+        ProjectionContext context, DateTime started, CancellationToken cancellationToken) =>
+        await PreviousVersion.PositionAsync(context.Database, context.Keys, context.Definition.Journal, cancellationToken)
+            .ConfigureAwait(false) is { } reached
+            ? Math.Min(reached, await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false))
+            : null;
 
     // Nodes without the projection write while this one connects. Only their timestamps can show that.
     private static async Task<long> EndAtAsync(

@@ -25,7 +25,7 @@ internal sealed class OutboxUpkeep(Projection projection, ProjectionTerm term)
 
         foreach ((string queue, bool isNew) in outbox.Queues)
         {
-            if (isNew && wasRebuilding && !projection.StartsAtEnd)
+            if (isNew && wasRebuilding && !projection.StartsAtEnd && term.Checkpoint.PreviousPosition is null)
             {
                 term.Log.FillsQueue(queue);
             }

@@ -38,8 +38,8 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
         log.Error("The projection {0} has parked {1}", projection, failure);
 
     public void FillsQueue(string queue) => log.Warning(
-        "The projection {0} fills the new queue \"{1}\" with items for old events too. To leave those out, set "
-        + "StartsAtEnd, or compare the events' timestamps with a fixed date.",
+        "The new projection {0} fills the queue \"{1}\" with items for the journal's earlier events too. To leave "
+        + "those out, set StartsAtEnd.",
         projection,
         queue);
 

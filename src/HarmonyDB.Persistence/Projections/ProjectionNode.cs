@@ -97,12 +97,12 @@ internal sealed class ProjectionNode : IExtension
                 context.Log.NoCompaction();
             }
 
+            DateTime now = DateTime.UtcNow;
+            Task begun = RunInBackground(() => FirstCheckpoint.EnsureAsync(context, now, stopping));
+
             // The host's start cannot wait for a quorum, so the node's writes wait for the checkpoint.
-            Task begun = Task.CompletedTask;
             if (context.Projection.StartsAtEnd)
             {
-                DateTime now = DateTime.UtcNow;
-                begun = RunInBackground(() => FirstCheckpoint.EnsureAsync(context, now, stopping));
                 WriteGate.Of(_system).CloseUntil(journal.PluginId, begun);
             }
 

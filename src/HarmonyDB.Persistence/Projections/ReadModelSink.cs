@@ -49,7 +49,10 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
     {
         long started = Stopwatch.GetTimestamp();
         var snapshot = new SnapshotReader(term.Database);
-        var outbox = new WriterOutbox(_queues, term.QueueRunner, _reader.Observe(snapshot), projection.Keys, _journal);
+        var outbox = new WriterOutbox(_queues, term.QueueRunner, _reader.Observe(snapshot), projection.Keys, _journal)
+        {
+            PreviousPosition = term.Checkpoint.PreviousPosition ?? 0,
+        };
         var model = new WriterScope(handler.Catalog.With(term.Policy), _reader, outbox) { Used = _lateUses.Check };
         model.WatchOutsideWrites(handler.GetType());
         int handled = 0;

@@ -15,7 +15,7 @@ public sealed class OutboxLogTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task NewVersion_LogsThatItFillsItsNewQueue_AndALateUseOfItsModel(bool duringNextEvent)
+    public async Task NewProjection_LogsThatItFillsItsNewQueue_AndALateUseOfItsModel(bool duringNextEvent)
     {
         await using var nodes = new TestNodes();
         ActorSystem system = await nodes.StartAsync(akka => akka
@@ -47,7 +47,7 @@ public sealed class OutboxLogTests
         await projections.WaitForAsync(plugins.Identifier);
         await (duringNextEvent ? Task.CompletedTask : FinishForgottenAsync());
 
-        List<string> missing = ["fills the new queue \"mail\"", "after the handler returned"];
+        List<string> missing = ["fills the queue \"mail\"", "after the handler returned"];
         while (missing.Count > 0)
         {
             string line = $"{await log.ReceiveAsync(Plugins.Timeout)}";

@@ -130,6 +130,85 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         Assert.Equal(["e6", "e2"], await ItemsAsync(_collections, Mail));
     }
 
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(2, true)]
+    [InlineData(1, true)]
+    public async Task NewQueue_StartsWhereThePreviousVersionHadGot_ExceptForParkedEvents(int version, bool isDropped)
+    {
+        await _plugins.WriteAsync("a", 1, Texts(1, 3));
+        await RunToEndAsync(Sender(1, (e, _) => e is "e2" ? throw new IOException() : Task.CompletedTask));
+        await _plugins.WriteAsync("a", 4, "e4");
+        Assert.True(!isDropped || await new ProjectionCatalog(HarmonyDb.Connect(host.System)).DropAsync(Name, 1));
+
+        await RunToEndAsync(Sender(version, SendAsync));
+
+        Assert.Equal(["e2", "e4"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
+    public async Task NewVersion_SendsNothingForOldEventsOfANewKindOrTag()
+    {
+        await _plugins.WriteTaggedAsync("old", "a", 1, "sent", "ignored");
+        await _plugins.WriteTaggedAsync("new", "b", 1, "unselected");
+        await RunToEndAsync(Sender(1, (e, mail) => e is "sent" ? SendAsync(e, mail) : Task.CompletedTask, "old"));
+
+        _projections.Start(Sender(2, SendAsync));
+        await _plugins.WriteTaggedAsync("new", "b", 2, "later");
+        await _projections.WaitForAsync(Name);
+
+        Assert.Equal(["sent", "later"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
+    public async Task ThirdVersion_SendsWhatTheSecondHadLeft_AlthoughTheFirstRanFurther()
+    {
+        await _plugins.WriteAsync("a", 1, "old");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+        await RunToEndAsync(Sender(2, SendAsync));
+        await _plugins.WriteAsync("a", 2, "left");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+
+        await RunToEndAsync(Sender(3, SendAsync));
+
+        Assert.Equal(["left"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
+    public async Task VersionAfterARollbackAndADrop_StartsWhereTheRunningOneHadGot()
+    {
+        await _plugins.WriteAsync("a", 1, "first");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+        await RunToEndAsync(Sender(2, SendAsync));
+        await new ProjectionCatalog(HarmonyDb.Connect(host.System)).DropAsync(Name, 2);
+        await _plugins.WriteAsync("a", 2, "second");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+        await _plugins.WriteAsync("a", 3, "new");
+
+        await RunToEndAsync(Sender(2, SendAsync));
+
+        Assert.Equal(["new"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
+    public async Task NewQueue_GetsTheNewProgramsEvents_ThatThePreviousVersionHasPassedAlready()
+    {
+        await _plugins.WriteAsync("a", 1, "old");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+        DateTime started = DateTime.UtcNow;
+        await _plugins.WriteAsync("a", 2, "new");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+
+        await using (var node = new OtherNode(_plugins))
+        {
+            await FirstCheckpoint.EnsureAsync(node.ContextOf(Sender(2, SendAsync)), started, default);
+        }
+
+        await RunToEndAsync(Sender(2, SendAsync));
+
+        Assert.Equal(["new"], await ItemsAsync(_collections, Mail));
+    }
+
     [Fact]
     public async Task Cancel_ThatFoundNothing_IsNotRepeatedByARebuild()
     {
@@ -260,12 +339,22 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         Assert.Equal(["b1", "a1", "a2"], (await tester.EnqueuedAsync(ordered)).Select(item => item.Item));
     }
 
-    private Chain Sender(int version, Func<object, HarmonyQueue<string>, Task> send) => new(Name, version)
+    private static Task SendAsync(object e, HarmonyQueue<string> mail) => mail.EnqueueAsync($"{e}").AsTask();
+
+    private Chain Sender(int version, Func<object, HarmonyQueue<string>, Task> send, string? tag = null) =>
+        new(Name, version)
+        {
+            JournalPluginId = _plugins.JournalId,
+            Tag = tag,
+            ParkAfterAttempts = 1,
+            Then = (e, model, _) => send(e, model.Open(Mail)),
+        };
+
+    private async Task RunToEndAsync(Chain version)
     {
-        JournalPluginId = _plugins.JournalId,
-        ParkAfterAttempts = 1,
-        Then = (e, model, _) => send(e, model.Open(Mail)),
-    };
+        await using var node = new OtherNode(_plugins);
+        await node.Run(version).WaitAsync(Name, version.Version).WaitAsync(Plugins.Timeout);
+    }
 
     public sealed class Connected(ConnectedHost host) : OutboxTests(host), IClassFixture<ConnectedHost>;
 }

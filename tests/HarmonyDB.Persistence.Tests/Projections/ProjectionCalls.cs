@@ -141,10 +141,15 @@ internal sealed class OtherNode : IAsyncDisposable
 
     public int Owned => _balancer.Lease.Owned;
 
-    public ProjectionCatalog Run(Projection projection)
+    public ProjectionContext ContextOf(Projection projection)
     {
         var journal = PluginSettings.From(_plugins.System, _plugins.JournalId);
-        var context = new ProjectionContext((ExtendedActorSystem)_plugins.System, new(projection), journal, _database);
+        return new ProjectionContext((ExtendedActorSystem)_plugins.System, new(projection), journal, _database);
+    }
+
+    public ProjectionCatalog Run(Projection projection)
+    {
+        ProjectionContext context = ContextOf(projection);
         _running.Add(new ProjectionRunner(context, _balancer).RunAsync(_stop.Token, _stop.Token));
         return context.Catalog;
     }
@@ -152,6 +157,7 @@ internal sealed class OtherNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll([_stop.CancelAsync(), .. _running]).WaitAsync(Plugins.Timeout);
+        await _balancer.Lease.RevokeAsync(Plugins.Timeout);
         _stop.Dispose();
     }
 }

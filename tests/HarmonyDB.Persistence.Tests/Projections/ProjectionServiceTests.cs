@@ -109,7 +109,7 @@ public sealed class ProjectionServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reminders_AreScheduledInTheModel_AndRejectedOutsideItIfStrict()
+    public async Task Reminders_AreScheduledInTheModel_AndRejectedOutsideItEvenIfNotStrict()
     {
         ConcurrentQueue<object> received = [];
         ActorSystem system = await StartAsync(akka => akka
@@ -120,7 +120,7 @@ public sealed class ProjectionServiceTests : IAsyncLifetime
                     received.Enqueue(message);
                     context.Sender.Tell(true);
                 }))))
-            .WithHarmonyCollections(options => options.Strict = true)
+            .WithHarmonyCollections(options => options.Strict = false)
             .WithHarmonyReminders(options => options.AddActor<Gate>("desk"))
             .WithHarmonyProjection(services =>
             {

@@ -42,6 +42,9 @@ internal sealed record ProjectionCheckpoint(ProjectionDefinition Definition, ulo
     /// <summary>The position that it began after.</summary>
     public long Start { get; init; }
 
+    /// <summary>How far the <see cref="PreviousVersion"/> had got when it began; null if there was none.</summary>
+    public long? PreviousPosition { get; init; }
+
     /// <inheritdoc cref="ProjectionStatus.Position"/>
     public long Position { get; init; }
 
@@ -73,6 +76,7 @@ internal sealed record ProjectionCheckpoint(ProjectionDefinition Definition, ulo
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(ProjectionCheckpoint))]
 [JsonSerializable(typeof(ProjectionFailure))]
+[JsonSerializable(typeof(DroppedVersion))]
 internal sealed partial class ProjectionJson : JsonSerializerContext
 {
     public static byte[] Encode(ProjectionCheckpoint checkpoint) =>
@@ -81,6 +85,12 @@ internal sealed partial class ProjectionJson : JsonSerializerContext
     public static byte[] Encode(ProjectionFailure failure) =>
         JsonSerializer.SerializeToUtf8Bytes(failure, Default.ProjectionFailure);
 
+    public static byte[] Encode(DroppedVersion dropped) =>
+        JsonSerializer.SerializeToUtf8Bytes(dropped, Default.DroppedVersion);
+
+    /// <exception cref="InvalidDataException">The value is not such a record.</exception>
+    public static DroppedVersion DecodeDropped(KeyValue stored) => Decode(stored, Default.DroppedVersion, "delete it");
+
     /// <exception cref="InvalidDataException">The value is not a checkpoint.</exception>
     public static ProjectionCheckpoint DecodeCheckpoint(KeyValue stored) =>
         Decode(stored, Default.ProjectionCheckpoint);
@@ -88,7 +98,8 @@ internal sealed partial class ProjectionJson : JsonSerializerContext
     /// <exception cref="InvalidDataException">The value is not a failure.</exception>
     public static ProjectionFailure DecodeFailure(KeyValue stored) => Decode(stored, Default.ProjectionFailure);
 
-    private static T Decode<T>(KeyValue stored, JsonTypeInfo<T> type)
+    private static T Decode<T>(
+        KeyValue stored, JsonTypeInfo<T> type, string remedy = "drop this version of the projection")
     {
         try
         {
@@ -98,7 +109,7 @@ internal sealed partial class ProjectionJson : JsonSerializerContext
         {
             throw new InvalidDataException(
                 $"The key {Encoding.UTF8.GetString(stored.Key.Span)} was overwritten with another value. Put its "
-                + "previous value back, or drop this version of the projection.",
+                + $"previous value back, or {remedy}.",
                 e);
         }
     }

@@ -101,6 +101,9 @@ internal sealed class ProjectionKeys
     /// <summary>The prefix of the outbox's ledger. All versions share it, and a drop keeps it.</summary>
     public string Outbox(string journal) => $"{Root}outbox/{Name}/{Uri.EscapeDataString(journal)}/";
 
+    /// <summary>The key of the <see cref="DroppedVersion"/>, beside the ledgers of the queues.</summary>
+    public byte[] Dropped(string journal) => Encoding.UTF8.GetBytes($"{Outbox(journal)}dropped");
+
     /// <summary>Names the projection in messages.</summary>
     public override string ToString() => $"{Name} (version {Version})";
 
