@@ -17,14 +17,18 @@ public abstract class HarmonyException : Exception
     public virtual bool MayHaveHappened => false;
 
     /// <summary>
-    /// Whether the cause can pass by itself: no quorum, overload, a full disk, or a failed node that another can
-    /// replace. Repeat the request after <see cref="Backoff.After"/>. If <see cref="MayHaveHappened"/> is true too,
-    /// repeat only what is safe to apply twice.
+    /// Whether the cause can pass by itself: no quorum, overload, a full disk, an index that is being rebuilt, or a
+    /// failed node that another can replace. Repeat the request after <see cref="Backoff.After"/>. If
+    /// <see cref="MayHaveHappened"/> is true too, repeat only what is safe to apply twice.
     /// </summary>
     public bool IsTransient => this is RequestTimeoutException or NodeTimeoutException or OutcomeUnknownException
         or DiskSpaceException or TooManyRequestsException { IsTooLarge: false }
         or NodeStoppedException { IsRemote: true }
-        or MembershipException { Reason: MembershipRefusal.Busy or MembershipRefusal.TransferTimedOut };
+        or MembershipException { Reason: MembershipRefusal.Busy or MembershipRefusal.TransferTimedOut }
+        or { EndsWithRebuild: true };
+
+    /// <summary>Whether the cause is an index that is being rebuilt.</summary>
+    internal bool EndsWithRebuild { get; init; }
 
     /// <summary>Whether the message names damage, and network clients get it in place of etcd's text.</summary>
     internal bool NamesDamage { get; init; }

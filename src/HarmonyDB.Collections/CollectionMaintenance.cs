@@ -8,7 +8,6 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class CollectionMaintenance(TransactionRunner runner, StoredCollection stored, CancellationToken token)
 {
-    private const int SampleEntries = 256;
     private const int StepBytes = 256 * 1024;
     private const int DropStepKeys = 1000;
 
@@ -23,7 +22,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
             _ => descriptor.With(building),
         }).ConfigureAwait(false);
         Guid build = registered!.FindIndex(index.Name)!.Build;
-        bool isBuilt = StateOf(registered, index, build) == IndexState.Ready;
+        bool isBuilt = Find(registered, index, build) is { State: IndexState.Ready } or { IsOutdated: true };
         var fill = new IndexFill(stored, index, isBuilt, token);
         UniqueIndexException? duplicate = null;
         long total = 0;
@@ -35,7 +34,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
                 step = await runner.RunAsync(
                     async tx =>
                     {
-                        StateOf(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
+                        Find(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
                         return await fill.StepAsync(tx, rest).ConfigureAwait(false);
                     },
                     token).ConfigureAwait(false);
@@ -53,37 +52,41 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
 
         if (duplicate is not null)
         {
-            // The index lacks an entry, so searches must not use it. Writes keep their check of unique values.
-            Task withdrawal = isBuilt
-                ? UpdateAsync(d => StateOf(d, index, build) == IndexState.Ready ? d!.With(building) : d).AsTask()
-                : DropAsync(index);
-            await withdrawal.ConfigureAwait(false);
+            await (isBuilt ? MarkOutdatedAsync(index) : DropAsync(index)).ConfigureAwait(false);
             throw duplicate;
         }
 
+        // It is written even if another build has finished first, so that its revision shows the end of this one.
         await UpdateAsync(descriptor =>
-            StateOf(descriptor, index, build) == IndexState.Ready ? descriptor : descriptor!.With(index.Descriptor))
-            .ConfigureAwait(false);
+        {
+            Find(descriptor, index, build);
+            return descriptor!.With(index.Descriptor);
+        }).ConfigureAwait(false);
     }
 
-    /// <inheritdoc cref="HarmonyCollections.CheckIndexAsync"/>
-    public async Task<string?> CheckAsync(IndexDefinition index)
-    {
-        try
+    /// <summary>Takes a complete index out of use in all programs, until a build has ended.</summary>
+    public Task MarkOutdatedAsync(IndexDefinition index) => UpdateAsync(descriptor =>
+        descriptor?.FindIndex(index.Name) is { State: IndexState.Ready } found
+            ? descriptor.With(found with { State = IndexState.Building, Build = Guid.Empty })
+            : descriptor).AsTask();
+
+    /// <summary>Adds the keys that one entry lacks, unless the index is dropped; false if it is a duplicate.</summary>
+    public ValueTask<bool> TryIndexAsync(IndexDefinition index, byte[] entryKey) => runner.RunAsync(
+        async tx =>
         {
-            Transaction tx = runner.BeginRead();
-            stored.ReadyIndex(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index);
-            string problem = $"the index \"{index.Name}\" lacks this entry, so its selector has changed. Searches miss "
-                + "entries until you call BuildIndexAsync.";
-            return await FindUnindexedAsync(tx, index).ConfigureAwait(false) is { } key
-                ? stored.Mismatch(key, problem).Message
-                : null;
-        }
-        catch (CollectionException e)
-        {
-            return e.Message;
-        }
-    }
+            Descriptor? descriptor = await stored.ReadAsync(tx, null, token).ConfigureAwait(false);
+            if (descriptor is not { Dropping: false }
+                || descriptor.FindIndex(index.Name) is not { State: not IndexState.Dropping } found)
+            {
+                return true;
+            }
+
+            stored.IndexFor(found, null);
+            IndexFill.Step step = await new IndexFill(stored, index, isRepair: true, token)
+                .StepAsync(tx, new KeyRange(entryKey, [.. entryKey, 0])).ConfigureAwait(false);
+            return step.Duplicate is null;
+        },
+        token);
 
     public async Task DropAsync(IndexDefinition index)
     {
@@ -104,43 +107,14 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         await DeleteAsync(contents, descriptor => descriptor.Dropping, _ => null).ConfigureAwait(false);
     }
 
-    // The key of an entry that a built index lacks, among the first ones; null if there is none.
-    private async Task<byte[]?> FindUnindexedAsync(Transaction tx, IndexDefinition index)
-    {
-        Descriptor? descriptor = await stored.ReadAsync(tx, null, token).ConfigureAwait(false);
-        if (descriptor is not { Dropping: false } || descriptor.FindIndex(index.Name) != index.Descriptor)
-        {
-            return null;
-        }
-
-        var next = await stored.OpenScanAsync(tx, null, default(Bounds<byte[]>), token).ConfigureAwait(false);
-        for (int i = 0; i < SampleEntries && await next().ConfigureAwait(false) is (true, var entry); i++)
-        {
-            try
-            {
-                byte[][] keys = stored.IndexKeys(index, entry.Key.Span, entry.Value.Span);
-                if (!await keys.LeadToAsync(tx, entry.Key, token).ConfigureAwait(false))
-                {
-                    return entry.Key.ToArray();
-                }
-            }
-            catch (CollectionDecodeException)
-            {
-                // It says nothing about the selector, and must not keep an application from starting.
-            }
-        }
-
-        return null;
-    }
-
-    private IndexState StateOf(Descriptor? descriptor, IndexDefinition index, Guid build)
+    private IndexDescriptor Find(Descriptor? descriptor, IndexDefinition index, Guid build)
     {
         if (descriptor is { Dropping: false }
             && descriptor.FindIndex(index.Name) is { State: not IndexState.Dropping } found
-            && (found.State == IndexState.Ready || found.Build == build))
+            && (found.State == IndexState.Ready || found.IsOutdated || found.Build == build))
         {
             stored.IndexFor(found, null);
-            return found.State;
+            return found;
         }
 
         throw stored.Mismatch(

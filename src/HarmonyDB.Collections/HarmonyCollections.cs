@@ -15,6 +15,7 @@ public sealed class HarmonyCollections : ICollectionScope
 {
     private readonly TransactionRunner _runner;
     private readonly StandaloneScope _scope;
+    private readonly Dictionary<IndexDefinition, IndexMonitor> _monitors = [];
 
     /// <summary>Creates the collections of a database, with default options.</summary>
     /// <param name="database">A member, a node without data, or a client.</param>
@@ -36,7 +37,15 @@ public sealed class HarmonyCollections : ICollectionScope
         ArgumentNullException.ThrowIfNull(indexes);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.TransactionTimeout, TimeSpan.Zero);
         _runner = new TransactionRunner(database, options);
-        var catalog = new Catalog(CollectionKeys.Root, indexes, options.PolicyFor(database));
+        var catalog = new Catalog(CollectionKeys.Root, indexes, options.PolicyFor(database))
+        {
+            MonitorOf = _monitors.GetValueOrDefault,
+        };
+        foreach (IndexDefinition index in indexes)
+        {
+            _monitors[index] = new IndexMonitor(_runner, catalog, index);
+        }
+
         _scope = new StandaloneScope(catalog, _runner, options.ReadConsistency)
         {
             Mirrors = CollectionMirrors.Of(database, options),
@@ -136,15 +145,15 @@ public sealed class HarmonyCollections : ICollectionScope
     /// <param name="progress">Receives the number of entries passed so far.</param>
     /// <param name="cancellationToken">Interrupts the build.</param>
     /// <exception cref="UniqueIndexException">
-    /// Two entries have the same value. A new index is dropped again. One that was built serves no search
+    /// Two entries have the same value. A new index is dropped again. One that was built is out of use
     /// until you have changed one of the two, and called this again.
     /// </exception>
     public Task BuildIndexAsync(
         IndexDefinition index, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(index);
-        return _scope.Catalog.Has(index)
-            ? Maintain(index.Collection, cancellationToken).BuildAsync(index, progress)
+        return _monitors.TryGetValue(index, out IndexMonitor? monitor)
+            ? monitor.BuildAsync(progress, cancellationToken)
             : throw new ArgumentException(
                 $"Pass {index} to HarmonyCollections or WithHarmonyCollections, so that writes maintain it.",
                 nameof(index));
@@ -165,9 +174,16 @@ public sealed class HarmonyCollections : ICollectionScope
         return Maintain(index.Collection, cancellationToken).DropAsync(index);
     }
 
-    /// <summary>What is wrong with a stored index, with the remedy; null if a sample shows nothing.</summary>
-    internal Task<string?> CheckIndexAsync(IndexDefinition index, CancellationToken cancellationToken) =>
-        Maintain(index.Collection, cancellationToken).CheckAsync(index);
+    /// <summary>Checks an index as its first use would, and so begins its rebuild if it is outdated.</summary>
+    /// <exception cref="CollectionException">It is not built, or is stored with another type.</exception>
+    internal async Task CheckIndexAsync(IndexDefinition index, CancellationToken cancellationToken)
+    {
+        StoredCollection stored = _scope.Catalog.Of(index.Collection);
+        Descriptor? descriptor =
+            await stored.OpenAsync(_runner.BeginRead(), null, cancellationToken).ConfigureAwait(false);
+        stored.BuiltIndex(descriptor, index);
+        await _monitors[index].CheckOnceAsync(cancellationToken).ConfigureAwait(false);
+    }
 
     private CollectionMaintenance Maintain(CollectionDefinition definition, CancellationToken cancellationToken) =>
         new(_runner, _scope.Catalog.Of(definition), cancellationToken);

@@ -9,7 +9,10 @@ namespace HarmonyDB.Collections;
 /// </remarks>
 /// <param name="stored">The dictionary.</param>
 /// <param name="index">The index.</param>
-/// <param name="isRepair">Whether the index is built already.</param>
+/// <param name="isRepair">
+/// Whether the index has been built before. It then goes backwards, so that the entries of an
+/// <see cref="IndexSample"/> show an unfinished repair.
+/// </param>
 /// <param name="token">Cancels it.</param>
 internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, bool isRepair, CancellationToken token)
 {
@@ -47,7 +50,7 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
                 }
             }
 
-            step = step with { Rest = range.Past(entry.Key.Span, descending: false), Entries = step.Entries + 1 };
+            step = step with { Rest = range.Past(entry.Key.Span, isRepair), Entries = step.Entries + 1 };
         }
 
         return step;
@@ -56,7 +59,7 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
     private async ValueTask<List<(KeyValue Entry, byte[][] Keys)>> ReadPageAsync(Transaction tx, KeyRange range)
     {
         List<(KeyValue, byte[][])> page = [];
-        var entries = new RangeCursor(tx, range, guards: ScanGuards.None);
+        var entries = new RangeCursor(tx, range, descending: isRepair, ScanGuards.None);
         long bytes = 0;
         while (page.Count < (isRepair ? Math.Max(MinCheckedEntries, _writes) : _writes) && bytes < MaxReadBytes
             && await entries.NextAsync(token).ConfigureAwait(false) is { } entry)

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using HarmonyDB.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
 
 namespace HarmonyDB.Collections.Tests;
@@ -8,28 +10,132 @@ namespace HarmonyDB.Collections.Tests;
 public class IndexTests(SharedCluster shared)
 {
     private readonly DictionaryDefinition<int, User> _users = new(NewName());
+    private readonly ConcurrentQueue<string> _warnings = new();
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task ChangedSelector_FindsNoWrongEntry_AndABuildRepairsIt(bool unique)
+    public async Task ChangedSelector_IsFoundAtTheFirstUse_AndSearchesAreRightBeforeAndAfterTheRebuild(bool unique)
     {
-        var old = Open(Index(user => user.Email, unique));
-        await old.SetAsync(1, new User("Ada"));
-        await old.SetAsync(2, new User("Bob"));
-        var lower = Index(user => user.Email.ToLowerInvariant(), unique);
-        var program = new HarmonyCollections(shared.Database, lower);
-        var users = program.Open(_users);
-        await users.SetAsync(1, new User("cy"));
+        await LoadAsync(Index(user => user.Email, unique), "Cy", "Ada", "Bob");
+        var lower = Lower(unique);
+        var rebuild = new TaskCompletionSource();
+        var users = Program(lower, beforeWrite: _ => rebuild.Task).Open(_users);
 
-        Assert.Empty(await KeysAsync(users.FindAsync(lower, "Ada")));
+        await AssertSearchesAsync();
+        rebuild.SetResult();
+        await UntilRebuiltAsync(indexKeys: 6);
+        await AssertSearchesAsync();
+
+        Assert.Contains("selector has changed", Assert.Single(_warnings));
+
+        async Task AssertSearchesAsync()
+        {
+            Assert.Equal([1], await KeysAsync(users.FindAsync(lower, "ada")));
+            Assert.Empty(await KeysAsync(users.FindAsync(lower, "Ada")));
+            var bounds = new Bounds<string?> { Descending = true, Limit = 2 };
+            var first = await users.FindPageAsync(lower, bounds);
+            var second = await users.FindPageAsync(lower, bounds with { Continuation = first.Continuation });
+            Assert.Equal([0, 2, 1], first.Items.Concat(second.Items).Select(item => item.Key));
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ChangedUniqueSelector_AdmitsNoDuplicate_FromTheFirstWriteOn(bool isLoad)
+    {
+        await LoadAsync(Index(user => user.Email, unique: true), "Ada");
+        var users = Program(Lower(unique: true)).Open(_users);
+        var many = Enumerable.Range(1, 1200).ToDictionary(id => id, id => new User(id == 1100 ? "ADA" : $"{id}"));
+
+        await Assert.ThrowsAsync<UniqueIndexException>(
+            () => isLoad ? users.LoadAsync(many) : users.SetAsync(1, new User("ADA")).AsTask());
+    }
+
+    [Fact]
+    public async Task OutdatedIndex_InATransaction_ShowsItsOwnWrites_AndGuardsTheMatches()
+    {
+        await LoadAsync(Index(user => user.Email), "Ada", "ADA", "AdA");
+        var lower = Lower();
+        var old = Open(Index(user => user.Email));
+        List<int[]> attempts = [];
+
+        // The rebuild's first commit writes only the descriptor, and never ends.
+        await Program(lower, commit => commit.Success is [_] ? Hang() : Task.CompletedTask).TransactAsync(async tx =>
+        {
+            await tx.Open(_users).RemoveAsync(0);
+            await tx.Open(_users).SetAsync(3, new User("aDA"));
+            attempts.Add([.. await KeysAsync(tx.Open(_users).FindAsync(lower, "ada"))]);
+            if (attempts.Count == 1)
+            {
+                await HarmonyCollections.OutsideTransactionAsync(() => old.RemoveAsync(1).AsTask());
+            }
+        });
+
+        Assert.Equal([[1, 2, 3], [2, 3]], attempts);
+    }
+
+    [Fact]
+    public async Task InterruptedRebuild_IsContinuedByTheNextProgram_AndAReaderDoesNotUseTheIndex()
+    {
+        await LoadAsync(Index(user => user.Email), [.. Enumerable.Range(0, 1200).Select(id => $"U{id}")]);
+        var lower = Lower();
+        var stopped = new TaskCompletionSource();
+        int commits = 0;
+        await Program(lower, _ => ++commits == 3 && stopped.TrySetResult() ? Hang() : Task.CompletedTask)
+            .CheckIndexAsync(lower, default);
+        await stopped.Task.WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal([7], await KeysAsync(Open().FindAsync(lower, "u7")));
+        await Program(lower).CheckIndexAsync(lower, default);
+
+        await UntilRebuiltAsync(indexKeys: 2400);
+    }
+
+    [Fact]
+    public async Task RebuiltIndex_GetsTheEntriesThatTheOldProgramStillWrites_WhichAlsoKeepsItsSearches()
+    {
+        var exact = Index(user => user.Email);
+        await LoadAsync(exact, "Ada");
+        var lower = Lower();
+        HarmonyCollections program = Program(lower);
+        await program.CheckIndexAsync(lower, default);
+        await UntilRebuiltAsync(indexKeys: 2);
+
+        await Open(exact).SetAsync(1, new User("Bob"));
+
+        await UntilRebuiltAsync(indexKeys: 4);
+        Assert.Equal([1], await KeysAsync(program.Open(_users).FindAsync(lower, "bob")));
+        Assert.Equal([0, 1], await KeysAsync(Open(exact).FindAsync(exact)));
+    }
+
+    [Fact]
+    public async Task ChangeBeyondTheFirstEntries_IsFoundByASearch_WhichCanBeRepeated()
+    {
+        await LoadAsync(Index(user => user.Email), [.. Enumerable.Range(0, 299).Select(id => $"u{id}"), "Zoe"]);
+        var lower = Lower();
+        var users = Program(lower).Open(_users);
+
         var error = await Assert.ThrowsAsync<CollectionDefinitionException>(() => KeysAsync(users.FindAsync(lower)));
-        Assert.Contains("key 2: the index \"by\"", error.Message);
-        Assert.Contains("selector has changed", await program.CheckIndexAsync(lower, default));
 
-        await program.BuildIndexAsync(lower);
-        Assert.Equal([2, 1], await KeysAsync(users.FindAsync(lower)));
-        Assert.Null(await program.CheckIndexAsync(lower, default));
+        Assert.True(error.IsTransient);
+        Assert.Equal([299], await KeysAsync(users.FindAsync(lower, "zoe")));
+        await UntilRebuiltAsync(indexKeys: 301);
+    }
+
+    [Fact]
+    public async Task Rebuild_ThatMeetsADuplicate_NamesIt_AndSearchesFindBoth()
+    {
+        await LoadAsync(Index(user => user.Email, unique: true), "Ada", "ADA");
+        var lower = Lower(unique: true);
+        HarmonyCollections program = Program(lower);
+
+        await program.CheckIndexAsync(lower, default);
+
+        await Poll.UntilAsync("the rebuild has failed", () => _warnings.Count == 2);
+        Assert.Contains("cannot be rebuilt", _warnings.Last());
+        Assert.Equal([0, 1], (await KeysAsync(program.Open(_users).FindAsync(lower, "ada"))).Order());
     }
 
     [Fact]
@@ -38,7 +144,7 @@ public class IndexTests(SharedCluster shared)
         await Open(Index(user => user.Email, unique: true)).LoadAsync(Enumerable.Range(0, 1000).ToDictionary(
             id => id, id => new User(id switch { 400 => "U3", 999 => "Ada", _ => $"u{id}" })));
         var lower = Index(user => user.Email.ToLowerInvariant(), unique: true);
-        var program = new HarmonyCollections(shared.Database, lower);
+        HarmonyCollections program = Program(lower);
         var users = program.Open(_users);
 
         var duplicate = await Assert.ThrowsAsync<UniqueIndexException>(() => program.BuildIndexAsync(lower));
@@ -46,7 +152,7 @@ public class IndexTests(SharedCluster shared)
         Assert.Contains("400", duplicate.Message);
         await Assert.ThrowsAsync<UniqueIndexException>(() => users.SetAsync(2000, new User("ada")).AsTask());
         await users.RemoveAsync(3);
-        await Assert.ThrowsAsync<CollectionDefinitionException>(() => KeysAsync(users.FindAsync(lower, "u3")));
+        Assert.Equal([400], await KeysAsync(users.FindAsync(lower, "u3")));
         await program.BuildIndexAsync(lower);
         Assert.Equal([400], await KeysAsync(users.FindAsync(lower, "u3")));
         Assert.Equal([999], await KeysAsync(users.FindAsync(lower, "ada")));
@@ -152,6 +258,8 @@ public class IndexTests(SharedCluster shared)
     private static Task<List<int>> KeysAsync(IAsyncEnumerable<KeyValuePair<int, User>> entries) =>
         entries.Select(entry => entry.Key).ToListAsync().AsTask();
 
+    private static Task Hang() => new TaskCompletionSource().Task;
+
     // Returns the number of commits that the build has attempted.
     private async Task<int> BuildAsync(int entries, bool unique, Func<IReadOnlyList<TxnCompare>, Task> beforeCommit)
     {
@@ -170,6 +278,25 @@ public class IndexTests(SharedCluster shared)
         Assert.Equal(Enumerable.Range(0, entries), await KeysAsync(Open(index).FindAsync(index)));
         return commits;
     }
+
+    private HarmonyCollections Program(IndexDefinition index, Func<TxnRequest, Task>? beforeWrite = null)
+    {
+        var counted = CountedDatabase.Of(shared.Database);
+        counted.BeforeWrite = beforeWrite ?? counted.BeforeWrite;
+        return new(counted.Database, new CollectionOptions { OnWarning = _warnings.Enqueue }, index);
+    }
+
+    // The users get the keys 0, 1 and so on.
+    private async Task LoadAsync(IndexDefinition index, params string[] emails) =>
+        await Open(index).LoadAsync(emails.Index().ToDictionary(user => user.Index, user => new User(user.Item)));
+
+    private Task UntilRebuiltAsync(int indexKeys) => Poll.UntilAsync("the index is rebuilt", async () =>
+        (await shared.KeysAsync(_users.Name, "i/")).Count == indexKeys
+        && Descriptor.Parse(_users.Name, (await shared.KeysAsync(_users.Name, "definition"))[0].Value.Span).Indexes
+            is [{ State: IndexState.Ready }]);
+
+    private IndexDefinition<User, string?> Lower(bool unique = false) =>
+        Index(user => user.Email.ToLowerInvariant(), unique);
 
     private IndexDefinition<User, string?> Index(Func<User, string?> select, bool unique = false) =>
         new(_users, "by", select, unique);

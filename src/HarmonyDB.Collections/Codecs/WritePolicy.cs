@@ -88,6 +88,9 @@ internal sealed record WritePolicy(bool IsStrict, Action<string>? OnWarning = nu
         Warn(type, role, text);
     }
 
+    /// <summary>Sends a warning that is not about a type.</summary>
+    public void Report(string text) => (OnWarning ?? ToStandardError)(text);
+
     /// <summary>Sends a warning, unless the receiver has had one for this type and member.</summary>
     public void Warn(Type type, string member, string text)
     {

@@ -30,6 +30,9 @@ internal sealed class Catalog
 
     public WritePolicy Policy { get; }
 
+    /// <summary>Finds the monitor of an index; null where nothing is rebuilt, as in a read model.</summary>
+    public Func<IndexDefinition, IIndexMonitor?>? MonitorOf { get; init; }
+
     /// <summary>The same collections with another policy.</summary>
     public Catalog With(WritePolicy policy) => _variant is { } last && last.Policy == policy
         ? last
@@ -43,6 +46,9 @@ internal sealed class Catalog
             key,
             new CollectionKeys(catalog._root, key.Name),
             [.. key.OwnIndexes, .. catalog._indexes.Where(index => index.Collection.Name == key.Name)],
-            catalog.Policy),
+            catalog.Policy)
+        {
+            MonitorOf = catalog.MonitorOf,
+        },
         this);
 }

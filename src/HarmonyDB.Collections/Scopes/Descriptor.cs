@@ -53,6 +53,9 @@ public sealed record IndexDescriptor(string Name, string Key, bool Unique, Index
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal Guid Build { get; init; }
+
+    /// <summary>Whether it was complete, and was then found to lack entries.</summary>
+    internal bool IsOutdated => State == IndexState.Building && Build == Guid.Empty;
 }
 
 /// <summary>The stored definition of a collection. Every write guards its key.</summary>

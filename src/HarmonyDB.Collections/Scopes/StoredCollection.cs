@@ -19,6 +19,9 @@ internal sealed class StoredCollection(
 
     public WritePolicy Policy => policy;
 
+    /// <inheritdoc cref="Catalog.MonitorOf"/>
+    public Func<IndexDefinition, IIndexMonitor?>? MonitorOf { get; init; }
+
     /// <summary>A hint: whether any entry that was looked up had a time to live.</summary>
     public bool ExpectsDeadline { get; set; }
 
@@ -37,6 +40,7 @@ internal sealed class StoredCollection(
     public KeyValue? KnownWithReadyIndexes =>
         _parsed is { Descriptor: { Dropping: false, Indexes: var built }, Source: { ModRevision: > 0 } source }
         && built.Count == indexes.Count && built.All(other => indexes.Any(index => index.Descriptor == other))
+        && indexes.All(index => !index.IsUnique || MonitorOf?.Invoke(index)?.IsCurrentAt(source.ModRevision) != false)
             ? source
             : null;
 
@@ -125,18 +129,43 @@ internal sealed class StoredCollection(
     /// <summary>The prefix of an index's entries. The array is shared.</summary>
     public byte[] PrefixOf(IndexDefinition index) => _indexPrefixes.GetValueOrDefault(index) ?? keys.Index(index.Name);
 
-    /// <summary>Checks that an index is complete, and returns the prefix of its entries.</summary>
-    public byte[] ReadyIndex(Descriptor? descriptor, IndexDefinition index)
+    /// <summary>Checks that an index has been built, though it may be outdated; null without a collection.</summary>
+    public IndexDescriptor? BuiltIndex(Descriptor? descriptor, IndexDefinition index)
     {
-        if (descriptor is not null)
+        if (descriptor is null)
         {
-            IndexDescriptor stored = descriptor.FindIndex(index.Name) is { State: IndexState.Ready } ready
-                ? ready
-                : throw Mismatch(null, $"the index \"{index.Name}\" is not built. Call BuildIndexAsync.");
-            ThrowIfDifferent(index, stored, null);
+            return null;
         }
 
-        return keys.Index(index.Name);
+        IndexDescriptor? stored = descriptor.FindIndex(index.Name);
+        if (stored is not ({ State: IndexState.Ready } or { IsOutdated: true }))
+        {
+            throw Mismatch(null, $"the index \"{index.Name}\" is not built. Call BuildIndexAsync.");
+        }
+
+        ThrowIfDifferent(index, stored, null);
+        return stored;
+    }
+
+    /// <summary>Whether a stored index fits this program's selector, as far as that is known.</summary>
+    public async ValueTask<bool> IsCurrentAsync(
+        Transaction transaction, IndexDescriptor stored, IndexDefinition index, CancellationToken token)
+    {
+        if (MonitorOf?.Invoke(index) is not { } monitor)
+        {
+            return !stored.IsOutdated;
+        }
+
+        KeyValue? descriptor = await transaction.PeekAsync(keys.Definition, token).ConfigureAwait(false);
+        return await monitor.IsCurrentAsync(stored, descriptor!.ModRevision, token).ConfigureAwait(false);
+    }
+
+    /// <summary>The error of a call that cannot do without an index that is being rebuilt.</summary>
+    public CollectionDefinitionException Outdated(IndexDefinition index, string limit)
+    {
+        string problem = $"the index \"{index.Name}\" is being rebuilt for a changed selector, and {limit}. Try "
+            + "again. If this lasts, BuildIndexAsync names the cause.";
+        return new(Name, null, problem) { EndsWithRebuild = true };
     }
 
     /// <summary>Encodes a key under which a write may add an entry.</summary>

@@ -58,7 +58,7 @@ internal sealed class WriterOutbox(
     {
         if (!_ledgers.TryGetValue(queue, out (QueueLedger Ledger, long) used))
         {
-            var ledger = new QueueLedger(Transaction, projection, journal, queue) { PreviousPosition = PreviousPosition };
+            QueueLedger ledger = new(Transaction, projection, journal, queue) { PreviousPosition = PreviousPosition };
             _ledgers[queue] = used = (ledger, _position);
         }
 

@@ -46,8 +46,9 @@ public sealed record CollectionOptions
     public bool Strict { get; init; } = true;
 
     /// <summary>
-    /// Receives the warnings if <see cref="Strict"/> is false: one for each type and member, and 1,000 at most. Null,
-    /// the default, uses the ActorSystem's log with Akka.Hosting, and otherwise standard error.
+    /// Receives the warnings about outdated indexes. If <see cref="Strict"/> is false, it also gets one for each type
+    /// and member, and 1,000 at most. Null, the default, uses the ActorSystem's log with Akka.Hosting, and otherwise
+    /// standard error.
     /// </summary>
     /// <remarks>It runs in the call that causes the warning, on any thread. If it throws, that call fails.</remarks>
     public Action<string>? OnWarning { get; init; }

@@ -41,9 +41,19 @@ internal static class EntryScans
         Descriptor? descriptor = demand.Value.MaxKeys == 0
             ? await stored.OpenAsync(tx, null, token).ConfigureAwait(false)
             : await stored.OpenWithAsync(tx, cursor, token).ConfigureAwait(false);
-        return usesIndex
-            ? stored.ScanIndex(tx, cursor, index!, stored.ReadyIndex(descriptor, index!), bounds, token)
-            : stored.ScanEntries(tx, cursor, index, token);
+        if (!usesIndex)
+        {
+            return stored.ScanEntries(tx, cursor, index, token);
+        }
+
+        if (stored.BuiltIndex(descriptor, index!) is { } built
+            && !await stored.IsCurrentAsync(tx, built, index!, token).ConfigureAwait(false))
+        {
+            List<ScannedEntry> matches = await stored.SearchAsync(tx, index!, bounds, token).ConfigureAwait(false);
+            return stored.ScanMatches(tx, cursor, index!, bounds, new(matches));
+        }
+
+        return stored.ScanIndex(tx, cursor, index!, prefix, bounds, token);
     }
 
     /// <summary>Reads one page, and looks one entry further to know whether another follows.</summary>
@@ -119,6 +129,31 @@ internal static class EntryScans
             token);
     }
 
+    private static ScanStep<ScannedEntry> ScanMatches<T>(
+        this StoredCollection stored,
+        Transaction tx,
+        RangeCursor cursor,
+        IndexDefinition index,
+        Bounds<T> bounds,
+        Queue<ScannedEntry> matches)
+    {
+        KeyRange allPages = (bounds with { Continuation = null }).Under(stored.PrefixOf(index));
+        return () =>
+        {
+            while (matches.TryDequeue(out ScannedEntry match))
+            {
+                var found = new KeyValue(stored.Keys.Entry(match.Key.Span), match.Value, 0, 0, 0, 0);
+                if (Current(tx, cursor, found) is { } entry && (ReferenceEquals(entry, found)
+                    || stored.IndexKeys(index, match.Key.Span, entry.Value.Span).Any(allPages.Contains)))
+                {
+                    return new((true, match with { Value = entry.Value }));
+                }
+            }
+
+            return default;
+        };
+    }
+
     private static ScanStep<ScannedEntry> ScanIndex<T>(
         this StoredCollection stored,
         Transaction tx,
@@ -151,10 +186,7 @@ internal static class EntryScans
                 }
                 else if (!isChanged && !await keys.LeadToAsync(tx, hint.Value, token).ConfigureAwait(false))
                 {
-                    throw stored.Mismatch(
-                        hint.Value.ToArray(),
-                        $"the index \"{index.Name}\" has this entry under another value than its selector returns now. "
-                        + "Call BuildIndexAsync, or give the changed index a new name.");
+                    throw stored.ReportUnindexed(index, hint.Value);
                 }
             }
 
@@ -179,6 +211,22 @@ internal static class EntryScans
                     ? entry
                     : null;
         }
+    }
+
+    // The scan may have left out earlier entries, so it cannot go on.
+    private static CollectionDefinitionException ReportUnindexed(
+        this StoredCollection stored, IndexDefinition index, ReadOnlyMemory<byte> key)
+    {
+        if (stored.MonitorOf?.Invoke(index) is not { } monitor)
+        {
+            return stored.Mismatch(
+                key.ToArray(),
+                $"the index \"{index.Name}\" has this entry under another value than its selector returns now. Pass "
+                + "the index to HarmonyCollections, which rebuilds it. For a read model, raise the version.");
+        }
+
+        monitor.NoteUnindexed(key);
+        return stored.Outdated(index, "this search has just found that out");
     }
 
     // The same object, unless the transaction has written the entry since the scan began.

@@ -22,8 +22,15 @@ internal static class EntryWriter
 
         foreach (IndexDefinition index in stored.Indexes)
         {
-            if (index.IsUnique && write.Value is not null
-                && descriptor.FindIndex(index.Name) is null or { State: IndexState.Dropping })
+            if (!index.IsUnique || write.Value is null)
+            {
+                continue;
+            }
+
+            IndexDescriptor? state = descriptor.FindIndex(index.Name);
+            bool isOutdated = state is { State: IndexState.Ready } or { IsOutdated: true }
+                && !await stored.IsCurrentAsync(tx, state, index, token).ConfigureAwait(false);
+            if (isOutdated || state is null or { State: IndexState.Dropping })
             {
                 byte[][] before = await tx.GetAsync(entryKey, token).ConfigureAwait(false) is { } old
                     ? await stored.FormerKeysAsync(tx, index, old, token).ConfigureAwait(false)
@@ -31,7 +38,7 @@ internal static class EntryWriter
                 byte[][] added = [.. stored.IndexKeys(index, key, write.Value).Where(value => !before.Has(value))];
                 if (added.Length > 0)
                 {
-                    await stored.ThrowIfDuplicateAsync(tx, index, added, key, token).ConfigureAwait(false);
+                    await stored.ThrowIfDuplicateAsync(tx, index, isOutdated, added, key, token).ConfigureAwait(false);
                 }
             }
         }

@@ -92,11 +92,12 @@ internal static class IndexEntries
         }
     }
 
-    /// <summary>As <see cref="ThrowIfTakenAsync"/> for an index that is not built, by reading all entries.</summary>
+    /// <summary>As <see cref="ThrowIfTakenAsync"/> without a complete index, by reading all entries.</summary>
     public static async ValueTask ThrowIfDuplicateAsync(
         this StoredCollection stored,
         Transaction tx,
         IndexDefinition index,
+        bool isOutdated,
         byte[][] indexKeys,
         byte[] key,
         CancellationToken token)
@@ -104,6 +105,11 @@ internal static class IndexEntries
         var cursor = new RangeCursor(tx, KeyRange.Of(stored.Keys.Entries), guards: ScanGuards.Range);
         for (int count = 0; await cursor.NextAsync(token).ConfigureAwait(false) is { } other; count++)
         {
+            if (count == MaxScannedKeys && isOutdated)
+            {
+                throw stored.Outdated(index, $"a write checks a unique value in up to {MaxScannedKeys} entries");
+            }
+
             if (count == MaxScannedKeys)
             {
                 throw stored.Mismatch(

@@ -5,7 +5,7 @@ using HarmonyDB.Collections;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>Warns after the start of each index that is not built, or whose selector has changed.</summary>
+/// <summary>After the start, rebuilds each outdated index, and warns of one that is not built.</summary>
 internal static class IndexCheck
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
@@ -19,11 +19,12 @@ internal static class IndexCheck
             try
             {
                 HarmonyCollections collections = HostedCollections.Collections(system, options.Database);
-                if (await collections.CheckIndexAsync(index, default).ConfigureAwait(false) is { } problem)
-                {
-                    Logging.GetLogger(system, typeof(HarmonyCollections)).Warning("{0}", problem);
-                }
-
+                await collections.CheckIndexAsync(index, default).ConfigureAwait(false);
+                remaining.Dequeue();
+            }
+            catch (CollectionException e)
+            {
+                Logging.GetLogger(system, typeof(HarmonyCollections)).Warning("{0}", e.Message);
                 remaining.Dequeue();
             }
             catch (Exception e) when (e is HarmonyException or ObjectDisposedException)

@@ -66,10 +66,10 @@ internal static class FirstCheckpoint
 
     // The previous version may already have passed events of the new program, and have ignored them.
     private static async Task<long?> PreviousPositionAsync(
-        ProjectionContext context, DateTime started, CancellationToken cancellationToken) =>
-        await PreviousVersion.PositionAsync(context.Database, context.Keys, context.Definition.Journal, cancellationToken)
+        ProjectionContext context, DateTime started, CancellationToken token) =>
+        await PreviousVersion.PositionAsync(context.Database, context.Keys, context.Definition.Journal, token)
             .ConfigureAwait(false) is { } reached
-            ? Math.Min(reached, await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false))
+            ? Math.Min(reached, await EndAtAsync(context.Streams, started, token).ConfigureAwait(false))
             : null;
 
     // Nodes without the projection write while this one connects. Only their timestamps can show that.

@@ -130,8 +130,9 @@ public sealed class PartSizeTests(PartSizeTests.Data data) : IClassFixture<PartS
         Assert.Equal(1, link.Requests);
     });
 
+    // A program that only reads need not maintain the indexes, and so does not check them before its first search.
     private static HarmonyDictionary<int, string> Open(SimulatedLink link, int kind) =>
-        new HarmonyCollections(link.Database, Indexes).Open(Definitions[kind]);
+        new HarmonyCollections(link.Database).Open(Definitions[kind]);
 
     private static async Task<int> ReadAsync(HarmonyDictionary<int, string> entries, int kind, Read read) => read switch
     {

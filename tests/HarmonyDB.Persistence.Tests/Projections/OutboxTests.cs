@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.ProjectionCalls;

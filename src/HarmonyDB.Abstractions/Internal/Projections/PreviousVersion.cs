@@ -14,14 +14,15 @@ internal static class PreviousVersion
     /// <summary>The most parked events that can still give their items.</summary>
     public const int MaxParked = 4096;
 
-    /// <summary>The position for a version that has no checkpoint yet; null if it is the first on its journal.</summary>
+    /// <summary>The position for a version without a checkpoint; null if it is the first on its journal.</summary>
     public static async Task<long?> PositionAsync(
         IHarmonyDb database, ProjectionKeys keys, string journal, CancellationToken token)
     {
         // In this order, since a drop writes its record before it deletes the checkpoint.
         var states = new RangeRequest(keys.StatesOfAllVersions, RangeEnd.OfPrefix(keys.StatesOfAllVersions));
         RangeResult versions = await database.RangeAsync(states, token).ConfigureAwait(false);
-        KeyValue? record = await database.GetAsync(keys.Dropped(journal), token).ConfigureAwait(false);
+        KeyValue? record =
+            await database.GetAsync(keys.Dropped(journal), cancellationToken: token).ConfigureAwait(false);
         DroppedVersion? dropped = record is null ? null : ProjectionJson.DecodeDropped(record);
 
         // An older version may have run further beside the newest, but without the newest one's queues.
@@ -42,7 +43,7 @@ internal static class PreviousVersion
         return await ReachedAsync(database, CheckpointOf(newest)!, token).ConfigureAwait(false);
     }
 
-    /// <summary>Records a version that is being dropped, before its parked events are deleted. Safe to repeat.</summary>
+    /// <summary>Records a version in a drop, before its parked events are deleted. Safe to repeat.</summary>
     public static async Task RecordAsync(IHarmonyDb database, StoredProjection dropping, CancellationToken token)
     {
         if (CheckpointOf(dropping) is not { } checkpoint)
@@ -61,7 +62,7 @@ internal static class PreviousVersion
             TxnCompare.CreateRevision(keys.Dropping, TxnCompareResult.Equal, dropping.Dropping!.CreateRevision);
         while (true)
         {
-            KeyValue? stored = await database.GetAsync(key, token).ConfigureAwait(false);
+            KeyValue? stored = await database.GetAsync(key, cancellationToken: token).ConfigureAwait(false);
             DroppedVersion? earlier = stored is null ? null : ProjectionJson.DecodeDropped(stored);
             if (earlier?.Version == keys.Version && stored!.ModRevision > dropping.Dropping.CreateRevision)
             {
@@ -69,10 +70,11 @@ internal static class PreviousVersion
             }
 
             long[] open = [.. parked.Take(MaxParked).Union(earlier?.Parked ?? []).Take(MaxParked).Order()];
+            var record = new DroppedVersion(keys.Version, position, open);
             var put = new TxnRequest
             {
                 Compares = [TxnCompare.ModRevision(key, TxnCompareResult.Equal, stored?.ModRevision ?? 0)],
-                Success = [new PutRequest(key, ProjectionJson.Encode(new DroppedVersion(keys.Version, position, open)))],
+                Success = [new PutRequest(key, ProjectionJson.Encode(record))],
             };
             TxnResult result = await database.TxnAsync(new() { Compares = [isDropping], Success = [put] }, token)
                 .ConfigureAwait(false);
