@@ -23,17 +23,25 @@ internal sealed class StandaloneScope(
     /// <summary>The collections that it reads in memory; null for none.</summary>
     public CollectionMirrors? Mirrors { get; init; }
 
+    /// <summary>What its reads wait for; null for nothing.</summary>
+    public IReadGate? Gate { get; init; }
+
     /// <summary>The database, if the caller may read it in place: it is a member, and no transaction runs.</summary>
-    public IInPlaceDatabase? InPlace => UserTransaction.IsRunning ? null : _member;
+    public IInPlaceDatabase? InPlace => UserTransaction.IsRunning || IsClosed ? null : _member;
 
     /// <summary>The database, if it supports <see cref="ReadAhead"/>, and no transaction runs.</summary>
-    public IHarmonyDb? Remote => runner.Database is IReadsAhead && !UserTransaction.IsRunning ? runner.Database : null;
+    public IHarmonyDb? Remote =>
+        runner.Database is IReadsAhead && !UserTransaction.IsRunning && !IsClosed ? runner.Database : null;
+
+    private bool IsClosed => Gate is { IsOpen: false };
 
     /// <summary>A scope whose writes throw.</summary>
-    public static ICollectionScope ReadOnly(Catalog catalog, IHarmonyDb database, CollectionOptions options) =>
+    public static ICollectionScope ReadOnly(
+        Catalog catalog, IHarmonyDb database, CollectionOptions options, IReadGate? gate = null) =>
         new StandaloneScope(catalog, new TransactionRunner(database, new()), options.ReadConsistency, isReadOnly: true)
         {
             Mirrors = CollectionMirrors.Of(database, options),
+            Gate = gate,
         };
 
     public override THandle Open<THandle>(CollectionDefinition<THandle> definition)
@@ -74,7 +82,8 @@ internal sealed class StandaloneScope(
 
     public override ValueTask<T> ReadAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
-        UserTransaction.ScopeOf(runner)?.RunAsync(operation, cancellationToken) ?? operation(BeginRead(isScan: false));
+        UserTransaction.ScopeOf(runner)?.RunAsync(operation, cancellationToken)
+            ?? ReadInAsync(BeginRead(isScan: false), operation, cancellationToken);
 
     protected override Scope Snapshot() => UserTransaction.ScopeOf(runner) ?? (Scope)new ScanScope(this);
 
@@ -86,11 +95,24 @@ internal sealed class StandaloneScope(
             {
                 _withOtherConsistency = this,
                 Mirrors = Mirrors,
+                Gate = Gate,
             };
             Interlocked.CompareExchange(ref _withOtherConsistency, other, null);
         }
 
         return wanted == consistency ? this : _withOtherConsistency!;
+    }
+
+    // A transaction takes its snapshot at its first read, and so after the gate.
+    private ValueTask<T> ReadInAsync<T>(
+        Transaction tx, Func<Transaction, ValueTask<T>> read, CancellationToken token) =>
+        IsClosed ? ReadAfterGateAsync(tx, read, token) : read(tx);
+
+    private async ValueTask<T> ReadAfterGateAsync<T>(
+        Transaction tx, Func<Transaction, ValueTask<T>> read, CancellationToken token)
+    {
+        await Gate!.PassAsync(token).ConfigureAwait(false);
+        return await read(tx).ConfigureAwait(false);
     }
 
     private Transaction BeginRead(bool isScan) =>
@@ -118,7 +140,7 @@ internal sealed class StandaloneScope(
             Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
             cancellationToken.IsCancellationRequested
                 ? ValueTask.FromCanceled<T>(cancellationToken)
-                : operation(_transaction);
+                : owner.ReadInAsync(_transaction, operation, cancellationToken);
 
         protected override Scope Renewed() => new ScanScope(owner);
 

@@ -63,6 +63,7 @@ public sealed class HarmonyProjections(ActorSystem system)
                     await context.Catalog
                         .WaitAsync(name, context.Keys.Version, journal, context.ThrowIfDefinitionDiffers, token)
                         .ConfigureAwait(false);
+                    context.Gate.Open();
                     return;
                 }
                 catch (HarmonyException e) when (RetryLoop.MayRepeat(e))

@@ -41,8 +41,9 @@ internal sealed class ProjectionContext
         {
             IsStrict = options.Strict || projection is ReadModelProjection { Strict: true },
         };
+        Gate = new RebuildGate(database, projection.Keys);
         ReadModel = projection is ReadModelProjection model
-            ? StandaloneScope.ReadOnly(model.Catalog.With(Policy), database, options)
+            ? StandaloneScope.ReadOnly(model.Catalog.With(Policy), database, options, Gate)
             : null;
         NodeName = options.NodeName;
         Log = new ProjectionLog(Logging.GetLogger(system, projection.GetType()), projection.Keys);
@@ -76,6 +77,9 @@ internal sealed class ProjectionContext
 
     /// <summary>The collections for readers; null for an external projection.</summary>
     public ICollectionScope? ReadModel { get; }
+
+    /// <summary>What the reads of <see cref="ReadModel"/> wait for.</summary>
+    public RebuildGate Gate { get; }
 
     /// <summary>The value of the owner key while this node has it.</summary>
     public string NodeName { get; }

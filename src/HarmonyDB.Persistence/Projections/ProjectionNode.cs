@@ -99,6 +99,7 @@ internal sealed class ProjectionNode : IExtension
 
             DateTime now = DateTime.UtcNow;
             Task begun = RunInBackground(() => FirstCheckpoint.EnsureAsync(context, now, stopping));
+            context.Gate.Begun = begun;
 
             // The host's start cannot wait for a quorum, so the node's writes wait for the checkpoint.
             if (context.Projection.StartsAtEnd)

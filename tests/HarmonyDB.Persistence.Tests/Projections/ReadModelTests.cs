@@ -228,6 +228,36 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     }
 
     [Fact]
+    public async Task NewVersion_IsNotRead_UntilItHasGotAsFarAsThePreviousOne()
+    {
+        await _plugins.WriteAsync("a", 1, "first", "second");
+        await using (var old = new OtherNode(_plugins))
+        {
+            await old.Run(new Chain(Name)).WaitAsync(Name, 1).WaitAsync(Plugins.Timeout);
+        }
+
+        var gate = new Gate();
+        _projections.Start(new Chain(Name, 2)
+        {
+            JournalPluginId = _plugins.JournalId,
+            Then = (_, _, _) => gate.PassAsync(),
+        });
+        await gate.Reached;
+        ICollectionScope model = _projections.ReadModel(Name);
+        RebuildGate reads = ProjectionNode.Of(host.System).Find(Name).Gate;
+
+        reads.Patience = TimeSpan.Zero;
+        await Assert.ThrowsAsync<RequestTimeoutException>(() => Chain.ReadAsync(model));
+        await Assert.ThrowsAsync<RequestTimeoutException>(
+            () => model.Open(Rows, ReadConsistency.Local).ScanAsync().ToListAsync().AsTask());
+
+        reads.Patience = Plugins.Timeout;
+        Task<Link> waiting = Chain.ReadAsync(model);
+        gate.Open();
+        Assert.Equal(Link.Of("first", "second"), await waiting);
+    }
+
+    [Fact]
     public async Task StartsAtEnd_SkipsOnlyEarlierEvents()
     {
         await _plugins.WriteAsync("a", 1, "old");
