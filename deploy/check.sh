@@ -131,7 +131,6 @@ chart_pod_values() {
     fail "an upgrade that reuses the values of an earlier chart would fail"
   chart_rejects archive.url=/mnt/shared archive.keySecret
   chart_rejects archive.url=/mnt/shared,archive.keySecret=a,archive.keyFile=b "only one"
-  chart_rejects archive.restoreIfEmpty=true archive.url
   chart_rejects archive.retension=1d retension
   chart_rejects serviceAccount.annotations.a=b serviceAccount.create
 }

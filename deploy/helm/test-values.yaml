@@ -5,7 +5,6 @@ archive:
   keySecretKey: current
   retention: 30d
   prune: false
-  restoreIfEmpty: true
   restoreAfter: 5m
   uploadInterval: 1s
   maxBacklogBytes: 2GiB

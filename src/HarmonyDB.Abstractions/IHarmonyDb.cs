@@ -337,8 +337,8 @@ public interface IHarmonyDb
     /// </summary>
     /// <remarks>
     /// Chunks are produced on demand, at most a few hundred KiB ahead, while the store pins that state's pages. The
-    /// stream fails if it is not read for <c>harmony.snapshot.pin-timeout</c>. It has every acknowledged write,
-    /// unless the node has no quorum or its store is stalled; the header then says which revision it has.
+    /// stream fails if it is not read for <c>harmony.snapshot.pin-timeout</c>. It has every acknowledged write, so
+    /// it needs a quorum.
     /// </remarks>
     /// <param name="cancellationToken">Ends it; what came by then is no snapshot.</param>
     /// <exception cref="TooManyRequestsException">
@@ -348,7 +348,7 @@ public interface IHarmonyDb
     /// Nothing was taken for too long: what came by then is no snapshot.
     /// </exception>
     /// <exception cref="RequestTimeoutException">
-    /// The node is rebuilding its store; discard the chunks received so far.
+    /// The node has no quorum, or is rebuilding its store; discard the chunks received so far.
     /// </exception>
     /// <exception cref="NodeStoppedException">
     /// The node stops or has stopped: what came by then is no snapshot.

@@ -69,8 +69,8 @@ public sealed class HarmonyDbOptions
     public int? ExpectedMembers { get; set; }
 
     /// <summary>
-    /// Whether nodes with empty data directories may start a new, empty database. Set it to false once production has
-    /// its database: lost volumes or wrong seed nodes then stop a rollout, instead of serving no data. False sets
+    /// Whether nodes with empty data directories may start a new, empty database. They never do beside an archive or
+    /// backups of an earlier one. False forbids it without those too: lost volumes then stop a rollout. It sets
     /// <c>cluster.join = on</c>, and needs Akka.Cluster or <see cref="Members"/>. Default: true.
     /// </summary>
     public bool AllowBootstrap { get; set; } = true;

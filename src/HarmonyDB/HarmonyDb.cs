@@ -490,7 +490,18 @@ public sealed class HarmonyDb
     public IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return _reads.SnapshotAsync(_maintenance, cancellationToken);
+        return _reads.SnapshotAsync(_maintenance, allowsStale: false, cancellationToken);
+    }
+
+    /// <summary>
+    /// As <see cref="SnapshotAsync"/>, but without a quorum it streams this member's store as it is. That may lack
+    /// acknowledged writes; the header says which revision it has.
+    /// </summary>
+    /// <inheritdoc cref="SnapshotAsync" path="/*[self::param or self::exception]"/>
+    public IAsyncEnumerable<SnapshotPart> StaleSnapshotAsync(CancellationToken cancellationToken = default)
+    {
+        ThrowIfStopped();
+        return _reads.SnapshotAsync(_maintenance, allowsStale: true, cancellationToken);
     }
 
     /// <inheritdoc/>

@@ -41,6 +41,9 @@ public sealed class EtcdFlagsTests : IDisposable
         "--name n3 --initial-cluster-state existing --initial-cluster "
         + "=http://localhost:1,=http://localhost:2,n3=http://localhost:3",
         "  { name = unstarted-1, raft-address = \"localhost:2\" }")]
+    [InlineData(
+        "--name b --initial-cluster-state existing --initial-cluster a=http://localhost:1,b=http://localhost:2",
+        "harmony.archive.restore-if-empty = off")]
     [InlineData("--pre-vote=F", "harmony.raft.pre-vote = false")]
     [InlineData("--debug --name n1", "akka.loglevel = DEBUG")]
     [InlineData("--log-level warn", "akka.loglevel = WARNING")]

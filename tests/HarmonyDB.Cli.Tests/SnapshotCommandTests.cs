@@ -1,4 +1,5 @@
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Server.Client;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -21,6 +22,16 @@ public sealed class SnapshotCommandTests : IDisposable
         var run = await CommandRun.OfAsync(client, "snapshot", "save", Path.Combine(_folder, "a.snapshot"));
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.Contains("not a valid snapshot", run.Error, StringComparison.Ordinal);
+        Assert.Empty(Directory.EnumerateFileSystemEntries(_folder));
+    }
+
+    [Fact]
+    public async Task Save_WithoutAQuorum_Fails_AndNamesTheOption()
+    {
+        var client = new FakeCluster { FailAttempt = _ => EtcdErrors.NoLeader };
+        var run = await CommandRun.OfAsync(client, "snapshot", "save", Path.Combine(_folder, "a.snapshot"));
+        Assert.Equal(ExitCode.Unavailable, run.ExitCode);
+        Assert.Contains("--allow-stale", run.Error, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_folder));
     }
 

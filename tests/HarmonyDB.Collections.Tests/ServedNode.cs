@@ -98,6 +98,15 @@ internal sealed class ServedNode : IAsyncDisposable
         await StartMemberAsync();
     }
 
+    /// <summary>Replaces the member by a new, empty database, at the same addresses.</summary>
+    public async Task LoseVolumeAsync()
+    {
+        await _node.StopAsync();
+        Directory.Delete(DataDirectory, recursive: true);
+        await StartMemberAsync();
+        await _node.Database.AlarmsAsync();
+    }
+
     public async ValueTask DisposeAsync()
     {
         _programs.ForEach(program => program.Dispose());

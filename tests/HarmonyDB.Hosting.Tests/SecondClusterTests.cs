@@ -71,7 +71,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task OnlySeedNode_AndListedMembersInClustersOfTheirOwn_KeepRunning()
+    public async Task OnlySeedNode_RejoinsTheOthers_AndListedMembersInClustersOfTheirOwnKeepRunning()
     {
         await FormAsync([4, 5], areListed: true);
         await FormAsync([6], areListed: true);
@@ -79,11 +79,30 @@ public sealed class SecondClusterTests : IAsyncLifetime
         await WriteAsync(0, 1, 2, 6);
 
         await _nodes[0].Terminate();
-        IHost seed = await StartAsync(0, areListed: false, AddressOf(0));
+        await StartAsync(0, areListed: false, AddressOf(0));
 
-        await AssertSplitLastsAsync(seed);
-        Assert.True(_hosts.HasWarned("is the only seed node"));
+        var seed = Cluster.Get(_nodes[0]);
+        await Poll.UntilAsync("the seed node is up", () => seed.SelfMember.Status == MemberStatus.Up);
+        Assert.Equal(3, seed.State.Members.Count);
+        Assert.False(_hosts.HasWarned("is the only seed node"));
+        Assert.False(_hosts.HasWarned("downs itself"));
         await WriteAsync(0, 6);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task OnlySeedNode_FoundsAClusterAfterAFullStop_AndWithoutDataItWarns()
+    {
+        await FormAsync([0, 1, 2]);
+        await WriteAsync(0, 1, 2);
+        await Task.WhenAll(_nodes.Values.Select(node => node.Terminate()));
+
+        await StartAsync(0, areListed: false, AddressOf(0));
+        await StartAsync(1, areListed: false, AddressOf(0));
+        await WriteAsync(0, 1);
+        Assert.False(_hosts.HasWarned("is the only seed node"));
+
+        await StartAsync(3, areListed: false, AddressOf(3));
+        await Poll.UntilAsync("the node without data warns", () => _hosts.HasWarned("is the only seed node"));
     }
 
     [Fact(Timeout = 180_000)]

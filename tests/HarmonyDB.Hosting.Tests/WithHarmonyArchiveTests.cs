@@ -32,6 +32,11 @@ public sealed class WithHarmonyArchiveTests : IAsyncLifetime
     {
         string server = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
         using var http = new HttpClient();
+
+        // A new database would wait for the archive.
+        IHost earlier = await _hosts.StartAsync(akka => akka.WithHarmonyDb(_hosts.In("data")));
+        await earlier.Services.GetRequiredService<IHarmonyDb>().AlarmsAsync();
+        await earlier.StopAsync();
         IHost host = await _hosts.StartAsync(akka =>
             akka.WithHarmonyDb(_hosts.In("data")).WithHarmonyArchive(Configure).WithEtcdApi(server));
 

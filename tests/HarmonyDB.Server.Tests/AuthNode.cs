@@ -27,6 +27,8 @@ public sealed class AuthNode : IAsyncLifetime
 
     public int MaxRequestBytes { get; init; } = 256 << 10;
 
+    public string Name => $"n{_ports[0]}";
+
     public string RaftAddress => $"127.0.0.1:{_ports[0]}";
 
     public Uri Url => new($"http://127.0.0.1:{_ports[1]}");
@@ -40,7 +42,7 @@ public sealed class AuthNode : IAsyncLifetime
     internal RecordingLogger Log { get; } = new();
 
     private string Member =>
-        $$"""{ name = n{{_ports[0]}}, raft-address = "{{RaftAddress}}", client-urls = ["{{Url}}"] }""";
+        $$"""{ name = {{Name}}, raft-address = "{{RaftAddress}}", client-urls = ["{{Url}}"] }""";
 
     public static string PasswordOf(string user) => $"secret-of-{user}";
 
@@ -62,7 +64,7 @@ public sealed class AuthNode : IAsyncLifetime
         var config = HarmonyConfig.Parse($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
             harmony {
-              name = n{{_ports[0]}}
+              name = {{Name}}
               data-dir = {{HoconPath.Quote(DataDirectory)}}
               cluster.members = [{{(Joins is null ? Member : $"{Joins.Member}, {Member}")}}]
               cluster.join = {{(Joins is null ? "off" : "on")}}

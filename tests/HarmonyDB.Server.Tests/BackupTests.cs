@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -43,6 +44,39 @@ public sealed class BackupTests : IDisposable
         string[] made = [.. Directory.GetFiles(Backups).Except(foreign)];
         Assert.InRange(made.Length, 2, 3); // The stop may come between a backup and its pruning.
         Assert.All(made, path => Assert.Equal(put.Header.Revision, SnapshotFile.Inspect(path, _root).Revision));
+    }
+
+    [Fact]
+    public async Task LostVolume_BesideTheNodesBackups_FailsTheStart_UntilOneIsRestored()
+    {
+        await using (HarmonyNode lost = await StartAsync("interval = 1s"))
+        {
+            await lost.Database.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+            await UntilAsync(() => BackupDirectory.NewestOf(Backups, "saver") is { } path
+                && SnapshotFile.Inspect(path, _root).Keys == 1);
+        }
+
+        Directory.Delete($"{_root}/data", recursive: true);
+        var refusal = await Assert.ThrowsAsync<DataFolderException>(() => StartAsync("interval = 1d"));
+
+        string named = refusal.Message.Split('\'')[1];
+        SnapshotFile.Restore(named, $"{_root}/data", "saver", $"127.0.0.1:{_ports[0]}", []);
+        await using HarmonyNode restored = await StartAsync("interval = 1d");
+        Assert.NotNull(await restored.Database.GetAsync("a"u8.ToArray()));
+    }
+
+    [Fact]
+    public async Task SnapshotCall_WithoutAQuorum_Fails_UnlessItAllowsAStaleOne()
+    {
+        await WithTwoMembersAsync("", member => member.PutAsync("a"u8.ToArray(), "1"u8.ToArray()));
+        await using HarmonyNode alone = await StartOneOfTwoAsync(0, "limits.request-timeout = 300ms");
+        var url = new Uri($"http://127.0.0.1:{_ports[2]}");
+        using var client = new EtcdClient(new() { Endpoints = [$"{url}"], RequestTimeout = TimeSpan.FromMinutes(1) });
+
+        var failure = await Assert.ThrowsAsync<EtcdException>(() => client.SnapshotAsync(url).FirstAsync().AsTask());
+
+        Assert.Contains("no leader", failure.Message, StringComparison.Ordinal);
+        Assert.NotEmpty(await client.SnapshotAsync(url, new() { AllowStale = true }, default).ToListAsync());
     }
 
     [Fact]
@@ -161,19 +195,23 @@ public sealed class BackupTests : IDisposable
 
     private async Task WithTwoMembersAsync(string settings, Func<HarmonyDb, Task> each)
     {
-        HarmonyNode[] nodes = await Task.WhenAll(Enumerable.Range(0, 2).Select(i =>
-            HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""
-                akka { loglevel = OFF, stdout-loglevel = OFF }
-                harmony {
-                  name = n{{i}}
-                  data-dir = {{HoconPath.Quote($"{_root}/{i}")}}
-                  cluster.members = [{{Member(0)}}, {{Member(1)}}]
-                  limits.request-timeout = 5m, store.checkpoint-interval = 1s
-                  {{settings}}
-                }
-                """))));
+        HarmonyNode[] nodes = await Task.WhenAll(Enumerable.Range(0, 2).Select(i => StartOneOfTwoAsync(i, settings)));
         await using HarmonyNode first = nodes[0], second = nodes[1];
         await Task.WhenAll(nodes.Select(node => each((HarmonyDb)node.Database)));
+    }
+
+    private Task<HarmonyNode> StartOneOfTwoAsync(int position, string settings)
+    {
+        return HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            harmony {
+              name = n{{position}}
+              data-dir = {{HoconPath.Quote($"{_root}/{position}")}}
+              cluster.members = [{{Member(0)}}, {{Member(1)}}]
+              limits.request-timeout = 5m, store.checkpoint-interval = 1s
+              {{settings}}
+            }
+            """));
 
         string Member(int i) => $"{{ name = n{i}, raft-address = \"127.0.0.1:{_ports[i]}\", "
             + $"client-urls = [\"http://127.0.0.1:{_ports[2 + i]}\"] }}";

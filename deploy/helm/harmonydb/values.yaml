@@ -45,8 +45,8 @@ archive:
   # How far back every second stays restorable, and whether the leader deletes what is older.
   retention: 7d
   prune: true
-  # Whether pods that all have empty volumes restore the archive.
-  restoreIfEmpty: false
+  # Whether pods that all have empty volumes restore the archive. Otherwise they wait for a restore by hand.
+  restoreIfEmpty: true
   # These default to the program's harmony.archive.restore-after, upload-interval and max-backlog-bytes.
   # restoreAfter: 5m
   # uploadInterval: 1s

@@ -36,14 +36,10 @@ spec:
         - name: shop
           image: registry.example.com/shop:1
           env:
-            # Change this to "false" after the first start.
-            - { name: Harmony__AllowBootstrap, value: "true" }
             # The quota fits the volume; see docs/operate/capacity.md. An alert warns before it is reached.
-            # With ready-needs-join, a rollout stops at a pod that cannot join the others.
             - name: Harmony__Hocon
               value: |
                 store.quota-bytes = 2GiB
-                cluster.ready-needs-join = on
                 peer.tls {
                   cert-file = "/etc/peer-tls/tls.crt"
                   key-file = "/etc/peer-tls/tls.key"

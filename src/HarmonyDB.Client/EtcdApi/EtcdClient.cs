@@ -398,12 +398,17 @@ public sealed partial class EtcdClient : IDisposable
     /// <param name="endpoint">The node.</param>
     /// <param name="cancellationToken">Cancels the stream; the chunks received so far are not a valid snapshot.</param>
     /// <exception cref="EtcdException">The call failed or was interrupted.</exception>
-    public async IAsyncEnumerable<SnapshotResponse> SnapshotAsync(
-        Uri endpoint, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<SnapshotResponse> SnapshotAsync(
+        Uri endpoint, CancellationToken cancellationToken = default) =>
+        SnapshotAsync(endpoint, new SnapshotRequest(), cancellationToken);
+
+    /// <summary>The same, with the options of a request.</summary>
+    internal async IAsyncEnumerable<SnapshotResponse> SnapshotAsync(
+        Uri endpoint, SnapshotRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var stream = await _transport.OpenAsync<SnapshotRequest, SnapshotResponse>(
-            endpoint, EtcdMethods.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken,
-            new SnapshotRequest()).ConfigureAwait(false);
+            endpoint, EtcdMethods.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken, request)
+            .ConfigureAwait(false);
         while (await stream.ReadAsync(cancellationToken).ConfigureAwait(false) is { } part)
         {
             yield return part;

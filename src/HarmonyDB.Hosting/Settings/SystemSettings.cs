@@ -72,6 +72,10 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
             string role = HoconText.Quote(given is [] ? "harmony" : given);
             Append($"{SettingConflicts.Resolver} {{ keep-majority.role = {role}, lease-majority.role = {role} }}");
             Append(DowningDefaults.For(first));
+            if (OnlySeedNode.Withhold(Given) is { IsEmpty: false } seed)
+            {
+                builder.AddHocon(seed, HoconAddMode.Prepend);
+            }
         }
     }
 

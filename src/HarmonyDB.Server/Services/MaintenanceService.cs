@@ -163,7 +163,10 @@ internal sealed class MaintenanceService
     /// </summary>
     public async Task SnapshotAsync(SnapshotRequest request, RpcStream<SnapshotRequest, SnapshotResponse> stream)
     {
-        await foreach (var part in _database.SnapshotAsync(stream.Cancellation))
+        var parts = request.AllowStale && _database is HarmonyDb member
+            ? member.StaleSnapshotAsync(stream.Cancellation)
+            : _database.SnapshotAsync(stream.Cancellation);
+        await foreach (var part in parts)
         {
             await using var timeout = new SendTimeout(_sendTimeout, stream.Abort);
             await stream.WriteAsync(new SnapshotResponse

@@ -53,7 +53,6 @@ internal sealed class ArchiveRestore(ArchiveContent archive, RestorePlan plan, A
             Name = options.Name,
             RaftAddress = options.RaftAddress,
             ClientUrls = options.ClientUrls,
-            AdvanceRevision = true,
             Joiners = options.OtherMembers,
             MinRestores = archive.Catalog.Restores + 1,
             UsedRevision = archive.Catalog.Timelines.Max(timeline => timeline.Source?.Founding?.Revision ?? 0),

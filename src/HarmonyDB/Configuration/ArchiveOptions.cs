@@ -42,9 +42,10 @@ public sealed class ArchiveOptions
 
     /// <summary>
     /// Whether nodes that all have empty data directories restore the archive's newest state and take the archive
-    /// over. They then start a new database only if the archive is reachable and empty.
+    /// over. Otherwise they wait for a restore by hand. Either way they start a new database only if the archive is
+    /// reachable and empty. Default: true.
     /// </summary>
-    public bool RestoreIfEmpty { get; set; }
+    public bool RestoreIfEmpty { get; set; } = true;
 
     /// <summary>
     /// How long the archive must have been unchanged for <see cref="RestoreIfEmpty"/>: 1 ms to 1 day, and 3 minutes
@@ -137,19 +138,13 @@ public sealed class ArchiveOptions
             reader.Problems.Add($"harmony.archive.key-file cannot be read ({e.GetType().Name}). Check its path.");
         }
 
-        bool isOn = reader.ConfigureArchive is not null || options is not { Url: "", RestoreIfEmpty: false };
+        bool isOn = reader.ConfigureArchive is not null || options.Url is not "";
         options = reader.ConfigureArchive?.Invoke(options) ?? options;
         string[] problems = [.. options.Problems(isOn)];
         reader.Problems.AddRange(problems);
         if (!isOn || problems.Length > 0)
         {
             return null;
-        }
-
-        if (options.RestoreIfEmpty && node.ClusterId != 0)
-        {
-            reader.Problems.Add(
-                "harmony.archive.restore-if-empty makes a new cluster id, but harmony.cluster.id pins it. Remove one.");
         }
 
         if (options.Directory is { } directory && BackupSettings.IsInside(directory, node.DataDirectory))

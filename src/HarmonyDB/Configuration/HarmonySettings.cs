@@ -89,6 +89,9 @@ public sealed partial record HarmonySettings
     /// <summary><c>harmony.archive</c>; null without an archive.</summary>
     internal ArchiveOptions? Archive { get; init; }
 
+    /// <summary>What a starting node has found of its database outside the store; null for nothing.</summary>
+    internal EarlierDatabase? Earlier { get; init; }
+
     /// <summary>The size below which the log is not truncated, in bytes.</summary>
     /// <remarks>With <c>auto</c> this is the upper bound: a small store or volume retains less.</remarks>
     public required long LogRetainBytes { get; init; }
@@ -297,6 +300,8 @@ public sealed partial record HarmonySettings
         AutoRetention = AutoRetention,
         AutoUpgrade = AutoUpgrade,
         Joins = Joins,
+        Earlier = Earlier,
+        HasArchive = Archive is not null,
         RestoresIfEmpty = Archive is { RestoreIfEmpty: true },
         PinnedClusterId = ClusterId,
         MayEvict = CanRejoin,

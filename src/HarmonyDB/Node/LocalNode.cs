@@ -6,6 +6,7 @@ using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
+using HarmonyDB.RemoteAccess;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Files;
@@ -216,6 +217,7 @@ internal sealed class LocalNode
     {
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
         string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
+        settings = settings with { Earlier = DatabaseTraces.Find(settings) };
         ArchiveObjects? objects = settings.Archive is null ? null : new ArchiveObjects(settings.Archive);
         (NodeFiles files, ReplicaRestore restore) = NodeLifecycle.Open(settings, log, peerProblem);
         try
@@ -312,6 +314,7 @@ internal sealed class LocalNode
             IsServing = takesCalls && !view.Identity.IsBlank && !incarnation.Stopping.IsCancellationRequested,
             AwaitsRestore = serving.Restore != RestoreWait.None,
             HasBinaryReads = true,
+            CreatedAt = view.Configuration?.Lineage.CreatedAt ?? UsedDatabase.UnknownYet,
             MemberAddresses = { view.Configuration?.Members.Select(m => view.AddressOf(m.Id)).OfType<string>() ?? [] },
         };
     }

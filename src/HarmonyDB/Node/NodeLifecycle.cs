@@ -73,12 +73,20 @@ internal sealed class NodeLifecycle
         try
         {
             var mark = new MajorityMark(new SystemDisk(), settings.DataDirectory, files.Identity.ClusterId);
-            if (settings.Archive is not { RestoreIfEmpty: true })
+            ReplicaRestore restore = files.Restore(settings.Self) with
+            {
+                AwaitsMajority = mark.IsSet && settings.Archive is not { RestoreIfEmpty: false },
+            };
+            if (new MajorityWait(settings.ToReplicaOptions(), restore).Reason is null)
             {
                 mark.Clear();
             }
 
-            ReplicaRestore restore = files.Restore(settings.Self) with { AwaitsMajority = mark.IsSet };
+            if (!restore.Identity.IsBlank)
+            {
+                AwaitedRestore.Clear(settings.DataDirectory);
+            }
+
             return peerProblem is null || restore.Configuration is not { Members.Count: > 1 }
                 ? (files, restore)
                 : throw new ConfigurationProblemException(
@@ -106,6 +114,11 @@ internal sealed class NodeLifecycle
             // A founder knows the configuration, so this node joined an existing cluster, whatever its settings say.
             incarnation.HasJoined();
             _node.Barrier.CatchUp(incarnation);
+        }
+
+        if (before.MissingMajority is not null && view.MissingMajority is null)
+        {
+            _ = Task.Run(() => EndMajorityWait(view.Identity.ClusterId));
         }
 
         _node.LeaseReads.Publishing(view);
@@ -163,6 +176,19 @@ internal sealed class NodeLifecycle
     }
 
     private static Action<string> Warn(NodeLog log) => text => log.Recovery(LogLevel.Warning, text);
+
+    // A cluster that is made smaller later must not wait again. Not on Raft's thread, which makes no disk call.
+    private void EndMajorityWait(ulong clusterId)
+    {
+        try
+        {
+            new MajorityMark(new SystemDisk(), Settings.DataDirectory, clusterId).Clear();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The next start deletes it.
+        }
+    }
 
     // Like a restart of the process: term, vote and log are read from the disk. A device failure is not retried here,
     // since only a new process may forget it (A17).
@@ -263,7 +289,8 @@ internal sealed class NodeLifecycle
     private bool LacksData(NodeFiles files, ReplicaRestore restore)
     {
         bool clusterMayHaveData = restore.Identity.ClusterId != 0 || restore.Identity.Replaces != default
-            || Settings.Joins || Settings.Discovery.IsOn || Settings.Archive is { RestoreIfEmpty: true };
+            || Settings.Joins || Settings.Discovery.IsOn || Settings.Archive is not null
+            || Settings.Earlier is not null;
         return files.CatchUp.IsSet || (restore.Applied == LogIndex.Zero && clusterMayHaveData);
     }
 }

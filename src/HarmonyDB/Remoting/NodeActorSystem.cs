@@ -88,6 +88,9 @@ public static class NodeActorSystem
         Config defaults = HarmonyConfig.Parse(
             $"{ClosedPort}\n{NoSystemMessages}\n{RaftOnRemotingThread}\n"
             + $"{HarmonyConfig.Tcp}.dns-use-ipv6 = {(isIpv6 ? "on" : "off")}");
-        return HarmonyConfig.CreateActorSystem(resolved.WithFallback(config).WithFallback(defaults));
+        Config seed = settings.Discovery.IsOn
+            ? OnlySeedNode.Withhold(HarmonyConfig.ForActorSystem(config))
+            : Config.Empty;
+        return HarmonyConfig.CreateActorSystem(resolved.WithFallback(seed).WithFallback(config).WithFallback(defaults));
     }
 }

@@ -47,9 +47,15 @@ internal sealed record ReplicaOptions(
     public ulong PinnedClusterId { get; init; }
 
     /// <summary>Whether this node may take part in a bootstrap, which draws a new cluster id.</summary>
-    public bool MayBootstrap => (!Joins || RestoresIfEmpty) && PinnedClusterId == 0;
+    public bool MayBootstrap => (!Joins || RestoresIfEmpty) && PinnedClusterId == 0 && Earlier is null;
+
+    /// <summary>A sign that this node's database exists already; null if there is none.</summary>
+    public EarlierDatabase? Earlier { get; init; }
 
     /// <summary>Whether a bootstrap waits for <see cref="Replica.PermitBootstrap"/>.</summary>
+    public bool HasArchive { get; init; }
+
+    /// <summary>Whether the node that would bootstrap restores the archive, if that has a database.</summary>
     public bool RestoresIfEmpty { get; init; }
 
     /// <summary>Whether a follower that cannot continue with its files may give them up and rejoin.</summary>
@@ -122,7 +128,7 @@ internal sealed record ReplicaRestore(
     /// <summary>What is wrong with the store; null if nothing is known.</summary>
     public StoreDamage? StoreDamage { get; init; }
 
-    /// <summary>Whether it was restored automatically, and no majority is known to have the data.</summary>
+    /// <summary>Whether it was restored for several members, and no majority is known to have the data.</summary>
     public bool AwaitsMajority { get; init; }
 
     /// <summary>The snapshot that the node was receiving when it stopped, if any.</summary>

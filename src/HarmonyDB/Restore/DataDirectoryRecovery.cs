@@ -29,9 +29,7 @@ public static class DataDirectoryRecovery
     /// with a new id, in place. The result is durable on return.
     /// </summary>
     /// <param name="dataDirectory">The member's data directory.</param>
-    /// <param name="options">
-    /// What is to change. Null keeps name and addresses, and sets <see cref="NewClusterOptions.AdvanceRevision"/>.
-    /// </param>
+    /// <param name="options">What is to change. Null keeps name and addresses.</param>
     /// <param name="cancellationToken">Ends it between two steps.</param>
     /// <returns>The new member.</returns>
     /// <remarks>
@@ -46,7 +44,7 @@ public static class DataDirectoryRecovery
     /// <exception cref="IOException">It cannot be read or written, or the disk is full.</exception>
     public static RecoveredMember Recover(
         string dataDirectory, NewClusterOptions? options = null, CancellationToken cancellationToken = default) =>
-        Recover(new SystemDisk(), dataDirectory, options ?? new() { AdvanceRevision = true }, cancellationToken);
+        Recover(new SystemDisk(), dataDirectory, options ?? new(), cancellationToken);
 
     /// <summary>
     /// Makes the only member of a new cluster from what is readable in a damaged data directory and its quarantine,
@@ -80,7 +78,7 @@ public static class DataDirectoryRecovery
         CancellationToken cancellationToken = default)
     {
         (string source, string directory) = (Path.GetFullPath(dataDirectory), Path.GetFullPath(targetDirectory));
-        options ??= new() { AdvanceRevision = true };
+        options ??= new();
         if (options.InitialCluster is not null)
         {
             throw new ArgumentException("A salvage makes a cluster of one member; it takes no initial cluster.");

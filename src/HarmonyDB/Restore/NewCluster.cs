@@ -29,23 +29,29 @@ internal sealed class NewCluster
     /// <summary>The identity to write once <see cref="Found"/> has returned.</summary>
     public StoredIdentity Identity { get; }
 
-    /// <summary>A cluster of one member, with a random id. Writes nothing.</summary>
+    /// <summary>A cluster of one voter, with a random id. Writes nothing.</summary>
     /// <param name="options">The member, as <see cref="NewClusterChecks"/> returned it.</param>
     /// <param name="birthId">The id of its data directory.</param>
-    public static NewCluster OfOne(NewClusterOptions options, Guid birthId)
+    public static NewCluster OfOne(NewClusterOptions options, Guid birthId) => OfOne(
+        options, birthId, BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);
+
+    /// <summary>The same with a given id.</summary>
+    public static NewCluster OfOne(NewClusterOptions options, Guid birthId, ulong clusterId)
     {
-        ulong clusterId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
         var self = new NodeIdentity(options.Name!, options.RaftAddress!, [.. options.ClientUrls ?? []], birthId, 0, 0);
         return new NewCluster(options, options.Joiners.Aggregate(
             ClusterConfiguration.Initial(clusterId, [self]),
             (members, address) => members.WithLearner(PeerAddress.Normalize(address), wantsVote: true)));
     }
 
-    /// <summary>A cluster whose members are each restored from the same snapshot. Writes nothing.</summary>
-    /// <param name="options">The members, as <see cref="NewClusterChecks"/> returned them.</param>
-    /// <param name="snapshotHash">The SHA-256 of the snapshot.</param>
-    public static NewCluster OfSeveral(NewClusterOptions options, byte[] snapshotHash) =>
-        new(options, RestoredConfiguration.Derive(options, snapshotHash));
+    /// <summary>The lineage of a cluster that is made from this state.</summary>
+    public static Lineage LineageAfter(KeyspaceStateMachine keyspace)
+    {
+        Lineage source = keyspace.Configuration is { Index: > 0 } old
+            ? ClusterConfiguration.Parse(old.Payload).Lineage
+            : default;
+        return source.Restored(keyspace.AppliedIndex + 1, keyspace.StateHash.Value);
+    }
 
     /// <summary>Opens the log of a data directory that no node runs on, or creates it.</summary>
     public static SegmentedLog OpenLog(Disk disk, string directory, Guid birthId) => SegmentedLog.Open(
@@ -70,26 +76,26 @@ internal sealed class NewCluster
     /// <param name="store">The store.</param>
     /// <param name="log">The log. Its entries are discarded.</param>
     /// <param name="clusterVersion">The cluster version to start at.</param>
+    /// <param name="isOfEtcd">
+    /// Whether the store comes from etcd. That move has a write pause, so the revision stays by default.
+    /// </param>
     /// <returns>What it applied.</returns>
-    public Founding Found(Store store, SegmentedLog log, int clusterVersion)
+    public Founding Found(Store store, SegmentedLog log, int clusterVersion, bool isOfEtcd = false)
     {
         var keyspace = new KeyspaceStateMachine(store);
-        ulong index = keyspace.AppliedIndex + 1;
-        Lineage source = keyspace.Configuration is { Index: > 0 } old
-            ? ClusterConfiguration.Parse(old.Payload).Lineage
-            : default;
-        Lineage lineage = source.Restored(index, keyspace.StateHash.Value);
+        Lineage lineage = LineageAfter(keyspace);
         ClusterConfiguration configuration = _configuration.WithVersion(clusterVersion)
             .WithLineage(lineage with { Restores = Math.Max(lineage.Restores, _options.MinRestores) });
-        long used = Math.Max(keyspace.Revision, _options.UsedRevision);
-        long revision = _options.BumpRevision + (_options.AdvanceRevision ? Beyond(used) : keyspace.Revision);
+        bool advances = !(_options.KeepRevision || (isOfEtcd && !_options.AdvanceRevision));
+        long bumped = keyspace.Revision + _options.BumpRevision;
+        long revision = advances ? Beyond(Math.Max(bumped, _options.UsedRevision)) : bumped;
         var founding = new Founding
         {
             ClusterId = _configuration.ClusterId,
             Configuration = ByteString.CopyFrom(configuration.ToPayload()),
             Revision = revision,
             RevisionStep = revision - keyspace.Revision,
-            Compacts = _options.MarkCompacted || _options.AdvanceRevision,
+            Compacts = _options.MarkCompacted || advances,
         };
         Apply(keyspace, founding);
 

@@ -25,10 +25,9 @@ internal static class NewClusterChecks
             throw new ArgumentException("Two members have the same raft address.");
         }
 
-        if (options is { AdvanceRevision: true, InitialCluster.Count: > 1 })
+        if (options is { AdvanceRevision: true, KeepRevision: true })
         {
-            throw new ArgumentException(
-                "Members that are restored one by one cannot take their revision from the clock. Use BumpRevision.");
+            throw new ArgumentException("The revision cannot be both kept and advanced. Give one of the two options.");
         }
 
         if (options.ClientUrls?.FirstOrDefault(url => !SettingsReader.IsClientUrl(url)) is { } wrong)

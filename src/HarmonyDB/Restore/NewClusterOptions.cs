@@ -34,35 +34,38 @@ public sealed record NewClusterOptions
     /// member among them. Null, the default, makes this member the only voter. A recovery rejects it.
     /// </summary>
     /// <remarks>
-    /// Restore each member with the same release, file and options, apart from its name, address and client URLs.
-    /// Members that differ in any of those get different cluster ids, and reject each other. Never restore a single
-    /// member of a cluster that has already run: it would forget its votes and the writes that it acknowledged.
+    /// Restore each member from the same file. The member whose name sorts first gets the data. The others verify the
+    /// file, and copy the data from that member when both run. Writes wait until a majority has it.
     /// </remarks>
     public IReadOnlyDictionary<string, string>? InitialCluster { get; init; }
 
-    /// <summary>
-    /// With several members in <see cref="InitialCluster"/>, text that goes into the cluster id. Use a new one each
-    /// time that a cluster is restored, so that members of an earlier restore of the same file are rejected.
-    /// </summary>
+    /// <summary>etcd's token. It has no effect, since every restore draws a new cluster id.</summary>
     public string? InitialClusterToken { get; init; }
 
     /// <summary>
-    /// Added to the revision, from 0 (the default) to <see cref="MaxBumpRevision"/>. Choose more than the old cluster
-    /// can have written since, so that no client sees a revision twice.
+    /// Keeps the revision and the history, for a copy that you only read. Clients of the old cluster could see a
+    /// revision twice, so fencing tokens would repeat and resumed watches would miss writes.
+    /// </summary>
+    /// <remarks>
+    /// By default the revision moves to the current Unix time in microseconds, and the history is compacted. That needs
+    /// a clock that is about right. Only a snapshot of etcd keeps its revision by default.
+    /// </remarks>
+    public bool KeepRevision { get; init; }
+
+    /// <summary>Advances the revision of a snapshot of etcd too: see <see cref="KeepRevision"/>.</summary>
+    public bool AdvanceRevision { get; init; }
+
+    /// <summary>
+    /// The least rise of the revision, from 0 (the default) to <see cref="MaxBumpRevision"/>. A revision that is kept
+    /// rises by exactly this.
     /// </summary>
     public long BumpRevision { get; init; }
 
     /// <summary>
-    /// Compacts the history up to the new revision. With <see cref="BumpRevision"/>, every watch that resumes from the
-    /// old cluster then ends with "compacted", and its client reads the current state again.
+    /// Compacts the history up to the new revision, also if that is kept. With <see cref="BumpRevision"/>, every watch
+    /// that resumes from the old cluster then ends with "compacted", and its client reads the current state again.
     /// </summary>
     public bool MarkCompacted { get; init; }
-
-    /// <summary>
-    /// Moves the revision to the current Unix time in microseconds, and compacts the history. Fencing tokens then rise
-    /// also if one backup is restored twice. It needs a clock that is about right, and a single first member.
-    /// </summary>
-    public bool AdvanceRevision { get; init; }
 
     /// <summary>
     /// In a restore of a file that etcd wrote, does not require the SHA-256 at its end. <c>member/snap/db</c> of an
@@ -85,6 +88,6 @@ public sealed record NewClusterOptions
     /// <summary>The least number of restores that the new cluster's lineage counts.</summary>
     internal uint MinRestores { get; init; }
 
-    /// <summary>A revision that another cluster has had, which <see cref="AdvanceRevision"/> passes too.</summary>
+    /// <summary>A revision that another cluster has had, which the new revision passes too.</summary>
     internal long UsedRevision { get; init; }
 }

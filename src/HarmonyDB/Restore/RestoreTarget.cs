@@ -11,7 +11,10 @@ internal sealed class RestoreTarget : IDisposable
     private const string LockName = "lock";
 
     private static readonly string[] ContentNames =
-        ["identity.new", "log", "store.hdb", "store.hdb.new", "store.hdb.lock", DirectorySalvage.ReportName];
+    [
+        "identity.new", "log", "store.hdb", "store.hdb.new", "store.hdb.lock", DirectorySalvage.ReportName,
+        AwaitedRestore.FileName,
+    ];
 
     private readonly Disk _disk;
     private readonly string _directory;
@@ -42,7 +45,7 @@ internal sealed class RestoreTarget : IDisposable
             _isMarked = true;
             disk.Open(UnfinishedMarks.RestorePath(directory), DiskFileMode.OpenOrCreate).Dispose();
             disk.FlushDirectory(directory);
-            Delete(ContentNames);
+            DeleteContent();
         }
         catch
         {
@@ -57,9 +60,17 @@ internal sealed class RestoreTarget : IDisposable
         // Until the identity is there, a store and a log without one keep nodes off the directory.
         _disk.Delete(UnfinishedMarks.RestorePath(_directory));
         IdentityFile.Write(_disk, _directory, identity);
-        _isMarked = false;
-        _created.Clear();
-        GitIgnoreFile.Add(_disk, _directory);
+        Keep();
+    }
+
+    /// <summary>Deletes the restored files, and makes the directory wait for another member's copy, durably.</summary>
+    public void FinishWithoutData(AwaitedRestore awaited)
+    {
+        DeleteContent();
+        awaited.Write(_disk, _directory);
+        _disk.Delete(UnfinishedMarks.RestorePath(_directory));
+        _disk.FlushDirectory(_directory);
+        Keep();
     }
 
     /// <inheritdoc/>
@@ -68,7 +79,13 @@ internal sealed class RestoreTarget : IDisposable
         try
         {
             // Not through the disk, which rejects everything after a failed flush. The marker is deleted last.
-            Delete(_isMarked ? ["identity", .. ContentNames, UnfinishedMarks.RestoreName] : []);
+            if (_isMarked)
+            {
+                Delete(["identity"]);
+                DeleteContent();
+                Delete([UnfinishedMarks.RestoreName]);
+            }
+
             _lock?.Dispose();
             Delete(_isMarked ? [LockName] : []);
             _created.FindAll(Directory.Exists).ForEach(Directory.Delete);
@@ -80,13 +97,21 @@ internal sealed class RestoreTarget : IDisposable
         }
     }
 
+    private void Keep()
+    {
+        _isMarked = false;
+        _created.Clear();
+        GitIgnoreFile.Add(_disk, _directory);
+    }
+
     private void RefuseContent(bool isLocked)
     {
         // "rm -r data/*" leaves this file.
         List<string> allowed = [GitIgnoreFile.Name];
         if (File.Exists(UnfinishedMarks.RestorePath(_directory)))
         {
-            allowed.AddRange([.. ContentNames, UnfinishedMarks.RestoreName, LockName]);
+            allowed.AddRange(
+                [.. ContentNames, .. MajorityMark.NamesIn(_directory), UnfinishedMarks.RestoreName, LockName]);
         }
         else if (isLocked)
         {
@@ -101,6 +126,8 @@ internal sealed class RestoreTarget : IDisposable
                 + "what is in this one may be the only copy of something.");
         }
     }
+
+    private void DeleteContent() => Delete([.. ContentNames, .. MajorityMark.NamesIn(_directory)]);
 
     private void Delete(string[] names)
     {

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using HarmonyDB.Archive;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
-using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Server;
 using Xunit;
@@ -103,6 +102,13 @@ public sealed class ArchiveServerTests : IDisposable
     [Fact]
     public async Task WithAuth_TheLocationNeedsALogin_AndTheCommandsNeedRoot()
     {
+        // A new database would wait for the archive.
+        _node.Url = "";
+        await using (HarmonyNode earlier = await _node.StartAsync("n0"))
+        {
+            await earlier.Database.WithTimeout(RealCluster.Timeout).AlarmsAsync();
+        }
+
         _node.Url = _node.PathOf("secret-place");
         await using HarmonyNode node = await _node.StartAsync("n0");
         await UntilHealthHasAsync(node, "secret-place");
@@ -127,8 +133,7 @@ public sealed class ArchiveServerTests : IDisposable
     public async Task NodeThatAwaitsItsRestore_HidesTheLocation()
     {
         _node.Url = _node.PathOf("secret-place");
-        await using HarmonyNode node = await HarmonyNode.StartAsync(HarmonyConfig.Parse(
-            _node.Hocon("n0") + "\nharmony.archive.restore-if-empty = on\nakka.loglevel = OFF"));
+        await using HarmonyNode node = await _node.StartAsync("n0");
         await UntilHealthHasAsync(node, "The archive cannot");
         await AssertHiddenAsync(node);
     }

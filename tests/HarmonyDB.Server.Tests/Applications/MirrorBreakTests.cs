@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
+using HarmonyDB.DataFolder;
 using HarmonyDB.RemoteAccess;
 using HarmonyDB.Testing;
 using Xunit;
@@ -89,7 +90,13 @@ public sealed class MirrorBreakTests(AuthNode node) : IClassFixture<AuthNode>
     public async Task AnotherCluster_WithLowerRevisions_ReplacesTheMirror()
     {
         var restored = new AuthNode();
-        await restored.InitializeAsync();
+        string backup = restored.DataDirectory + ".snapshot";
+        await SnapshotFile.SaveAsync(node.Database, backup);
+        SnapshotFile.Restore(
+            backup,
+            restored.DataDirectory,
+            new NewClusterOptions { Name = restored.Name, RaftAddress = restored.RaftAddress, KeepRevision = true });
+        await restored.StartAsync();
         try
         {
             await new HarmonyCollections(restored.Database).Open(_items).SetAsync(1, "restored");

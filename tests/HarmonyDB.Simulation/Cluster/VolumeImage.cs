@@ -1,4 +1,3 @@
-using System.Globalization;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -26,14 +25,10 @@ internal sealed record VolumeImage(SimulatedDisk Disk, Timeline Timeline, Volume
         source.Files.Store.Backup(state, backup);
         backup.Position = 0;
 
-        // NewCluster.OfOne would draw the cluster id from the OS.
-        var options = new NewClusterOptions
-        {
-            Name = "local",
-            InitialCluster = new Dictionary<string, string> { ["local"] = "localhost:4053" },
-            InitialClusterToken = random.NextUInt64().ToString(CultureInfo.InvariantCulture),
-        };
-        var cluster = NewCluster.OfSeveral(options, []);
+        // By default the ids come from the OS, and the revision from its clock.
+        var options = new NewClusterOptions { Name = "local", RaftAddress = "localhost:4053", KeepRevision = true };
+        ulong id = random.NextUInt64();
+        var cluster = NewCluster.OfOne(options, new Guid([.. BitConverter.GetBytes(id), .. "restored"u8]), id | 1);
         SimulatedDisk disk = simulation.Keep(simulation.NewDisk(random));
         disk.CreateDirectory(Directory);
         StoreBackup.Restore(backup, NodeFiles.StorePath(Directory), disk, cluster.Identity.BirthId);

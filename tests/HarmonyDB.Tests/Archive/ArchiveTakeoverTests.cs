@@ -105,12 +105,14 @@ public sealed class ArchiveTakeoverTests : IDisposable
     }
 
     [Fact]
-    public async Task EmptyCluster_BesideAnothersArchive_AdvisesARestore_AndNeverPrunesIt()
+    public async Task EmptyCluster_ThatIsGivenAnothersArchiveLater_AdvisesARestore_AndNeverPrunesIt()
     {
         await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
         await _scenario.WriteAndUploadAsync(cluster["n1"]);
         await WipeAsync(cluster);
 
+        await (await cluster.StartNodeAsync("n1", "harmony.archive.url = off")).Database.AlarmsAsync();
+        await cluster.StopAsync("n1");
         TestNode empty = await cluster.StartNodeAsync("n1");
         await DegradedAsync(empty, "harmony archive restore");
         Assert.DoesNotContain("choose", ArchiveOf(empty).Problem, StringComparison.Ordinal);

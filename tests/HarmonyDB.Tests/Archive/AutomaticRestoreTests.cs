@@ -12,8 +12,6 @@ namespace HarmonyDB.Tests.Archive;
 [Trait("Speed", "Slow")]
 public sealed class AutomaticRestoreTests : IDisposable
 {
-    private const string RestoreIfEmpty = "harmony.archive.restore-if-empty = on";
-
     private static readonly byte[] FirstKey = "secret-1"u8.ToArray();
 
     private readonly ArchiveScenario _scenario = new();
@@ -23,8 +21,7 @@ public sealed class AutomaticRestoreTests : IDisposable
     [InlineData(false)]
     public async Task AllVolumesLostTwice_TheDataReturns_AllMembersVote_AndRevisionsRise(bool fromAkkaCluster)
     {
-        await using TestCluster cluster =
-            await _scenario.StartAsync(new() { MembersFromAkkaCluster = fromAkkaCluster, Hocon = RestoreIfEmpty });
+        await using TestCluster cluster = await _scenario.StartAsync(new() { MembersFromAkkaCluster = fromAkkaCluster });
         foreach (string settings in (string[])["", "harmony.cluster.join = on"])
         {
             int written = await _scenario.WriteAsync(cluster["n2"]);
@@ -54,7 +51,7 @@ public sealed class AutomaticRestoreTests : IDisposable
     [Fact]
     public async Task EmptyVolume_ThatCannotBeSureOfTheArchive_ServesNothing()
     {
-        await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1, Hocon = RestoreIfEmpty });
+        await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
         await _scenario.WriteAsync(cluster["n1"]);
         await cluster["n1"].Database.MarkArchiveAsync("written");
         await WipeAsync(cluster);
@@ -66,6 +63,8 @@ public sealed class AutomaticRestoreTests : IDisposable
             ($"url = \"{_scenario.Bucket.Url}denied\"", "403"),
             ("url = no-such-directory, store-class = \"\"", "does not exist"),
             ("restore-after = 1h", "may still run"),
+            ("restore-if-empty = off", "harmony archive restore URL --take-over"),
+            ($"restore-if-empty = off, url = \"{_scenario.Bucket.Url}denied\"", "403"),
         ])
         {
             TestNode node = await cluster.StartNodeAsync("n1", $"harmony.archive {{ {settings} }}");

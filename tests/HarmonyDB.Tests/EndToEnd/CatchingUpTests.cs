@@ -181,7 +181,7 @@ public sealed class CatchingUpTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task SerializableReadSnapshotAndHash_OnAMemberThatIsBehindAndCutOff_NeedNoQuorum()
+    public async Task SerializableReadStaleSnapshotAndHash_OnAMemberThatIsBehindAndCutOff_NeedNoQuorum()
     {
         long old = (await _leader.PutAsync("k/0", "old")).Header.Revision;
         await _cluster.EqualContentAsync();
@@ -191,7 +191,9 @@ public sealed class CatchingUpTests : IAsyncLifetime
         _cluster.Isolate(_follower);
 
         Assert.Equal(old, (await _follower.PrefixAsync("k/", serializable: true)).Header.Revision);
-        Assert.Equal(old, (await _follower.Database.SnapshotAsync().LastAsync()).Header.Revision);
+        Assert.Equal(old, (await _follower.Database.StaleSnapshotAsync().LastAsync()).Header.Revision);
+        await Assert.ThrowsAsync<RequestTimeoutException>(
+            () => _follower.Database.WithTimeout(TimeSpan.FromMilliseconds(200)).SnapshotAsync().FirstAsync().AsTask());
         Assert.Equal(old, (await _follower.Database.HashKeyspaceAsync(0)).Header.Revision);
     }
 

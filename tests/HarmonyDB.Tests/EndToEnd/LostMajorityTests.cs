@@ -21,7 +21,7 @@ public sealed class LostMajorityTests : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task SnapshotOfTheLastMember_WhichNeedsNoLeader_BeginsANewClusterWithAllOfIt()
+    public async Task SnapshotOfTheLastMember_MustBeAskedForAsStale_AndBeginsANewClusterWithAllOfIt()
     {
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => _cluster["n1"].PutAsync($"k/{i:d2}", "here")));
         await _cluster.EqualContentAsync();
@@ -34,21 +34,25 @@ public sealed class LostMajorityTests : IAsyncLifetime
         IReadOnlyList<string> content = await last.ContentAsync();
 
         string file = _cluster.DataFolder("last.snapshot");
-        await last.SaveAsync(file);
+        var refusal = await Assert.ThrowsAsync<RequestTimeoutException>(
+            () => SnapshotFile.SaveAsync(last.Database.WithTimeout(TimeSpan.FromMilliseconds(200)), file));
+        Assert.Contains("--allow-stale", refusal.Message, StringComparison.Ordinal);
+        SnapshotPart[] parts = await last.Database.StaleSnapshotAsync().ToArrayAsync();
+        await File.WriteAllBytesAsync(file, [.. parts.SelectMany(part => part.Data.ToArray())]);
         await _cluster.StopAsync("n3");
         string folder = _cluster.DataFolder("restored");
         SnapshotFile.Restore(file, folder, "n3", status.Members.Single(m => m.Name == "n3").RaftAddress, []);
         EmbeddedNode restored = await _cluster.StartAsync("n3", folder);
 
         Assert.Equal("here", await restored.GetAsync("k/99"));
-        Assert.Equal(content, await restored.ContentAsync());
+        Assert.Equal(content.Skip(1), (await restored.ContentAsync()).Skip(1));
         await restored.PutAsync("after", "all");
         await _cluster.StopAsync("n3");
 
         AssertFailedRestoresLeaveNothing(file);
 
         // The same from its own directory, with the old list of members, and so that old watches notice.
-        var options = new NewClusterOptions { BumpRevision = 1000, MarkCompacted = true };
+        var options = new NewClusterOptions { KeepRevision = true, BumpRevision = 1000, MarkCompacted = true };
         DataDirectoryRecovery.Recover(_cluster.DataFolder("n3"), options);
         EmbeddedNode recovered = await _cluster.StartAsync("n3");
         Assert.Equal(status.Header.Revision + 1001, (await recovered.PutAsync("k/00", "new")).Header.Revision);
@@ -64,7 +68,7 @@ public sealed class LostMajorityTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task FencingTokens_RiseAcrossARecovery_AndTwoRestoresOfOneBackup()
+    public async Task FencingTokens_RiseAcrossARecovery_AndEveryRestoreOfOneBackup()
     {
         string file = _cluster.DataFolder("snapshot");
         await _cluster["n3"].PutAsync("k", "old");
@@ -79,7 +83,10 @@ public sealed class LostMajorityTests : IAsyncLifetime
 
         // The next token is the next revision.
         tokens.Add(SnapshotFile.Restore(file, _cluster.DataFolder("first")).Content.Revision);
-        tokens.Add(SnapshotFile.Restore(file, _cluster.DataFolder("second")).Content.Revision);
+        tokens.Add(SnapshotFile.Restore(file, _cluster.DataFolder("second"), "n", "n:1", []).Content.Revision);
+        var bumped = new NewClusterOptions { Name = "n", RaftAddress = "n:1", BumpRevision = 1_000_000_000 };
+        tokens.Add(SnapshotFile.Restore(file, _cluster.DataFolder("third"), bumped).Content.Revision);
+        tokens.Add(SnapshotFile.Restore(file, _cluster.DataFolder("fourth")).Content.Revision);
         Assert.Equal(tokens.Distinct().Order(), tokens);
 
         static async Task<long> AcquireAsync(EmbeddedNode node)
@@ -110,7 +117,9 @@ public sealed class LostMajorityTests : IAsyncLifetime
         Directory.CreateDirectory(Path.Combine(folder, "log"));
         File.WriteAllText(Path.Combine(folder, "restore.pending"), "");
         File.WriteAllText(Path.Combine(folder, "store.hdb"), "half");
-        Assert.Equal(106, SnapshotFile.Restore(file, folder, options).Content.Revision);
+        File.WriteAllText(Path.Combine(folder, "majority-0000000000000001.pending"), "");
+        Assert.Equal(106, SnapshotFile.Restore(file, folder, options with { KeepRevision = true }).Content.Revision);
+        Assert.Empty(MajorityMark.NamesIn(folder));
 
         Assert.Throws<DataFolderException>(() => SnapshotFile.Restore(file, folder, options));
         Assert.True(File.Exists(Path.Combine(folder, "identity")));

@@ -46,7 +46,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
         await Assert.ThrowsAsync<IOException>(() => SnapshotFile.SaveAsync(node.Database, path));
         Assert.Equal([path], Directory.GetFileSystemEntries(_folder.FullPath, "*snapshot*"));
 
-        // Members restored from the compressed and the unpacked file are one cluster.
+        // The compressed and the unpacked file restore the same.
         File.Move(path, _folder.File("packed"));
         await using (var gzip = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress))
         await using (FileStream unpacked = File.Create(_folder.File("unpacked")))
@@ -55,7 +55,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
         }
 
         (RestoredMember first, RestoredMember second) = (Restore("packed"), Restore("unpacked"));
-        Assert.Equal((second.ClusterId, second.Content.Hash), (first.ClusterId, first.Content.Hash));
+        Assert.Equal(second.Content.Hash, first.Content.Hash);
         Assert.Equal(300, first.Content.Keys);
 
         AssertRefused(compressed[..(compressed.Length / 2)]);
@@ -66,11 +66,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
         RestoredMember Restore(string file) => SnapshotFile.Restore(
             _folder.File(file),
             _folder.File($"{file}-data"),
-            new NewClusterOptions
-            {
-                Name = file,
-                InitialCluster = new Dictionary<string, string> { ["packed"] = "a:1", ["unpacked"] = "b:1" },
-            });
+            new NewClusterOptions { Name = file, RaftAddress = "a:1", KeepRevision = true });
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -94,13 +90,15 @@ public sealed class MaintenanceTests : IAsyncLifetime
         RestoredMember restored = SnapshotFile.Restore(file, _folder.File("n2"), "n2", Address("n2"), []);
         EmbeddedNode anew = await StartAsync("n2");
         Assert.Equal("yes", await anew.GetAsync("leased"));
-        Assert.Equal(content, await anew.ContentAsync());
+        Assert.Equal(content.Skip(1), (await anew.ContentAsync()).Skip(1));
         Assert.Equal([77L], (await anew.Database.LeasesAsync()).Ids);
         NodeStatus status = await anew.Database.StatusAsync();
         Assert.Equal((restored.ClusterId, restored.MemberId), (status.Header.ClusterId, status.Header.MemberId));
         Assert.NotEqual((await old.Database.StatusAsync()).Header.ClusterId, restored.ClusterId);
         Assert.Equal([("n2", Address("n2"), false)], status.Members.Select(m => (m.Name, m.RaftAddress, m.IsLearner)));
-        Assert.Equal(303, (await anew.PutAsync("next", "1")).Header.Revision);
+        long next = (await anew.PutAsync("next", "1")).Header.Revision;
+        Assert.Equal(restored.Content.Revision + 1, next);
+        Assert.InRange(next, 1_000_000_000_000_000, long.MaxValue);
 
         // A directory that was restored is as any other: it stops and starts again.
         _nodes.Remove(anew);

@@ -113,7 +113,8 @@ public sealed class ReleasedFilesTests : IDisposable
     [Fact]
     public async Task Snapshot_IsRestored()
     {
-        SnapshotFile.Restore(_folder.File("snapshot.db"), _folder.File("restored"), "n1", "127.0.0.1:24053", []);
+        var options = new NewClusterOptions { Name = "n1", RaftAddress = "127.0.0.1:24053", KeepRevision = true };
+        SnapshotFile.Restore(_folder.File("snapshot.db"), _folder.File("restored"), options);
 
         await RunAsync("restored", "", async database =>
             Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.CheckpointRevision), await KeysAsync(database)));

@@ -15,6 +15,8 @@ public sealed class RestoredClusterTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 120_000;
 
+    private static readonly string[] Names = ["n1", "n2", "n3"];
+
     private readonly LeaderKeeper _keeper = new();
     private readonly TemporaryFolder _folder = new();
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(3);
@@ -86,32 +88,73 @@ public sealed class RestoredClusterTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task InitialCluster_EachMemberRestoredFromOneFile_AreOneClusterThatSurvivesAFailover()
+    public async Task InitialCluster_RestoredTwiceFromOneFile_IsANewTimelineEachTime_AndSurvivesAFailover()
     {
-        string[] names = ["n1", "n2", "n3"];
-        EmbeddedNode old = await StartAsync("n1", "n1");
-        await FillAsync(old, "before", 20);
-        await old.SaveAsync(_folder.File("snapshot"));
-        await StopAsync("n1");
-        Directory.Delete(_folder.File("n1"), recursive: true);
-        foreach (string name in names)
+        await SaveAndLoseAsync("snapshot", keys: 20);
+        ResponseHeader earlier = default;
+        for (int round = 0; round < 2; round++)
         {
-            var options = new NewClusterOptions { Name = name, InitialCluster = names.ToDictionary(n => n, Address) };
-            SnapshotFile.Restore(_folder.File("snapshot"), _folder.File(name), options);
+            await LoseAllAsync();
+            Array.ForEach(Names, name => RestoreAsOneOfAll("snapshot", name));
+
+            // The first member alone must not acknowledge a write.
+            EmbeddedNode first = await StartAsync("n1", joins: false, Names);
+            Assert.Contains("1 of 3 members", first.Database.Readiness.IfReadable.Text, StringComparison.Ordinal);
+            Task<PutResult> put = first.PutAsync("after", "1");
+            EmbeddedNode third = await StartAsync("n3", joins: false, Names);
+            ResponseHeader header = (await put).Header;
+
+            Assert.NotEqual(earlier.ClusterId, header.ClusterId);
+            Assert.True(header.Revision > earlier.Revision + 1);
+            Assert.Equal(20, (await third.PrefixAsync("before")).Count);
+            earlier = header;
         }
 
-        // A majority serves without the first listed member.
-        EmbeddedNode third = await StartAsync("n3", joins: false, names);
-        EmbeddedNode second = await StartAsync("n2", joins: false, names);
-        await third.PutAsync("after", "1");
-        EmbeddedNode first = await StartAsync("n1", joins: false, names);
-        await EqualContentAsync(second, first);
-        NodeStatus status = await first.Database.StatusAsync();
-        Assert.Equal(names, status.Members.Where(m => !m.IsLearner).Select(m => m.Name));
+        EmbeddedNode second = await StartAsync("n2", joins: false, Names);
+        await Poll.UntilAsync(
+            "all vote", async () => (await _nodes["n1"].Database.StatusAsync()).Members.All(m => !m.IsLearner));
+        await Poll.UntilAsync("the wait is over for good", () => MajorityMark.NamesIn(_folder.File("n1")) is []);
+        await StopAsync("n1");
+        await second.PutAsync("after", "2");
+    }
 
-        await StopAsync(status.Members.Single(m => m.Id == status.Leader).Name == "n2" ? "n2" : "n3");
-        await first.PutAsync("after", "2");
-        Assert.Equal(20, (await first.PrefixAsync("before")).Count);
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task InitialCluster_WhoseFirstMemberLacksThatSnapshot_ServesNeitherAnEmptyNorAnotherDatabase()
+    {
+        await SaveAndLoseAsync("monday", keys: 1);
+        await SaveAndLoseAsync("tuesday", keys: 2);
+        Assert.Equal(0UL, RestoreAsOneOfAll("tuesday", "n2").ClusterId);
+        RestoreAsOneOfAll("tuesday", "n3");
+        EmbeddedNode second = await StartAsync("n2", joins: false, Names);
+        await StartAsync("n3", joins: false, Names);
+
+        EmbeddedNode empty = await StartAsync("n1", joins: false, Names);
+        Assert.Contains("gets its data from n1", (await empty.Database.Completion).Reason, StringComparison.Ordinal);
+
+        await StopAsync("n1");
+        Directory.Delete(_folder.File("n1"), recursive: true);
+        RestoreAsOneOfAll("monday", "n1");
+        await StartAsync("n1", joins: false, Names);
+        Assert.Contains("another snapshot", (await second.Database.Completion).Reason, StringComparison.Ordinal);
+    }
+
+    private RestoredMember RestoreAsOneOfAll(string file, string name) => SnapshotFile.Restore(
+        _folder.File(file),
+        _folder.File(name),
+        new NewClusterOptions { Name = name, InitialCluster = Names.OrderDescending().ToDictionary(n => n, Address) });
+
+    private async Task SaveAndLoseAsync(string file, int keys)
+    {
+        EmbeddedNode old = await StartAsync("n1", "n1");
+        await FillAsync(old, "before", keys);
+        await old.SaveAsync(_folder.File(file));
+        await LoseAllAsync();
+    }
+
+    private async Task LoseAllAsync()
+    {
+        await Task.WhenAll(_nodes.Keys.ToArray().Select(StopAsync));
+        Array.ForEach(Directory.GetDirectories(_folder.FullPath), path => Directory.Delete(path, recursive: true));
     }
 
     private async Task StopAsync(string name)

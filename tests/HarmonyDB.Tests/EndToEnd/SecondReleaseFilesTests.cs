@@ -74,7 +74,8 @@ public sealed class SecondReleaseFilesTests : IDisposable
     {
         Assert.Equal(CheckpointHash, SnapshotFile.Inspect(_folder.File("snapshot.db"), _folder.FullPath).Hash);
 
-        SnapshotFile.Restore(_folder.File("snapshot.db"), _folder.File("restored"), "local", "127.0.0.1:24053", []);
+        var options = new NewClusterOptions { Name = "local", RaftAddress = "127.0.0.1:24053", KeepRevision = true };
+        SnapshotFile.Restore(_folder.File("snapshot.db"), _folder.File("restored"), options);
 
         await RunAsync("restored", "", database => AssertEventsAsync(database, highest: 8, snapshots: [6]));
         using Store store = Open("restored/store.hdb");

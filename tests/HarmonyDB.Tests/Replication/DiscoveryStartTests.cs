@@ -50,6 +50,26 @@ public sealed class DiscoveryStartTests
         Assert.Contains("TLS handshakes", health.Text, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void EmptyNodeWithABackup_BootstrapsNothing_AndSaysWhy()
+    {
+        NodeIdentity self = Member(1) with { ClusterId = 0, MemberId = 0 };
+        var options = new ReplicaOptions([self], TimeSpan.FromMilliseconds(100), TestSettings.Raft)
+        {
+            Discovery = new DiscoveryOptions(1, TimeSpan.FromMinutes(10)),
+            Earlier = new EarlierDatabase("It has a backup."),
+        };
+        var restore = new ReplicaRestore(self, null, default, default, new(1), default, [], default);
+        var replica = new Replica(options, restore, new SeededRandomSource(1), TimeSpan.Zero);
+
+        replica.SeeCluster(new ClusterView([new("n1:1", "n1:1", 1, ClusterNodeStatus.Up, true)], 0, false));
+        replica.Tick(TimeSpan.FromMinutes(5));
+
+        Assert.Equal(
+            new HealthVerdict(HealthLevel.Unhealthy, "This node has no data. It has a backup."),
+            replica.View.Readiness.IfNotReadable);
+    }
+
     private static NodeIdentity Member(int id) =>
         new($"n{id}:1", $"n{id}:1", [], new Guid(id, 0, 0, new byte[8]), ClusterId, (ulong)id);
 

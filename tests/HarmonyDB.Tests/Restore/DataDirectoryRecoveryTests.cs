@@ -42,6 +42,7 @@ public sealed class DataDirectoryRecoveryTests
         {
             RaftAddress = "10.0.0.7:4053",
             ClientUrls = ["http://10.0.0.7:2379"],
+            KeepRevision = true,
             BumpRevision = 1000,
             MarkCompacted = true,
         });

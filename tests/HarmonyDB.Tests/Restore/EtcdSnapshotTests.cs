@@ -26,43 +26,20 @@ public sealed class EtcdSnapshotTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
+    [Fact]
     [Trait("Speed", "Slow")]
-    public void Restore_InitialCluster_IsOneClusterOnlyForTheSameFileAndOptions(bool skipHashCheck)
+    public void Restore_KeepsEtcdsRevision_UnlessItIsToldOtherwise()
     {
-        byte[] file = BoltWriter.WithHash(Snapshot(History(1, commands: 20), Compaction.None, 0, 4096).ToArray());
-        byte[] other = BoltWriter.WithHash(Snapshot(History(2, commands: 20), Compaction.None, 0, 4096).ToArray());
-        var a = new NewClusterOptions
-        {
-            Name = "a",
-            ClientUrls = ["http://a:2379"],
-            InitialCluster = new Dictionary<string, string> { ["a"] = "a:1", ["b"] = "b:1" },
-            SkipHashCheck = skipHashCheck,
-        };
-        NewClusterOptions b = a with
-        {
-            Name = "b",
-            ClientUrls = ["http://b:2379"],
-            InitialCluster = new Dictionary<string, string> { ["b"] = "b:1", ["a"] = "a:1" },
-        };
+        KeyspaceModel model = History(1, commands: 20);
+        string file = Save(BoltWriter.WithHash(Snapshot(model, Compaction.None, 0, 4096).ToArray()));
+        var options = new NewClusterOptions { Name = "a", RaftAddress = "a:1" };
 
-        var first = RestoreMember(file, a);
-        var second = RestoreMember(file, b);
+        Assert.Equal(model.Revision, RevisionAfter(options));
+        Assert.Equal(model.Revision + 7, RevisionAfter(options with { BumpRevision = 7 }));
+        Assert.InRange(RevisionAfter(options with { AdvanceRevision = true }), 1_000_000_000_000_000, long.MaxValue);
 
-        Assert.Equal(first.Configuration, second.Configuration);
-        Assert.Equal(first.Member with { MemberId = 2 }, second.Member);
-        (byte[] File, NewClusterOptions Options)[] different =
-        [
-            (other, b),
-            (file, b with { InitialClusterToken = "again" }),
-            (file, b with { BumpRevision = 1 }),
-            (file, b with { MarkCompacted = true }),
-            (file, b with { InitialCluster = new Dictionary<string, string> { ["a"] = "a:2", ["b"] = "b:1" } }),
-        ];
-        Assert.All(different, d =>
-            Assert.NotEqual(first.Member.ClusterId, RestoreMember(d.File, d.Options).Member.ClusterId));
+        long RevisionAfter(NewClusterOptions given) =>
+            SnapshotFile.Restore(file, _folder.File($"{Guid.NewGuid():n}"), given).Content.Revision;
     }
 
     [Theory]
@@ -417,14 +394,6 @@ public sealed class EtcdSnapshotTests : IDisposable
                 .Select(lease => (lease.Id, lease.Record.TimeToLive, lease.Record.Checkpointed)).Order());
         Assert.Equal(KeyspaceReader.Hash(read).Value, KeyspaceReader.ComputeHash(read).Value);
         Assert.Empty(store.Check().Problems);
-    }
-
-    private (RestoredMember Member, byte[] Configuration) RestoreMember(byte[] snapshot, NewClusterOptions options)
-    {
-        string directory = _folder.File($"member-{Directory.GetDirectories(_folder.FullPath).Length}");
-        RestoredMember member = SnapshotFile.Restore(Save(snapshot), directory, options);
-        using Store store = Store.Open(NodeFiles.StorePath(directory), new StoreOptions());
-        return (member, new KeyspaceStateMachine(store).Configuration.Payload);
     }
 
     private string Save(byte[] bytes)

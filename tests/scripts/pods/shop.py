@@ -75,9 +75,9 @@ def main():
     pods = cluster.start_members()
     eventually(lambda: call(pods[0], "POST", "/marks/before-rollout"))
     customers = Customers(pods)
-    cluster.apply(manifests.replace('AllowBootstrap, value: "true"', 'AllowBootstrap, value: "false"'))
+    cluster.apply(manifests.replace("quota-bytes = 2GiB", "quota-bytes = 3GiB"))
     roll_out(cluster, pods, customers)
-    check(pods[0].variables["Harmony__AllowBootstrap"] == "false", "the rollout has changed nothing")
+    check("3GiB" in pods[0].variables["Harmony__Hocon"], "the rollout has changed nothing")
 
     monitoring.start(pods, *monitor["spec"]["podMetricsEndpoints"])
     eventually(monitoring.check_series)

@@ -24,7 +24,7 @@ harmony {
   {{- else }}
   server.insecure = on
   {{- end }}
-  {{- if or (.Values.archive).url (.Values.archive).restoreIfEmpty }}
+  {{- if (.Values.archive).url }}
   {{- include "harmonydb.archive" .Values.archive | nindent 2 }}
   {{- end }}
   {{- if .Values.backup.enabled }}
@@ -42,9 +42,6 @@ harmony {
 
 {{/* Any value can be missing: "helm upgrade --reuse-values" does not add the defaults of a newer chart. */}}
 {{- define "harmonydb.archive" -}}
-{{- if not .url }}
-{{- fail "archive.restoreIfEmpty needs archive.url." }}
-{{- end }}
 {{- if not (or .keySecret .keyFile .unencrypted) }}
 {{- fail (print "archive.url needs archive.keySecret, archive.keyFile or archive.unencrypted=true. "
   "See docs/operate/deployment.md.") }}

@@ -94,6 +94,9 @@ internal static class EtcdTopology
         else if (flags[State] == "existing" && (members.Count > 1 || !isInitialized))
         {
             to.Set("harmony.cluster.join", State, "on");
+
+            // In etcd, such a member never makes a cluster of its own.
+            to.Set("harmony.archive.restore-if-empty", State, "off");
         }
     }
 

@@ -16,7 +16,7 @@ internal sealed class InitialClusterArguments
 
     private readonly Option<string> _token = new("--initial-cluster-token")
     {
-        Description = "The same text on all members, and a new one each time that the cluster is restored.",
+        Description = "Accepted for etcd's scripts. Every restore draws a new cluster ID.",
         HelpName = "TOKEN",
     };
 

@@ -28,23 +28,26 @@ internal sealed class NewClusterArguments(bool needsMember)
         AllowMultipleArgumentsPerToken = true,
     };
 
+    private readonly Option<bool> _keepRevision = new("--keep-revision")
+    {
+        Description = "Keep the revision and the history, for a copy that you only read. By default the revision moves "
+            + "ahead and the history is compacted, so that no client sees a revision twice.",
+    };
+
+    private readonly Option<bool> _advanceRevision = new("--advance-revision")
+    {
+        Description = "Move the revision ahead also for a snapshot of etcd, which keeps it by default.",
+    };
+
     private readonly Option<long> _bumpRevision = new("--bump-revision")
     {
-        Description = "Add N to the revision, so that clients see none twice. 1000000000 covers a week of 1,500 "
-            + "writes a second.",
+        Description = "Raise the revision by at least N. A revision that is kept rises by exactly N.",
         HelpName = "N",
     };
 
     private readonly Option<bool> _markCompacted = new("--mark-compacted")
     {
-        Description = "Compact the history up to the new revision. With --bump-revision, old watches end and their "
-            + "clients read again.",
-    };
-
-    private readonly Option<bool> _advanceRevision = new("--advance-revision")
-    {
-        Description = "Take the revision from the clock and compact the history, so that fencing tokens keep rising. "
-            + "Use it for Akka.NET applications.",
+        Description = "Compact the history up to the new revision, also if the revision is kept.",
     };
 
     /// <summary>The options that describe the member.</summary>
@@ -52,7 +55,8 @@ internal sealed class NewClusterArguments(bool needsMember)
 
     public void AddTo(Command command)
     {
-        foreach (var option in (Option[])[.. MemberOptions, _bumpRevision, _markCompacted, _advanceRevision])
+        Option[] options = [.. MemberOptions, _keepRevision, _advanceRevision, _bumpRevision, _markCompacted];
+        foreach (Option option in options)
         {
             command.Add(option);
         }
@@ -70,6 +74,7 @@ internal sealed class NewClusterArguments(bool needsMember)
         ClientUrls = arguments.GetValue(_clientUrls) is { Length: > 0 } urls ? urls : null,
         BumpRevision = arguments.GetValue(_bumpRevision),
         MarkCompacted = arguments.GetValue(_markCompacted),
+        KeepRevision = arguments.GetValue(_keepRevision),
         AdvanceRevision = arguments.GetValue(_advanceRevision),
     };
 }

@@ -44,9 +44,9 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
     public string[] Examples =>
     [
         "harmony recover --data-dir data/n1 --dry-run",
-        "harmony recover --data-dir data/n1 --bump-revision 1000000000 --mark-compacted",
+        "harmony recover --data-dir data/n1",
         "harmony recover --data-dir data/n1 --raft-address 10.0.0.7:4053 --client-urls http://10.0.0.7:2379",
-        "harmony recover --data-dir data/n1 --salvage-to data/n1-salvaged --advance-revision",
+        "harmony recover --data-dir data/n1 --salvage-to data/n1-salvaged",
     ];
 
     /// <inheritdoc/>

@@ -35,18 +35,19 @@ internal sealed class SnapshotRestoreCommand : ICommand
     [
         "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 "
         + "--client-urls http://10.0.0.1:2379",
-        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 "
-        + "--bump-revision 1000000000 --mark-compacted",
-        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --initial-cluster-token restore-1 "
+        "harmony snapshot restore monday.snapshot --data-dir copy --name n1 --raft-address localhost:4053 "
+        + "--keep-revision",
+        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 "
         + "--initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380",
     ];
 
     /// <inheritdoc/>
     public string Notes =>
         "DIR must be empty or not exist. The new cluster has a new ID. With --initial-cluster, restore every member "
-        + "from the same file with the same options, then start them. Without it the cluster has this one member. "
-        + "Start it, then add the others: harmony member add ADDRESS, and start each with an empty directory and "
-        + "harmony.cluster.join = on. A failed restore leaves nothing behind.";
+        + "from the same file, then start them: the member whose name sorts first gets the data, and the others copy "
+        + "it from there. Without it the cluster has this one member. Start it, then add the others: harmony member "
+        + "add ADDRESS, and start each with an empty directory and harmony.cluster.join = on. A failed restore leaves "
+        + "nothing behind.";
 
     /// <inheritdoc/>
     public Command Describe()
@@ -74,6 +75,12 @@ internal sealed class SnapshotRestoreCommand : ICommand
         if (_globals.Format(arguments) == OutputFormat.Json)
         {
             _host.Terminal.WriteLine(JsonReport.Snapshot(member.Content, member));
+        }
+        else if (member.ClusterId == 0)
+        {
+            _host.Terminal.WriteLine(
+                $"{SnapshotFiles.Summary(member.Content)} verified: {folder} gets them from the member whose name "
+                + "sorts first, when both run");
         }
         else
         {

@@ -18,6 +18,12 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
         Description = "A new file, compressed with gzip if its name ends in .gz; or - for standard output.",
     };
 
+    private readonly Option<bool> _allowStale = new("--allow-stale")
+    {
+        Description = "Without a quorum, save the member's store as it is. It may lack acknowledged writes.",
+    };
+
+    private bool _allowsStale;
     private bool _hasWrittenOutput;
 
     /// <inheritdoc/>
@@ -30,11 +36,12 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
 
     /// <inheritdoc/>
     public string Notes =>
-        "The node keeps serving. With a quorum, the snapshot has all writes. If an endpoint fails, the next one "
-        + "is tried. FILE appears when it is complete, verified and flushed. Only its owner can read it.";
+        "The node keeps serving. The snapshot has all acknowledged writes, so it needs a quorum. If an endpoint "
+        + "fails, the next one is tried. FILE appears when it is complete, verified and flushed. Only its owner can "
+        + "read it.";
 
     /// <inheritdoc/>
-    public Command Describe() => new("save", "Save a snapshot of a running node.") { _file };
+    public Command Describe() => new("save", "Save a snapshot of a running node.") { _file, _allowStale };
 
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
@@ -42,6 +49,7 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
         string? path = arguments.GetRequiredValue(_file) is not "-" and var file ? NewFile.FullPath(file) : null;
         await using Stream? output = path is null ? host.OpenBinaryOutput() : null;
         using EtcdClient client = globals.ConnectEtcd(arguments);
+        _allowsStale = arguments.GetValue(_allowStale);
         for (int i = 0; ; i++)
         {
             try
@@ -56,6 +64,16 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
             {
                 host.Terminal.WriteRemark(
                     $"warning: {RequestFailure.Of(exception)!.Message}; trying the next endpoint");
+            }
+            catch (EtcdException exception) when (!_allowsStale
+                && RequestFailure.Of(exception) is { Kind: FailureKind.Unavailable, ConnectionRemedy: null } failure)
+            {
+                throw new CommandException(
+                    failure.ExitCode,
+                    failure.Message,
+                    "again when harmony status shows a leader; or --allow-stale for a member's store as it is, which "
+                    + "may lack acknowledged writes",
+                    exception);
             }
             catch (InvalidDataException exception)
             {
@@ -102,7 +120,7 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
         EtcdClient client, Uri endpoint, Stream target, CancellationToken cancellationToken)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        await using var chunks = client.SnapshotAsync(endpoint, cancellationToken)
+        await using var chunks = client.SnapshotAsync(endpoint, new() { AllowStale = _allowsStale }, cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
         bool hasChunk = await chunks.MoveNextAsync();
         long total = hasChunk ? chunks.Current.Blob.Length + (long)chunks.Current.RemainingBytes : 0;

@@ -7,12 +7,12 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// <see cref="ArchiveOptions.RestoreIfEmpty"/>: the node that would bootstrap a database restores the archive instead.
-/// Only an archive that was listed and found empty permits the bootstrap.
+/// The node that would bootstrap a database restores the archive instead. Only an archive that was listed and found
+/// empty permits the bootstrap, also without <see cref="ArchiveOptions.RestoreIfEmpty"/>.
 /// </summary>
 internal sealed class AutomaticRestore(ArchiveSource source)
 {
-    private bool _isMarkCleared;
+    private const string ForEmptyDatabase = "For a new, empty database, give it an archive of its own.";
 
     /// <summary>The progress of the restore, for the health check; null if none runs.</summary>
     public string? Activity { get; private set; }
@@ -22,7 +22,6 @@ internal sealed class AutomaticRestore(ArchiveSource source)
     /// <exception cref="ArchiveException">The node must wait, for this reason.</exception>
     public async Task StepAsync(CancellationToken token)
     {
-        ClearMarkIfDue();
         NodeIncarnation blank = source.Node.Incarnation;
         if (!source.Node.View.AwaitsArchive || blank.OpenFiles is null)
         {
@@ -43,35 +42,37 @@ internal sealed class AutomaticRestore(ArchiveSource source)
             return;
         }
 
+        if (!source.Options.RestoreIfEmpty)
+        {
+            throw new ArchiveException(
+                ArchiveFailure.Conflict,
+                "The archive has a database, and harmony.archive.restore-if-empty (RestoreIfEmpty) is off. Turn it on. "
+                + "Or stop all nodes, delete their data directories, and run: harmony archive restore URL --take-over. "
+                + ForEmptyDatabase);
+        }
+
         TimeSpan quiet = (await source.Objects.ProbeAsync(token).ConfigureAwait(false)).At - archive.ChangedAt;
         if (quiet < source.Options.RestoreAfter)
         {
             throw new ArchiveException(
                 ArchiveFailure.Conflict,
                 $"A cluster wrote to the archive {quiet.TotalSeconds:f0} s ago, and may still run. The restore begins "
-                + $"after {source.Options.RestoreAfter.TotalSeconds:f0} s without a write (restore-after).");
+                + $"after {source.Options.RestoreAfter.TotalSeconds:f0} s without a write (restore-after). "
+                + ForEmptyDatabase);
         }
 
         try
         {
             await RestoreAsync(archive, blank, token).ConfigureAwait(false);
         }
+        catch (ArchiveException e) when (e.Failure == ArchiveFailure.NotRestorable)
+        {
+            throw new ArchiveException(e.Failure, $"{e.Message} {ForEmptyDatabase}", e);
+        }
         finally
         {
             Activity = null;
             StagedDirectory.Discard(Settings.DataDirectory);
-        }
-    }
-
-    private MajorityMark MarkOf(ulong clusterId) => new(new SystemDisk(), Settings.DataDirectory, clusterId);
-
-    // A cluster that is made smaller later must not wait again.
-    private void ClearMarkIfDue()
-    {
-        if (!_isMarkCleared && source.Node.View is { Identity.IsBlank: false, MissingMajority: null } view)
-        {
-            MarkOf(view.Identity.ClusterId).Clear();
-            _isMarkCleared = true;
         }
     }
 
@@ -95,7 +96,7 @@ internal sealed class AutomaticRestore(ArchiveSource source)
         {
             await archive.Catalog.TakeOverAsync(restored.Member.ClusterId, restored.Source, token)
                 .ConfigureAwait(false);
-            MarkOf(restored.Member.ClusterId).Set();
+            new MajorityMark(new SystemDisk(), Settings.DataDirectory, restored.Member.ClusterId).Set();
             StagedDirectory.Commit(new SystemDisk(), Settings.DataDirectory);
             source.Node.Fail(new PartFailed("All data directories were empty", new RestoredException(
                 $"the archive is restored as of {ArchiveRange.Format(restored.Time)}.")));

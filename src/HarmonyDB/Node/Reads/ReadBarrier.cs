@@ -163,6 +163,13 @@ internal sealed class ReadBarrier(LocalNode node)
         catch (Exception e) when (e is OperationCanceledException or HarmonyException { IsTransient: true })
         {
             token.ThrowIfCancellationRequested();
+            if (patience.FailsWith is { } failure)
+            {
+                node.ThrowIfStopped();
+                node.Serving.ThrowIfStalled();
+                throw new RequestTimeoutException(failure);
+            }
+
             if (patience.WarnsAtEnd && node.Serving.IsReadable)
             {
                 node.Log.StoreUnconfirmed();
@@ -233,4 +240,7 @@ internal sealed record Patience(TimeSpan WithLeader, TimeSpan WithoutLeader)
 {
     /// <summary>Whether the node logs a warning if the time runs out.</summary>
     public bool WarnsAtEnd { get; init; }
+
+    /// <summary>If set, the read fails with this message when the time runs out.</summary>
+    public string? FailsWith { get; init; }
 }

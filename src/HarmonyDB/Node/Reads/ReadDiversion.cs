@@ -112,7 +112,10 @@ internal sealed class ReadDiversion(LocalNode node, ExtendedActorSystem system)
                 try
                 {
                     await Task.WhenAny(first, local).ConfigureAwait(false);
-                    if (local.IsCompletedSuccessfully || !await first.ConfigureAwait(false))
+
+                    // A snapshot's own timeout is much longer than its wait for a quorum.
+                    bool lacksQuorum = local.IsFaulted && terms.Patience?.FailsWith is not null;
+                    if (local.IsCompletedSuccessfully || lacksQuorum || !await first.ConfigureAwait(false))
                     {
                         await local.ConfigureAwait(false);
                         yield break;

@@ -26,7 +26,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
     /// <summary>Whether this caller's reads go to the other members now.</summary>
     public bool Diverts => _mayDivert && node.Serving.Diverts;
 
-    // Snapshots and hashes wait out an election, and for a store that is catching up. They need no quorum.
+    // Hashes and stale snapshots wait out an election, and for a store that is catching up. They need no quorum.
     private ReadTerms MaintenanceTerms => new(
         Linearizable,
         node.Settings.SnapshotPinTimeout,
@@ -34,6 +34,16 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         {
             WarnsAtEnd = true,
         });
+
+    private ReadTerms SnapshotTerms => MaintenanceTerms with
+    {
+        Patience = new(WithLeader: options.Timeout, WithoutLeader: options.Timeout)
+        {
+            FailsWith = "No quorum has confirmed that this member is current, so its snapshot could lack acknowledged "
+                + "writes. Start the other members, or use one of them. To save this member's state as it is, use "
+                + "harmony snapshot save --allow-stale, or HarmonyDb.StaleSnapshotAsync.",
+        },
+    };
 
     /// <inheritdoc cref="ReadBarrier.IsOpen"/>
     public bool IsOpen(ReadConsistency consistency, in ReadScope scope, CancellationToken token) =>
@@ -180,7 +190,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
 
     /// <inheritdoc cref="IHarmonyDb.SnapshotAsync"/>
     public async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
-        NodeMaintenance own, [EnumeratorCancellation] CancellationToken token)
+        NodeMaintenance own, bool allowsStale, [EnumeratorCancellation] CancellationToken token)
     {
         if (!_mayDivert || node.Serving.Stall != Stall.LeftBehind)
         {
@@ -189,7 +199,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
 
         bool hasBegun = false;
         IAsyncEnumerable<SnapshotPart> parts = BeforeLocalAsync(
-            MaintenanceTerms with { MayDivert = _mayDivert },
+            (allowsStale ? MaintenanceTerms : SnapshotTerms) with { MayDivert = _mayDivert },
             static (remote, end) => remote.LinearizableSnapshotAsync(end),
             canResume: false,
             token);

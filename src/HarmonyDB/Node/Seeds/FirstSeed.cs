@@ -10,7 +10,7 @@ namespace HarmonyDB.Node;
 /// <remarks>
 /// The first seed node founds a cluster if no other seed node responds within a few seconds. With passive connections
 /// off, the response needs a new connection back to this node. That fails for as long as DNS still has this node's old
-/// address.
+/// address. An only seed node asks nobody, so it is withheld from Akka.Cluster.
 /// </remarks>
 internal sealed class FirstSeed : IExtension
 {
@@ -18,20 +18,25 @@ internal sealed class FirstSeed : IExtension
 
     private FirstSeed(ExtendedActorSystem system)
     {
-        if (!SeedNodes.NameAnotherNode(system)
-            || Cluster.Get(system).Settings.SeedNodes[0] != Cluster.Get(system).SelfAddress)
+        IReadOnlyList<Address> seeds = SeedNodes.Of(system);
+        bool isFirst = seeds is [var first, ..] && first == Cluster.Get(system).SelfAddress;
+        bool isWithheld = seeds is [_] && SeedNodes.IsWithheld(system);
+        bool mustDecide = isFirst && (isWithheld || SeedNodes.NameAnotherNode(system));
+        if (mustDecide && FirstSeedActor.IsSupported)
         {
+            _actor = system.SystemActorOf(Props.Create<FirstSeedActor>());
             return;
         }
 
-        if (FirstSeedActor.IsSupported)
-        {
-            _actor = system.SystemActorOf(Props.Create<FirstSeedActor>());
-        }
-        else
+        if (mustDecide)
         {
             system.Log.Warning("HarmonyDB cannot query the seed nodes of this Akka.NET version, so a first seed node "
                 + "that restarts may found a second Akka.Cluster. Upgrade HarmonyDB.");
+        }
+
+        if (isWithheld)
+        {
+            Cluster.Get(system).JoinSeedNodes(seeds);
         }
     }
 

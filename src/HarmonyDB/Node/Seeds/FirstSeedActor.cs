@@ -70,7 +70,11 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
     private void Begin()
     {
         // A node that is not first in its list never founds a cluster.
-        _cluster.JoinSeedNodes(_seeds);
+        if (_seeds.Length > 0)
+        {
+            _cluster.JoinSeedNodes(_seeds);
+        }
+
         Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
         AskContacts();
     }
@@ -200,7 +204,7 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
                 + (contact.Value == ContactState.Silent ? "is running but does not respond" : "is unreachable");
         return "This first seed node founds no Akka.Cluster yet, since other nodes may have one: "
             + $"{string.Join(", ", reasons)}. After a change of address, this ends with their DNS cache. If they are "
-            + "gone, start another seed node, or make this node the only one for one start.";
+            + "gone, start another seed node, or recover this node's data directory: harmony recover.";
     }
 
     private bool IsDue(ref TimeSpan next, TimeSpan interval)

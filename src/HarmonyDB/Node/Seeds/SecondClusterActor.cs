@@ -47,7 +47,11 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
             _databases[added.Name] = added;
             _mayDown &= added.DownsSelf;
             _decider = _databases.GetValueOrDefault(SecondClusterRule.Decider(ofResolver, _databases.Keys)!);
-            if (_mayDown && _databases.Count == 1 && Seeds is [var only])
+
+            // A member from Akka.Cluster finds the others through its data directory.
+            bool findsOthers = SeedNodes.IsWithheld(Context.System) && added.View()?.Routes is not null;
+            if (_mayDown && _databases.Count == 1 && !findsOthers
+                && Seeds is [var only] && only == Normalize(_cluster.SelfAddress))
             {
                 added.Log.DoubtfulSetting(
                     $"{only} is the only seed node, so it founds a new Akka.Cluster when it restarts. Nodes that are "
@@ -71,7 +75,7 @@ internal sealed class SecondClusterActor : ReceiveActor, IWithTimers
 
     private IEnumerable<string> Unreachable => _cluster.State.Unreachable.Select(node => Normalize(node.Address));
 
-    private string[] Seeds => [.. _cluster.Settings.SeedNodes.Select(Normalize)];
+    private string[] Seeds => [.. SeedNodes.Of(Context.System).Select(Normalize)];
 
     private Referral? Referred => _clock.Elapsed < _referral.Until ? _referral.Of : null;
 

@@ -10,6 +10,8 @@ namespace HarmonyDB.RemoteAccess;
 internal sealed class PeerTransport(
     Func<IEnumerable<string>> contacts, Func<string, ICanTell> locate, string advice = "") : IMemberTransport
 {
+    private volatile string? _refusal;
+
     /// <inheritdoc/>
     public IEnumerable<string> Addresses => contacts();
 
@@ -42,17 +44,15 @@ internal sealed class PeerTransport(
     public bool MayServe(MemberState member, ulong cluster) => true;
 
     /// <inheritdoc/>
-    public bool TryRouteWrites(
-        IEnumerable<MemberChannel> channels, MemberChannel? best, ulong pinnedClusterId, out string? route)
+    public bool TryRouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best, out string? route)
     {
         route = null;
         return false;
     }
 
-    /// <summary>Does nothing: Akka.Remote reconnects by itself.</summary>
-    public void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader)
-    {
-    }
+    /// <summary>Only notes a refused database: Akka.Remote reconnects by itself.</summary>
+    public void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader) =>
+        _refusal = preferred is null ? RefusalOf(channels) : null;
 
     /// <summary>Does nothing: the connections belong to Akka.Remote.</summary>
     public void Stop()
@@ -60,7 +60,7 @@ internal sealed class PeerTransport(
     }
 
     /// <inheritdoc/>
-    public string? WhyUnserved(ThreadPoolProbe pool) => null;
+    public string? WhyUnserved(ThreadPoolProbe pool) => _refusal;
 
     /// <inheritdoc/>
     public string WhyUnserved(IReadOnlyCollection<MemberChannel> channels, RemoteClientSettings settings)
@@ -70,13 +70,12 @@ internal sealed class PeerTransport(
             return $"No member of the database was found. Is a node that holds data up?{advice}";
         }
 
-        MemberChannel? foreign = channels.FirstOrDefault(
-            channel => channel.State is { ClusterId: not 0 and var id } && !settings.Accepts(id));
-        string mismatch = foreign is null
-            ? ""
-            : $" {foreign.Address} has cluster {foreign.State!.ClusterId:x16}, but this node's cluster.id is "
-                + $"{settings.PinnedClusterId:x16}. Correct that setting, or the seed nodes or members.";
         string tried = string.Join(", ", channels.Select(channel => channel.Address));
-        return $"No member of the database could serve the request. Tried: {tried}.{mismatch}";
+        return $"No member of the database could serve the request. Tried: {tried}. {RefusalOf(channels)}".TrimEnd();
     }
+
+    private static string? RefusalOf(IEnumerable<MemberChannel> channels) =>
+        channels.FirstOrDefault(channel => channel.Refusal is not null) is { } refused
+            ? $"The member {refused.Address} is not used. {refused.Refusal}"
+            : null;
 }

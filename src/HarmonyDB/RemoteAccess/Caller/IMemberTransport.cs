@@ -40,10 +40,8 @@ internal interface IMemberTransport
     /// <summary>Chooses the way of the writes, unless they go to the leader's own address.</summary>
     /// <param name="channels">All channels.</param>
     /// <param name="best">The one that is nearest to the leader; null if none knows it.</param>
-    /// <param name="pinnedClusterId">The only cluster that the node may use; 0 for any.</param>
     /// <param name="route">What counts as the leader's address; null if writes must wait.</param>
-    bool TryRouteWrites(
-        IEnumerable<MemberChannel> channels, MemberChannel? best, ulong pinnedClusterId, out string? route);
+    bool TryRouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best, out string? route);
 
     /// <summary>Counts a keep-alive.</summary>
     /// <param name="channels">All channels.</param>

@@ -29,6 +29,9 @@ internal sealed class MemberChannel(string address, string name, ICanTell member
     /// <summary>What the member last said of itself on this channel; null before it has responded.</summary>
     public MemberState? State { get; private set; }
 
+    /// <summary>Why the node does not use the member's database, with the remedy; null if it may.</summary>
+    public string? Refusal { get => State is null ? null : field; set; }
+
     /// <summary>Whether the member can serve reads and knows a leader.</summary>
     public bool IsHealthy => State is { IsServing: true, Leader: not 0 };
 

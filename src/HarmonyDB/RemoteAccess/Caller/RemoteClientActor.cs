@@ -21,6 +21,7 @@ internal sealed class RemoteClientActor : ReceiveActor
     private readonly RemoteClientSettings _settings;
     private readonly Dictionary<string, MemberChannel> _channels = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<ulong, RemoteCall> _unassigned = [];
+    private readonly UsedDatabase _database;
     private readonly IActorRef _client;
     private readonly ActorTimer _timer = new(Context, ClockTick.Instance);
     private MemberChannel? _preferred;
@@ -33,6 +34,7 @@ internal sealed class RemoteClientActor : ReceiveActor
     public RemoteClientActor(RemoteClientSettings settings)
     {
         _settings = settings;
+        _database = new UsedDatabase(settings.PinnedClusterId);
         _client = settings.Client is { } props ? Context.Watch(Context.ActorOf(props, "client")) : ActorRefs.Nobody;
         settings.Started(_client);
 
@@ -114,9 +116,11 @@ internal sealed class RemoteClientActor : ReceiveActor
         }
 
         // A member of another database counts as one that does not serve and knows no leader.
-        if (message.State is { } reported && !_settings.Accepts(reported.ClusterId))
+        if (message.State is { } reported)
         {
-            message.State = new MemberState { ClusterId = reported.ClusterId };
+            bool isAccepted = _database.Accepts(reported);
+            channel.Refusal = isAccepted ? null : _database.Explain(reported);
+            message.State = isAccepted ? reported : new MemberState { ClusterId = reported.ClusterId };
         }
 
         channel.Receive(message);
@@ -145,6 +149,7 @@ internal sealed class RemoteClientActor : ReceiveActor
         }
 
         _cluster = state;
+        _database.Use(state);
         _settings.Publish(state);
         _leader = isSameCluster ? _leader : null;
         if (state.LeaderAddress.Length > 0)
@@ -247,7 +252,7 @@ internal sealed class RemoteClientActor : ReceiveActor
     {
         MemberChannel? best =
             LeaderChannel ?? (IsCurrent(_preferred) ? _preferred : _channels.Values.FirstOrDefault(KnowsLatestLeader));
-        if (Transport.TryRouteWrites(_channels.Values, best, _settings.PinnedClusterId, out string? route))
+        if (Transport.TryRouteWrites(_channels.Values, best, out string? route))
         {
             ReportLeader(route);
         }

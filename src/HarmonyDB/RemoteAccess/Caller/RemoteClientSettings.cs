@@ -34,7 +34,4 @@ internal sealed record RemoteClientSettings(
 
     /// <summary>Receives whether the members wait for an automatic restore.</summary>
     public Action<bool>? PublishRestore { get; init; }
-
-    /// <summary>Whether the node may use the members of this cluster.</summary>
-    public bool Accepts(ulong clusterId) => PinnedClusterId == 0 || clusterId == PinnedClusterId;
 }

@@ -108,10 +108,9 @@ internal sealed class ServerLinks : IMemberTransport
 
     /// <inheritdoc/>
     /// <remarks>Any server gives a batch to its leader.</remarks>
-    public bool TryRouteWrites(
-        IEnumerable<MemberChannel> channels, MemberChannel? best, ulong pinnedClusterId, out string? route)
+    public bool TryRouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best, out string? route)
     {
-        Report(channels, best, pinnedClusterId);
+        Report(channels, best);
         route = best is null ? null : _links[best.Address].Route;
         return true;
     }
@@ -151,7 +150,7 @@ internal sealed class ServerLinks : IMemberTransport
                     _rivals.Dequeue();
                 }
 
-                _log.ServerRejected(_links[channel.Address].Endpoint, Describe(channel, pinnedClusterId: 0));
+                _log.ServerRejected(_links[channel.Address].Endpoint, Describe(channel));
             }
         }
 
@@ -199,13 +198,13 @@ internal sealed class ServerLinks : IMemberTransport
         }
     }
 
-    private void Report(IEnumerable<MemberChannel> channels, MemberChannel? route, ulong pinnedClusterId)
+    private void Report(IEnumerable<MemberChannel> channels, MemberChannel? route)
     {
         if (route?.State is not { } state)
         {
             IEnumerable<string> causes =
                 from channel in channels
-                group _links[channel.Address].Endpoint by Describe(channel, pinnedClusterId) into cause
+                group _links[channel.Address].Endpoint by Describe(channel) into cause
                 select $"{string.Join(", ", cause.Distinct())}: {cause.Key}";
             _problem = $"No server of the connection string can be used. {string.Join(' ', causes)}";
             return;
@@ -342,14 +341,12 @@ internal sealed class ServerLinks : IMemberTransport
         _rejections = current;
     }
 
-    private string Describe(MemberChannel channel, ulong pinnedClusterId) => channel.State switch
+    private string Describe(MemberChannel channel) => channel.State switch
     {
         null => _links[channel.Address].Failure?.Text ?? "No response. The server or the network may be down.",
         MemberState { ClusterId: var id } when _rivals.Contains(id) =>
             $"The server has another database: cluster {id:x16}, while this application uses {_cluster:x16}. List "
             + "only the members of one in Endpoints, and restart the application.",
-        MemberState { ClusterId: not 0 and var id } when pinnedClusterId != 0 && id != pinnedClusterId =>
-            $"The server has cluster {id:x16}, but cluster.id is {pinnedClusterId:x16}. Correct that, or Endpoints.",
-        _ => "The server knows no leader. A majority of the members must run: see harmony status.",
+        _ => channel.Refusal ?? "The server knows no leader. A majority of the members must run: see harmony status.",
     };
 }

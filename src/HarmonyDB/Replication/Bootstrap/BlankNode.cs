@@ -25,7 +25,7 @@ internal sealed class BlankNode(
     public HelloResponse? Adopted { get; private set; }
 
     /// <inheritdoc cref="ReplicaView.AwaitsArchive"/>
-    public bool AwaitsArchive => options.RestoresIfEmpty && FindFounders() is not null;
+    public bool AwaitsArchive => options.HasArchive && FindFounders() is not null;
 
     /// <summary>When <see cref="Tick"/> is next due.</summary>
     public TimeSpan NextDeadline => rejoin?.NextDeadline ?? TimeSpan.MaxValue;
@@ -118,7 +118,7 @@ internal sealed class BlankNode(
 
     private void TryCreateCluster(TimeSpan now, bool isArchiveEmpty = false)
     {
-        if ((options.RestoresIfEmpty && !isArchiveEmpty) || FindFounders() is not { } founders)
+        if ((options.HasArchive && !isArchiveEmpty) || FindFounders() is not { } founders)
         {
             return;
         }
@@ -142,6 +142,14 @@ internal sealed class BlankNode(
         {
             emit(new StopEffect($"harmony.cluster.id is {pinned:x16}, but {response.Sender.Name} belongs to cluster "
                 + $"{offered:x16}. Check the seed nodes or the member list. After a restore, set the new id."));
+            return;
+        }
+
+        Lineage lineage = response.Configuration.Lineage;
+        if (options.Earlier?.Restored is { } restored && restored != (lineage.RestoredIndex, lineage.RestoredHash))
+        {
+            emit(new StopEffect($"This node was restored from another snapshot than {response.Sender.Name}. Restore "
+                + "all members from the same file. To accept that member's data, empty this node's data directory."));
             return;
         }
 

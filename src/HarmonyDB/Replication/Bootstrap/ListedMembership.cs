@@ -42,10 +42,8 @@ internal sealed class ListedMembership(
             Warn(_bootstrap.Reminder.Remind(state.Identity, now));
         }
 
-        if (state.Identity.IsBlank && options.PinnedClusterId != 0 && Readiness.IfNotReadable.Text is null)
+        if (state.Identity.IsBlank && Readiness.IfNotReadable.Text is null && WhyOnlyJoins(state.Identity) is { } text)
         {
-            string text = $"The data directory is empty, and harmony.cluster.id is {options.PinnedClusterId:x16}, so "
-                + "this node waits to join that cluster. For a new database, remove the setting.";
             Readiness = Readiness with { IfNotReadable = new(HealthLevel.Degraded, text) };
             Warn(text);
         }
@@ -73,7 +71,9 @@ internal sealed class ListedMembership(
         return _bootstrap.Take(response, state.Identity, state.Configuration);
     }
 
-    public string Objection(Hello hello, NodeIdentity self) => _bootstrap.Objection(hello, self);
+    public string Objection(Hello hello, NodeIdentity self) => hello.Sender.IsBlank && options.Earlier is { } earlier
+        ? $"{self.Name} takes part in no bootstrap. {earlier.Text.TrimEnd('.')}"
+        : _bootstrap.Objection(hello, self);
 
     public NodeIdentity[]? FindFounders(NodeIdentity self) => _bootstrap.FindFounders(self);
 
@@ -118,6 +118,19 @@ internal sealed class ListedMembership(
 
     // Without a leader, this node may have been removed, or be in the wrong cluster.
     private bool Probes(ReplicaState state) => !state.HasLeader && parts.Retirement.Step is null;
+
+    private string? WhyOnlyJoins(NodeIdentity self)
+    {
+        if (options.PinnedClusterId != 0)
+        {
+            return $"The data directory is empty, and harmony.cluster.id is {options.PinnedClusterId:x16}, so this "
+                + "node waits to join that cluster. For a new database, remove the setting.";
+        }
+
+        return options.Earlier is { } earlier && self.Replaces == default
+            ? $"This node has no data, and waits to join its cluster. {earlier.Text}"
+            : null;
+    }
 
     private void CheckRestore(NodeIdentity peer)
     {

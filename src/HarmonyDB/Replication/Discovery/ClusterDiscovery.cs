@@ -43,13 +43,13 @@ internal sealed class ClusterDiscovery : IMembershipMode
         _parts = parts;
         _stepInterval = probeInterval < StepInterval ? probeInterval : StepInterval;
         _nextStep = now;
-        _knowsDatabase = !self.IsBlank || self.Replaces != default;
+        _knowsDatabase = !self.IsBlank || self.Replaces != default || options.Earlier is not null;
         _census = new Census(self.RaftAddress, probeInterval);
         _routes = new MemberRoutes(_census);
         _presence = new PresenceTracker(_census, _routes, options.Discovery.ReplaceAfter);
         _zones = new MemberZones(_census, _presence);
         _gate = new ServingGate(options, _census, _routes, parts);
-        _judge = new ReadinessJudge(_census, _presence, _zones, now, options.Discovery.ReadyNeedsJoin);
+        _judge = new ReadinessJudge(_census, _presence, _zones, now, options.Discovery.ReadyNeedsJoin, options.Earlier);
     }
 
     public bool IsHeld => _gate.IsHeld;

@@ -4,17 +4,22 @@ namespace HarmonyDB.Replication;
 
 /// <summary>Decides a node's <see cref="Readiness"/> from the census. Pure.</summary>
 /// <remarks>
-/// A node is Unhealthy while a rollout must not continue without it, and never while it waits for a node that an
-/// ordered rollout starts only after this one is ready.
+/// A node is Unhealthy while a rollout must not continue without it. Once it has joined Akka.Cluster, it never is while
+/// it waits for a node that an ordered rollout starts only after this one is ready.
 /// </remarks>
 internal sealed class ReadinessJudge(
-    Census census, PresenceTracker presence, MemberZones zones, TimeSpan startedAt, bool needsJoin)
+    Census census,
+    PresenceTracker presence,
+    MemberZones zones,
+    TimeSpan startedAt,
+    bool needsJoin,
+    EarlierDatabase? earlier)
 {
     private const string JoinRemedy =
-        "Check akka.cluster.seed-nodes, that the first seed node runs, and the log for failed TLS handshakes.";
+        "Check akka.cluster.seed-nodes, that the first seed node runs, and the log for failed TLS handshakes. On "
+        + "Kubernetes, set publishNotReadyAddresses: true, and for Cluster Bootstrap podManagementPolicy: Parallel.";
 
-    // Until it has joined, a node cannot know of a database. But Cluster Bootstrap may need the next node to join, and
-    // a Service may publish only the names of pods that are ready.
+    // After this time, a node's health has the remedy. With ready-needs-join = off, the node then counts as ready.
     private static readonly TimeSpan JoinGrace = TimeSpan.FromSeconds(30);
 
     // A restarted member responds to its leader some seconds before it has joined Akka.Cluster again.
@@ -128,13 +133,16 @@ internal sealed class ReadinessJudge(
         int needed = census.Responding.Select(entry => entry.Report!.MemberCount).Append(own.ExpectedVoters).Max();
         HealthLevel level = _hasSeenServing || up >= needed ? HealthLevel.Unhealthy : HealthLevel.Degraded;
         CensusEntry? holder = census.Responding.FirstOrDefault(entry => !entry.Identity!.IsBlank);
-        string? text = holder is null ? Founders.Obstacle(census, own.ExpectedVoters)
+        string? text = holder is null ? WhyNoBootstrap(own)
             : $"This node has no data yet, and is waiting to be admitted to cluster {holder.Identity!.ClusterId:x16}, "
                 + (holder.Report!.MemberCount >= MemberChanges.MembersMaximum
                     ? $"which has {MemberChanges.MembersMaximum} members already. Remove the role from this node."
                     : $"which needs a quorum for that. If it has none, see the health of {holder.Address}.");
         return joining ?? new HealthVerdict(level, text);
     }
+
+    private string? WhyNoBootstrap(NodeReport own) =>
+        earlier is null ? Founders.Obstacle(census, own.ExpectedVoters) : $"This node has no data. {earlier.Text}";
 
     // The rollout must not stop another voter before this node has the vote that it came to take.
     private bool IsAboutToVote(ReplicaState state, NodeReport own) =>
@@ -170,8 +178,7 @@ internal sealed class ReadinessJudge(
     {
         if (census.Self is null)
         {
-            return "This node has not joined an Akka.Cluster, and serves nothing until it has. "
-                + $"{JoinRemedy} With harmony.cluster.ready-needs-join = on, such a node stops a rollout.";
+            return "This node has not joined an Akka.Cluster, and serves nothing until it has. " + JoinRemedy;
         }
 
         if (state.Configuration is not { } configuration)

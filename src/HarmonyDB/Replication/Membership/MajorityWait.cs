@@ -3,8 +3,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The time from an automatic restore until a majority of the expected voters has the data. The restored member is a
-/// quorum by itself, so its disk alone would acknowledge writes. Pure.
+/// The time from a restore for several members until a majority of the expected voters has the data. The restored
+/// member is a quorum by itself, so its disk alone would acknowledge writes. Pure.
 /// </summary>
 internal sealed class MajorityWait(ReplicaOptions options, ReplicaRestore restore)
 {
@@ -41,10 +41,12 @@ internal sealed class MajorityWait(ReplicaOptions options, ReplicaRestore restor
         int voters = configuration.Members.Count(member => !member.IsLearner);
         int expected = options.Discovery?.ExpectedVoters
             ?? configuration.Members.Count(member => !member.IsLearner || member.WantsVote);
+        string remedy = options.RestoresIfEmpty
+            ? "restart this node with harmony.archive.restore-if-empty = off (RestoreIfEmpty = false)"
+            : "stop this node, and run harmony recover on its data directory";
         return 2 * voters > expected
             ? null
             : $"The restored database is on {voters} of {expected} members, and writes wait until a majority has it. "
-                + "Check that the other members run. To continue without them, restart this node with "
-                + "harmony.archive.restore-if-empty = off (RestoreIfEmpty = false).";
+                + $"Check that the other members run. To continue without them, {remedy}.";
     }
 }

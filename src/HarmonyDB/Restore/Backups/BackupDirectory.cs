@@ -20,6 +20,15 @@ internal sealed class BackupDirectory(string directory, string node, ulong clust
 
     private string Suffix => compresses ? SnapshotWriter.CompressedExtension : "";
 
+    /// <summary>A node's last backup of any cluster; null if it has none, or the directory cannot be read.</summary>
+    public static string? NewestOf(string directory, string node)
+    {
+        string pattern = $"{Uri.EscapeDataString(node)}-{new string('?', 16)}-????????T??????Z{Extension}*";
+        return Directory.Exists(directory)
+            ? Directory.EnumerateFiles(directory, pattern, new EnumerationOptions()).MaxBy(File.GetLastWriteTimeUtc)
+            : null;
+    }
+
     /// <summary>The start times of the backups, newest first.</summary>
     public IReadOnlyList<DateTimeOffset> List() => Directory.Exists(directory)
         ? [.. Directory.EnumerateFiles(directory).Select(TimeOf).OfType<DateTimeOffset>().Distinct().OrderDescending()]

@@ -126,8 +126,7 @@ public static class SnapshotFile
 
     /// <summary>
     /// Restores a snapshot for an application that embeds the database: a single local node, or one whose members come
-    /// from Akka.Cluster. The directory then starts at any address, and the other nodes join it. Fencing tokens keep
-    /// rising, as with <see cref="NewClusterOptions.AdvanceRevision"/>.
+    /// from Akka.Cluster. The directory then starts at any address, and the other nodes join it.
     /// </summary>
     /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"
     ///     path="/*[not(self::summary or self::param)]"/>
@@ -163,15 +162,18 @@ public static class SnapshotFile
         using var target = new RestoreTarget(disk, directory);
 
         using FileStream file = Open(path);
-        NewCluster cluster = options.InitialCluster is { Count: > 1 }
-            ? NewCluster.OfSeveral(options, HashOf(file, options.SkipHashCheck, cancellationToken))
-            : NewCluster.OfOne(options, Guid.NewGuid());
+        KeyValuePair<string, string>[] members =
+            [.. options.InitialCluster?.OrderBy(member => member.Key, StringComparer.Ordinal).ToArray() ?? []];
+        string first = members is [var listed, ..] ? listed.Key : options.Name!;
+        string[] others = [.. members.Where(member => member.Key != options.Name).Select(member => member.Value)];
+        var cluster = NewCluster.OfOne(options with { Joiners = others }, Guid.NewGuid());
         StoredIdentity identity = cluster.Identity;
         string storePath = NodeFiles.StorePath(directory);
         EtcdSnapshotDetails? etcd = RestoreStore(
             file, storePath, disk, identity.BirthId, options.SkipHashCheck, options.Progress, cancellationToken);
 
         SnapshotContent content;
+        Lineage lineage;
         using (Store store = Store.Open(storePath, new StoreOptions { Disk = disk }))
         using (SegmentedLog log = NewCluster.OpenLog(disk, directory, identity.BirthId))
         {
@@ -187,11 +189,28 @@ public static class SnapshotFile
                     + $"older snapshot, or one of another member. {ContentCheck.Override}");
             }
 
-            cluster.Found(store, log, ClusterVersion.Newest);
+            lineage = NewCluster.LineageAfter(new KeyspaceStateMachine(store));
+            if (first == options.Name)
+            {
+                cluster.Found(store, log, ClusterVersion.Newest, isOfEtcd: etcd is not null);
+            }
+
             content = Describe(store, file.Length) with { Etcd = etcd };
         }
 
         cancellationToken.ThrowIfCancellationRequested();
+        if (first != options.Name)
+        {
+            // Separate restores cannot agree on a new id and revision, so only one member may found the cluster.
+            target.FinishWithoutData(new AwaitedRestore(first, lineage.RestoredIndex, lineage.RestoredHash));
+            return new RestoredMember(0, 0, content);
+        }
+
+        if (others.Length > 0)
+        {
+            new MajorityMark(disk, directory, identity.ClusterId).Set();
+        }
+
         target.Finish(identity);
         return new RestoredMember(identity.ClusterId, identity.MemberId, content);
     }
@@ -219,18 +238,6 @@ public static class SnapshotFile
 
     // A small buffer: etcd's pages are not read in the order of the file.
     private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.Read);
-
-    // The hash at the end of the content is enough if the restore verifies it.
-    private static byte[] HashOf(FileStream file, bool skipHashCheck, CancellationToken cancellationToken)
-    {
-        if (skipHashCheck && !SnapshotReader.IsCompressed(file))
-        {
-            return SHA256.HashData(file);
-        }
-
-        using var reader = new SnapshotReader(file, cancellationToken);
-        return reader.ReadStoredHash();
-    }
 
     // Returns null unless etcd wrote the file.
     private static EtcdSnapshotDetails? RestoreStore(
@@ -423,8 +430,10 @@ public sealed record SnapshotContent(long Revision, ulong AppliedIndex, long Key
 }
 
 /// <summary>A first member of a cluster that was made of a snapshot.</summary>
-/// <param name="ClusterId">The new cluster.</param>
-/// <param name="MemberId">The member.</param>
+/// <param name="ClusterId">
+/// The new cluster; 0 for a member of <see cref="NewClusterOptions.InitialCluster"/> that will join the first.
+/// </param>
+/// <param name="MemberId">The member; 0 in the same case.</param>
 /// <param name="Content">
 /// What it begins with; the applied index is the restored directory's, one more than the snapshot's.
 /// </param>

@@ -87,25 +87,6 @@ internal sealed class SnapshotReader : ForwardOnlyStream
         ContentOffset += buffer.Length;
     }
 
-    /// <summary>Reads to the end, and returns the last bytes, where a snapshot has its hash.</summary>
-    public byte[] ReadStoredHash()
-    {
-        if (_content.CanSeek)
-        {
-            _content.Position = Math.Max(0, _content.Length - SnapshotTrailer.HashBytes);
-        }
-
-        // The last bytes so far stay in front of the next ones.
-        byte[] buffer = new byte[BufferBytes];
-        while (_content.Read(buffer.AsSpan(SnapshotTrailer.HashBytes)) is > 0 and int count)
-        {
-            _cancellationToken.ThrowIfCancellationRequested();
-            buffer.AsSpan(count, SnapshotTrailer.HashBytes).CopyTo(buffer);
-        }
-
-        return buffer[..SnapshotTrailer.HashBytes];
-    }
-
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)
     {

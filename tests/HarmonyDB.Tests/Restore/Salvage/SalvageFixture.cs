@@ -102,7 +102,7 @@ internal sealed class SalvageFixture : IDisposable
     {
         string[] before = Fingerprints();
         SalvagedMember result = DataDirectoryRecovery.Salvage(
-            Source, Target, new() { RaftAddress = "127.0.0.1:4053" }, allowAuthOff: true);
+            Source, Target, new() { RaftAddress = "127.0.0.1:4053", KeepRevision = true }, allowAuthOff: true);
 
         Assert.Equal(before, Fingerprints());
         string report = File.ReadAllText(result.ReportPath);
