@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using Microsoft.Extensions.DependencyInjection;
@@ -71,6 +72,7 @@ internal static class DatabaseServices
         _isResolvingSystem = true;
         try
         {
+            HostedDatabases.ReadHost(provider.GetService<AkkaConfigurationBuilder>(), provider);
             return provider.GetService<ActorSystem>();
         }
         finally

@@ -98,15 +98,27 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
         Secrets.Hide(settings).WithFallback(HarmonyConfig.Parse(
             $"akka {{ loglevel = WARNING, log-dead-letters = off }}\n{RemotingDefaults.StopTimeout}")));
 
+    private static HostKeys ReadKeys(HostConfiguration host, HarmonyDbHostOptions options, Config given)
+    {
+        var database = new HarmonyDbOptions
+        {
+            StopsHostOnFailure = options.StopsHostOnFailure,
+            StopDeadline = options.StopDeadline,
+        };
+        HostKeys keys = new HostKeys(host, given, [database]).Read([], hasOtherDatabases: true);
+        (options.StopsHostOnFailure, options.StopDeadline) = (database.StopsHostOnFailure, database.StopDeadline);
+        return keys.Problems.Count == 0 ? keys : throw new ConfigurationProblemException(keys.Problems);
+    }
+
     private IHarmonyDb Start(HarmonyDbHostOptions options, ActorSystem? system, IServiceProvider services)
     {
         ILoggerFactory? loggers = HostLoggers.Of(services.GetService, () => system);
         var host = new HostConfiguration(services.GetService, () => system);
         Config connection = ConnectionStrings.ToConfig(options.ConnectionString);
-        Config defaults = ConnectionStrings.ToConfig(options.ConnectionString ?? host.ConnectionString)
-            .SafeWithFallback(host.DefaultsOf(null));
         Config configuration = system?.Settings.Config
             ?? connection.SafeWithFallback(options.Configuration ?? Config.Empty);
+        HostKeys keys = ReadKeys(host, options, configuration.SafeWithFallback(connection));
+        Config defaults = connection.SafeWithFallback(keys.Settings).SafeWithFallback(host.DefaultsOf(null));
         Config settings = configuration.WithFallback(ShutdownSignals.HookOff()).WithFallback(defaults);
         bool hasString = ConnectionStrings.Of(settings) is not null;
         if (options.RequiresConnectionString && !hasString && !new SettingsReader(settings).Switch("harmony.temporary"))
@@ -137,12 +149,12 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
             ActorSystem used = _own ?? system ?? throw new ConfigurationProblemException(
                 "There is neither HarmonyDbHostOptions.Configuration nor an ActorSystem among the host's services. "
                 + "Give one of them.");
-            IHarmonyDb database = hasString ? HarmonyDb.Connect(used, null, loggers) : HarmonyDb.Get(used, loggers);
-            HarmonySettings inForce = DatabaseRegistry.Open(used, null, loggers).Settings;
-            host.WarnInProduction(inForce);
-            host.WarnOfUnusedString(inForce, used.Settings.Config);
-            host.WarnOfUnusedKeys(used.Settings.Config, [], []);
-            return database;
+            if (keys.ProblemsOf(DatabaseSetup.From((ExtendedActorSystem)used, null)).ToArray() is [_, ..] problems)
+            {
+                throw new ConfigurationProblemException(problems);
+            }
+
+            return hasString ? HarmonyDb.Connect(used, null, loggers) : HarmonyDb.Get(used, loggers);
         }
         catch
         {

@@ -15,7 +15,7 @@ public sealed class HarmonyDbHostOptions
     /// <summary>
     /// The servers that have the data, as for <see cref="HarmonyDbOptions.ConnectionString"/>. With it the host needs
     /// neither <see cref="Configuration"/> nor an <c>ActorSystem</c>; the HOCON of the host's own system overrides it.
-    /// Default: <c>Harmony:ConnectionString</c> of the host's <c>IConfiguration</c>.
+    /// Default: <c>ConnectionStrings:harmony</c> or <c>Harmony:ConnectionString</c> of the host's configuration.
     /// </summary>
     public string? ConnectionString { get; set; }
 

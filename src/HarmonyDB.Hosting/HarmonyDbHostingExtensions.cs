@@ -16,7 +16,8 @@ public static class HarmonyDbHostingExtensions
     /// application's actors and stops after them, and adds the health check <c>akka.harmonydb[.NAME]</c>.
     /// </summary>
     /// <remarks>
-    /// With a <see cref="HarmonyDbOptions.ConnectionString"/>, the data is on servers instead.
+    /// With a <see cref="HarmonyDbOptions.ConnectionString"/>, the data is on servers instead. The unnamed database
+    /// also takes the section <c>Harmony</c> and <c>ConnectionStrings:harmony</c> of the host's configuration.
     /// Call it on every node, with or without data, and once for each database. Bad or conflicting settings fail the
     /// host's start with one <see cref="ConfigurationProblemException"/> that lists them all; nothing is changed on
     /// disk. <see cref="IHarmonyDb"/> is a service, keyed by name for a named database, if the callback of
@@ -37,13 +38,13 @@ public static class HarmonyDbHostingExtensions
 
     /// <summary>Adds a database whose options come from a configuration, such as <c>appsettings.json</c>.</summary>
     /// <remarks>
-    /// The keys are the properties of <see cref="HarmonyDbOptions"/>, and are read once. A bad value fails the host's
-    /// start, and a key without effect is logged as a warning. Otherwise it is the same as
+    /// The keys are the properties of <see cref="HarmonyDbOptions"/>, and are read once. A key that is unknown, has
+    /// a bad value or is overridden fails the host's start. Otherwise it is the same as
     /// <see cref="WithHarmonyDb(AkkaConfigurationBuilder, Action{HarmonyDbOptions})"/>.
     /// </remarks>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="configuration">A section, or a whole configuration, whose section <c>Harmony</c> is read.</param>
-    /// <param name="configure">Changes the options after they are read.</param>
+    /// <param name="configure">Sets further options, after those are read.</param>
     /// <returns>The same builder.</returns>
     [OverloadResolutionPriority(-1)]
     public static AkkaConfigurationBuilder WithHarmonyDb(
@@ -119,7 +120,7 @@ public static class HarmonyDbHostingExtensions
         return AkkaHostingExtensions.AddAkka(services, actorSystemName, (akka, provider) =>
         {
             builder(akka, provider);
-            akka.Setups.OfType<HostedDatabases>().FirstOrDefault()?.AddDefaultsOf(new(provider.GetService));
+            HostedDatabases.ReadHost(akka, provider);
         });
     }
 }

@@ -18,7 +18,8 @@ public sealed class HarmonyDbOptions
     /// <c>Endpoints=https://a:2379,https://b:2379;Username=shop;Password=secret</c>, or a bare URL. <c>CaFile</c>,
     /// <c>CertificateFile</c> and <c>KeyFile</c> name PEM files for TLS. The process then opens no data directory and
     /// no port, and its start does not wait for the servers. Default: for the unnamed database,
-    /// <c>Harmony:ConnectionString</c> of the host's <c>IConfiguration</c>; without a string, the database is embedded.
+    /// <c>ConnectionStrings:harmony</c> or <c>Harmony:ConnectionString</c> of the host's configuration; without a
+    /// string, the database is embedded.
     /// </summary>
     /// <remarks>
     /// An empty or malformed string fails the start, and so does an option for local data, such as
@@ -28,7 +29,8 @@ public sealed class HarmonyDbOptions
 
     /// <summary>
     /// <c>data-dir</c>: where this node keeps its data, relative to the working directory. Default:
-    /// <c>harmony-data</c>, or <c>harmony-data-NAME</c>. A node without data does not create it.
+    /// <c>harmony-data</c>, or <c>harmony-data-NAME</c>, if that exists or the host's environment is Development.
+    /// Otherwise the start fails without it. A node without data needs none.
     /// </summary>
     public string? DataDirectory { get; set; }
 
@@ -36,7 +38,7 @@ public sealed class HarmonyDbOptions
     /// <c>temporary</c>: for tests. The database starts empty in a directory of its own, and is deleted when it stops.
     /// It leaves <see cref="DataDirectory"/>, the backups and the archive alone. It is a single node, and fails if
     /// there are other members or Akka.Cluster nodes. Default: <c>Harmony:Temporary</c> of the host's
-    /// <c>IConfiguration</c>, or else false.
+    /// <c>IConfiguration</c>, or else false. That key fails the start in the environment Production.
     /// </summary>
     public bool? Temporary { get; set; }
 

@@ -29,7 +29,9 @@ internal sealed class HostedDatabases : Setup, IExtension
     private readonly List<string> _problems = [];
     private readonly List<(string? Name, string User)> _required = [];
     private readonly List<(string? Name, string Problem)> _ifConnected = [];
+    private readonly List<string?> _unplaced = [];
     private readonly Lock _preparing = new();
+    private HostKeys? _keys;
     private bool _isPrepared;
     private bool _hasLease;
 
@@ -76,12 +78,30 @@ internal sealed class HostedDatabases : Setup, IExtension
         + "variable that RequireConnectionString is given, such as ConnectionStrings__harmony. In a test, set "
         + "Harmony:Temporary.";
 
-    /// <summary>Adds the host's connection string below the application's settings, before the system exists.</summary>
-    public void AddDefaultsOf(HostConfiguration host)
+    /// <summary>
+    /// Adds the keys of the host's configuration to a builder whose callback has ended, unless its system exists.
+    /// </summary>
+    /// <returns>What is wrong with them. The start reports that too.</returns>
+    public static IReadOnlyList<string> ReadHost(AkkaConfigurationBuilder? builder, IServiceProvider services)
     {
-        if (ConnectionOf(host) is { IsEmpty: false } connection)
+        if (builder?.Setups.OfType<HostedDatabases>().FirstOrDefault() is not { Defaults.AreApplied: false } databases)
         {
-            _builder.AddHocon(connection, HoconAddMode.Append);
+            return [];
+        }
+
+        lock (databases._preparing)
+        {
+            if (databases._keys is null)
+            {
+                Config given = builder.Configuration.GetOrElse(Config.Empty);
+                databases._keys = databases.ReadKeys(services.GetService, given);
+                if (!databases._keys.Settings.IsEmpty)
+                {
+                    builder.AddHocon(databases._keys.Settings, HoconAddMode.Append);
+                }
+            }
+
+            return databases._keys.Problems;
         }
     }
 
@@ -162,12 +182,40 @@ internal sealed class HostedDatabases : Setup, IExtension
     private static object? ServiceOf(ActorSystem system, Type type) =>
         SetupOf<DependencyResolverSetup>(system)?.DependencyResolver.GetService(type);
 
-    // The section Harmony may hold the options of a named database.
-    private Config ConnectionOf(HostConfiguration host) =>
-        Names.Contains(null) && !_sections.Exists(read => read.Options.Name is not null
-            && read.Section.Path.Equals(OptionsSection.Name, StringComparison.OrdinalIgnoreCase))
-            ? ConnectionStrings.ToConfig(host.ConnectionString)
-            : Config.Empty;
+    private static string LacksPlace(string? name, string directory)
+    {
+        string keys = name is null
+            ? " Or set one of the environment variables Harmony__DataDirectory and ConnectionStrings__harmony."
+            : "";
+        return $"No data directory and no connection string is set for {Describe(name)}, and {directory} does not "
+            + "exist. Outside the environment Development, a new database needs a place that you have named. In "
+            + $"WithHarmonyDb, set db.DataDirectory = \"{DefaultDirectoryOf(name)}\", or a path on a durable disk."
+            + keys;
+    }
+
+    private HostKeys ReadKeys(Func<Type, object?> serviceOf, Config given)
+    {
+        bool hasOwnSystem = serviceOf(typeof(HarmonyDbHostOptions)) is HarmonyDbHostOptions { Configuration: not null };
+        return new HostKeys(new HostConfiguration(serviceOf), given, _databases).Read(_sections, hasOwnSystem);
+    }
+
+    // Without AddHarmonyDb, Akka.Hosting's own AddAkka shows the configuration only once the system exists.
+    private HostKeys ReadKeysLate(ExtendedActorSystem system)
+    {
+        HostKeys keys = ReadKeys(type => ServiceOf(system, type), system.Settings.Config);
+        string[] tooLate = [.. keys.Added.Where(
+            key => !key.EndsWith($":{nameof(HarmonyDbOptions.DataDirectory)}", StringComparison.OrdinalIgnoreCase))];
+        if (tooLate.Length > 0 && system.Provider.DefaultAddress.Host is not null)
+        {
+            // Alone: the defaults that were chosen without them cause other problems, whose remedies would mislead.
+            throw new ConfigurationProblemException(
+                $"Remoting was configured before {string.Join(", ", tooLate)} could be read. Call "
+                + "builder.Services.AddHarmonyDb() before AddAkka, or let the callback of AddAkka return its builder.");
+        }
+
+        system.Settings.InjectTopLevelFallback(keys.Settings);
+        return keys;
+    }
 
     private IEnumerable<string> ConnectionProblems(ExtendedActorSystem system, DatabaseSetup[] setups)
     {
@@ -181,15 +229,6 @@ internal sealed class HostedDatabases : Setup, IExtension
             if (options.RequiresConnectionString && !setup.IsConnected && !setup.Settings.IsTemporary)
             {
                 yield return LacksConnectionString(options.Name);
-            }
-
-            if (setup.IsConnected && Defaults.Embedded.Contains(options.Name)
-                && system.Provider.DefaultAddress.Host is not null)
-            {
-                // Alone: the defaults of an embedded database cause other problems, whose remedies would mislead.
-                throw new ConfigurationProblemException(
-                    "Harmony:ConnectionString is set, but remoting was configured for an embedded database before it "
-                    + "could be read. Pass the configuration: WithHarmonyDb(builder.Configuration).");
             }
 
             foreach (var refusal in _ifConnected.Where(refusal => setup.IsConnected && refusal.Name == options.Name))
@@ -228,20 +267,24 @@ internal sealed class HostedDatabases : Setup, IExtension
         }
 
         var host = new HostConfiguration(type => ServiceOf(system, type), () => system);
+        HostKeys keys = _keys ??= ReadKeysLate(system);
 
         // Only now, so that they rank below all of the application's settings, in whatever order those were added.
-        if (ConnectionOf(host) is { IsEmpty: false } connection)
+        foreach (HarmonyDbOptions options in _databases)
         {
-            system.Settings.InjectTopLevelFallback(connection);
-        }
+            string? name = options.Name;
+            string section = HarmonyDbOptions.SectionOf(name);
+            bool needsDirectory = ConnectionStrings.Of(system.Settings.Config, name) is null
+                && !system.Settings.Config.HasPath($"{section}.data-dir");
+            if (needsDirectory
+                && options is { DataDirectory: null, ConnectionString: null, RequiresConnectionString: false })
+            {
+                _unplaced.Add(name);
+            }
 
-        foreach (string? name in Names)
-        {
-            string directory =
-                ConnectionStrings.Of(system.Settings.Config, name) is null ? DefaultDirectoryOf(name) : "";
             system.Settings.InjectTopLevelFallback(HarmonyConfig.Parse($$"""
-                {{HarmonyDbOptions.SectionOf(name)}} {
-                  data-dir = "{{directory}}"
+                {{section}} {
+                  {{(needsDirectory ? $"data-dir = {DefaultDirectoryOf(name)}" : "")}}
                   cluster.actor-system = "{{system.Name}}"
                 }
                 """).WithFallback(host.DefaultsOf(name)));
@@ -259,17 +302,19 @@ internal sealed class HostedDatabases : Setup, IExtension
         DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
         var conflicts = new SettingConflicts(
             system, Array.FindAll(setups, setup => Defaults.Embedded.Contains(setup.Settings.DatabaseName)));
-        Array.ForEach(setups, setup => host.WarnInProduction(setup.Settings));
-        Array.ForEach(setups, setup => host.WarnOfUnusedString(setup.Settings, system.Settings.Config));
         Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
         Array.ForEach([.. Plugins.Warnings(system.Settings.Config)], host.Warn);
         host.WarnOfMissingServices();
-        host.WarnOfUnusedKeys(system.Settings.Config, _databases, [.. _sections.Select(read => read.Section)]);
-        _sections.ForEach(read => host.WarnOfEmptyMembers(read.Section, read.Options));
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
         IEnumerable<string> problems =
         [
             .. _problems,
+            .. keys.Problems,
+            .. setups.SelectMany(keys.ProblemsOf),
+            .. from setup in setups
+               where setup is { WhyDataless: null, Settings.IsTemporary: false } && !host.IsDevelopment
+                   && _unplaced.Contains(setup.Settings.DatabaseName) && !Directory.Exists(setup.Settings.DataDirectory)
+               select LacksPlace(setup.Settings.DatabaseName, setup.Settings.DataDirectory),
             .. leaseProblems,
             .. ConnectionProblems(system, setups),
             .. hasOwnSystem && Names.Contains(null) ? [AddedTwice(null)] : Array.Empty<string>(),

@@ -89,18 +89,28 @@ public sealed class ConnectionStringTests : IAsyncLifetime
 
     [Theory]
     [Trait("Speed", "Slow")]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task UsualKey_BesideAnEmbeddedDatabase_IsWarnedOf_AndNotUsed(bool isPassed)
+    [InlineData("bare", true)]
+    [InlineData("extended", true)]
+    [InlineData("AddHarmonyDb", true)]
+    [InlineData("for a named database", false)]
+    [InlineData("off", false)]
+    public async Task UsualKey_IsUsed_UnlessTheApplicationEmbedsOnPurpose(string way, bool isConnected)
     {
-        IHost host = _hosts.BuildWith(services => services
-            .AddAkka("shop", akka => akka.WithHarmonyDb(isPassed ? db => db.ConnectionString = Text : _hosts.In("own")))
-            .AddSingleton(Configuration([$"ConnectionStrings:harmony={Text}"])));
+        IHost host = _hosts.BuildWith(services =>
+            (way == "AddHarmonyDb" ? services.AddHarmonyDb() : services.AddAkka("shop", akka => Configure(akka)))
+                .AddSingleton(Configuration([$"ConnectionStrings:harmony=Endpoints={_url}"])));
 
         await host.StartAsync();
 
-        Assert.Equal(!isPassed, host.Services.GetRequiredService<IHarmonyDb>() is HarmonyDb);
-        Assert.Equal(!isPassed, _hosts.HasWarned("ConnectionStrings:harmony is set, but it is not used"));
+        Assert.Equal(isConnected, host.Services.GetRequiredService<IHarmonyDb>() is not HarmonyDb);
+
+        AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka) => way switch
+        {
+            "bare" => akka.WithHarmonyDb(),
+            "extended" => akka.WithHarmonyDb(db => db.ConnectionString = Text),
+            "off" => akka.WithHarmonyDb(_hosts.In("own", db => db.Hocon = "connection-string = off")),
+            _ => akka.WithHarmonyDb(_hosts.In("own")).WithHarmonyDb(db => (db.Name, db.ConnectionString) = ("n", Text)),
+        };
     }
 
     [Theory]
@@ -182,6 +192,7 @@ public sealed class ConnectionStringTests : IAsyncLifetime
         foreach (IHost host in hosts)
         {
             host.Services.GetRequiredService<IConfiguration>()["Harmony:Temporary"] = "true";
+            host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = "Test";
             await host.StartAsync();
 
             Assert.True(host.Services.GetRequiredService<HarmonyDb>().Settings.IsTemporary);
@@ -270,7 +281,7 @@ public sealed class ConnectionStringTests : IAsyncLifetime
     [Theory]
     [Trait("Speed", "Slow")]
     [InlineData(true, "Use Akka.NET's own resolver")]
-    [InlineData(false, "Pass the configuration")]
+    [InlineData(false, "AddHarmonyDb() before AddAkka")]
     public async Task ResolverThatWouldFollowTheServers_FailsTheStart(bool isByHand, string remedy)
     {
         const string Resolver = """
@@ -279,7 +290,7 @@ public sealed class ConnectionStringTests : IAsyncLifetime
         int port = FreePorts.Take(1)[0];
 
         // Akka.Hosting's own AddAkka shows the host's configuration only once the system exists.
-        IHost host = _hosts.BuildWith(services => services.AddHarmonyDb().AddAkka("shop", akka =>
+        IHost host = _hosts.BuildWith(services => services.AddAkka("shop", akka =>
         {
             InCluster(akka, port, port, "web")
                 .AddHocon($"akka.loglevel = OFF\n{(isByHand ? Resolver : "")}", HoconAddMode.Prepend)

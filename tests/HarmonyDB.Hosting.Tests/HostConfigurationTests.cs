@@ -1,5 +1,7 @@
+using Akka.Actor;
 using Akka.Hosting;
 using HarmonyDB.Configuration;
+using HarmonyDB.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -23,7 +25,9 @@ public sealed class HostConfigurationTests : IAsyncLifetime
     [InlineData("section", "Db:DATADIRECTORY")]
     [InlineData("bound", "Harmony:DataDirectory")]
     [InlineData("hocon", "harmony:data-dir")]
-    public async Task Key_TakesEffect_WithoutAWarning(string way, string key)
+    [InlineData("bare", "Harmony:DataDirectory")]
+    [InlineData("named", "Harmony:Orders:DataDirectory")]
+    public async Task Key_TakesEffect(string way, string key)
     {
         string[] keys = [$"{key}={Volume}", "Harmony:Temporary=false"];
         HarmonyDb database = await StartAsync(keys, (akka, given) => way switch
@@ -31,43 +35,126 @@ public sealed class HostConfigurationTests : IAsyncLifetime
             "root" => akka.WithHarmonyDb(given),
             "section" => akka.WithHarmonyDb(given.GetSection("Db")),
             "bound" => akka.WithHarmonyDb(given.GetSection("Harmony").Bind),
+            "bare" => akka.WithHarmonyDb(),
+            "named" => akka.WithHarmonyDb(given.GetSection("Harmony:Orders")),
             _ => akka.WithHarmonyDb(null).AddHocon(given.GetSection("harmony"), HoconAddMode.Prepend),
         });
 
         Assert.Equal(Volume, database.Settings.DataDirectory);
-        Assert.False(_hosts.HasWarned("had no effect"));
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task KeysWithoutEffect_AreNamed_AndTheDirectoryStays(bool passesConfiguration)
+    [InlineData("AddHarmonyDb before")]
+    [InlineData("AddHarmonyDb after")]
+    [InlineData("no AddHarmonyDb")]
+    [InlineData("no WithHarmonyDb")]
+    public async Task Section_IsRead_AlsoWithAkkaHostingsOwnAddAkka_AndJoinsTheHoconOfTheCode(string way)
     {
-        await StartAsync(
-            [$"Harmony:DataDirectory={Volume}", "Harmony:Archive:Key=secret", "Harmony:Rol=web"],
-            (akka, given) => passesConfiguration
-                ? akka.WithHarmonyDb(given, _hosts.In("a"))
-                : akka.WithHarmonyDb(_hosts.In("a")));
+        IHost host = _hosts.BuildWith(services => _ = way switch
+        {
+            "AddHarmonyDb before" => services.AddHarmonyDb().AddAkka("shop", akka => { Configure(akka); }),
+            "AddHarmonyDb after" => services.AddAkka("shop", akka => { Configure(akka); }).AddHarmonyDb(),
+            "no AddHarmonyDb" => services.AddAkka("shop", akka => { Configure(akka); }),
+            _ => services.AddHarmonyDb()
+                .AddSingleton(_ => ActorSystem.Create("shop", "harmony.limits.request-timeout = 7s")),
+        });
+        Set(host, $"Harmony:DataDirectory={Volume}", "Harmony:Hocon=limits.max-txn-operations = 9");
+        await host.StartAsync();
 
-        Assert.True(_hosts.HasWarned(": Harmony:Archive:Key, Harmony:DataDirectory, Harmony:Rol."));
-        Assert.False(_hosts.HasWarned("secret"));
-        Assert.False(Directory.Exists(Volume));
+        HarmonySettings settings = HarmonyDb.Get(host.Services.GetRequiredService<ActorSystem>()).Settings;
+        Assert.Equal(
+            (Volume, 9, 7.0),
+            (settings.DataDirectory, settings.Limits.TxnOperationsMaximum, settings.Limits.RequestTimeout.TotalSeconds));
+
+        static void Configure(AkkaConfigurationBuilder akka) =>
+            akka.WithHarmonyDb(db => db.Hocon = "limits.request-timeout = 7s");
     }
 
     [Fact]
-    public async Task MissingSection_IsNamed()
+    [Trait("Speed", "Slow")]
+    public async Task KeyForRemoting_ThatComesTooLate_FailsTheStart_UnlessAddHarmonyDbIsCalled()
     {
-        await StartAsync(["Db:Role=web"], (akka, given) => akka.WithHarmonyDb(given.GetSection("Bd"), _hosts.In("a")));
+        int port = FreePorts.Take(1)[0];
+        IHost Build(bool addsServices)
+        {
+            IHost host = _hosts.BuildWith(services => (addsServices ? services.AddHarmonyDb() : services).AddAkka(
+                "shop", akka => { TestHosts.InCluster(akka, port, port, "web").WithHarmonyDb(_hosts.In("a")); }));
+            return Set(host, "Harmony:Role=web", "Harmony:ExpectedMembers=1");
+        }
 
-        Assert.True(_hosts.HasWarned("no section Bd"));
+        Assert.Contains("AddHarmonyDb()", await ProblemOfAsync(Build(false)), StringComparison.Ordinal);
+
+        IHost host = Build(true);
+        await host.StartAsync();
+        await host.Services.GetRequiredService<HarmonyDb>().AlarmsAsync();
+    }
+
+    [Theory]
+    [InlineData("Harmony:Rol=web", "Harmony:Rol is not an option")]
+    [InlineData("Harmony:Archive:Key=secret", "Harmony:Archive:Key is not an option")]
+    [InlineData("Harmony:DataDirectory=secret", "the code sets another DataDirectory")]
+    [InlineData("Harmony:Hocon=limits.request-timeout = 1s", "no effect on harmony.limits.request-timeout")]
+    [InlineData("Harmony:Members= , ", "Harmony:Members is empty")]
+    [InlineData("Harmony:Temporary=true", "environment is Production")]
+    [InlineData("HarmonyDb:Role=web", "the section is named Harmony")]
+    [InlineData("ConnectionStrings:harmony=secret:1", "may come from ConnectionStrings:harmony")]
+    public async Task KeyThatIsUnknownOrContradicted_FailsTheStart_BeforeAnyFileIsMade(string key, string expected)
+    {
+        IHost[] hosts =
+        [
+            Build([key], (akka, given) => akka.WithHarmonyDb(given, _hosts.In("a"))),
+            Build([key], (akka, _) => akka.WithHarmonyDb(_hosts.In("a"))),
+        ];
+        foreach (IHost host in hosts)
+        {
+            string problem = await ProblemOfAsync(host);
+
+            Assert.Contains(expected, problem, StringComparison.Ordinal);
+            Assert.DoesNotContain("secret", problem, StringComparison.Ordinal);
+            Assert.Empty(Directory.GetFileSystemEntries(_hosts.Root));
+        }
     }
 
     [Fact]
-    public async Task SectionWithTheProductsName_IsNamed()
+    public async Task TwoConnectionStrings_OrAMissingSection_FailTheStart()
     {
-        await StartAsync(["HarmonyDb:Role=web"], (akka, given) => akka.WithHarmonyDb(given, _hosts.In("a")));
+        string[] two = ["Harmony:ConnectionString=localhost:1", "ConnectionStrings:harmony=localhost:2"];
+        IHost twice = Build(two, (akka, _) => akka.WithHarmonyDb());
+        IHost misspelt = Build([], (akka, given) => akka.WithHarmonyDb(given.GetSection("Bd"), _hosts.In("a")));
 
-        Assert.True(_hosts.HasWarned("and not HarmonyDb"));
+        Assert.StartsWith("ConnectionStrings:harmony has no", await ProblemOfAsync(twice), StringComparison.Ordinal);
+        Assert.Contains("no section Bd", await ProblemOfAsync(misspelt), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task DefaultDirectory_IsCreatedOnlyInDevelopment_OpensEverywhere_AndIsNotHiddenByAKey()
+    {
+        string name = $"{Guid.NewGuid():n}";
+        string directory = Path.GetFullPath($"harmony-data-{name}");
+        Assert.Contains("db.DataDirectory = ", await ProblemOfAsync(In("Staging")), StringComparison.Ordinal);
+        Assert.False(Directory.Exists(directory));
+        try
+        {
+            foreach (IHost host in (IHost[])[In("Development"), In("Production")])
+            {
+                await host.StartAsync();
+                await host.StopAsync();
+            }
+
+            IHost moved = In("Production", $"Harmony:Name={name}", $"Harmony:DataDirectory={Volume}");
+            Assert.Contains($"another place than {directory}", await ProblemOfAsync(moved), StringComparison.Ordinal);
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+
+        IHost In(string environment, params string[] keys)
+        {
+            IHost host = Build(keys, (akka, _) => akka.WithHarmonyDb(db => db.Name = name));
+            host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = environment;
+            return host;
+        }
     }
 
     [Theory]
@@ -100,24 +187,42 @@ public sealed class HostConfigurationTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("", "5s")]
-    [InlineData(" , ", "00:00:05")]
-    public async Task EmptyMembers_StartWithAWarning_AndADurationHasTwoForms(string members, string deadline)
+    [InlineData("5s")]
+    [InlineData("00:00:05")]
+    public async Task Duration_HasTwoForms(string deadline)
     {
-        TimeSpan? read = null;
+        HarmonyDbOptions? read = null;
         await StartAsync(
-            [$"Harmony:Members={members}", $"Harmony:StopDeadline={deadline}"],
-            (akka, given) => akka.WithHarmonyDb(given, _hosts.In("a", db => read = db.StopDeadline)));
+            [$"Harmony:StopDeadline={deadline}"], (akka, _) => akka.WithHarmonyDb(_hosts.In("a", db => read = db)));
 
-        Assert.Equal((true, 5), (_hosts.HasWarned("Harmony:Members is empty"), read?.TotalSeconds));
+        Assert.Equal(5, read?.StopDeadline?.TotalSeconds);
+    }
+
+    private static IHost Set(IHost host, params string[] keys)
+    {
+        foreach (string[] key in keys.Select(key => key.Split('=', 2)))
+        {
+            host.Services.GetRequiredService<IConfiguration>()[key[0]] = key[1];
+        }
+
+        return host;
+    }
+
+    private static async Task<string> ProblemOfAsync(IHost host) =>
+        Assert.Single((await Assert.ThrowsAsync<ConfigurationProblemException>(() => host.StartAsync())).Problems);
+
+    private IHost Build(
+        string[] keys, Func<AkkaConfigurationBuilder, IConfiguration, AkkaConfigurationBuilder> configure)
+    {
+        IConfiguration given = new ConfigurationBuilder().AddCommandLine(keys).Build();
+        return _hosts.BuildWith(
+            services => services.AddSingleton(given).AddAkka("shop", akka => configure(akka, given)));
     }
 
     private async Task<HarmonyDb> StartAsync(
         string[] keys, Func<AkkaConfigurationBuilder, IConfiguration, AkkaConfigurationBuilder> configure)
     {
-        IConfiguration given = new ConfigurationBuilder().AddCommandLine(keys).Build();
-        IHost host = _hosts.BuildWith(
-            services => services.AddSingleton(given).AddAkka("shop", akka => configure(akka, given)));
+        IHost host = Build(keys, configure);
         await host.StartAsync();
         return host.Services.GetRequiredService<HarmonyDb>();
     }

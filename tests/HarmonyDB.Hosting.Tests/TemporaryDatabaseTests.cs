@@ -99,24 +99,11 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
             .WithHarmonyDb(_hosts.In("kept", db => db.Temporary = false))
             .WithHarmonyDb(_hosts.In("orders", db => db.Name = "orders")));
         host.Services.GetRequiredService<IConfiguration>()["Harmony:Temporary"] = "True";
+        host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = "Test";
         await host.StartAsync();
 
         Assert.True(host.Services.GetRequiredKeyedService<HarmonyDb>("orders").Settings.IsTemporary);
         Assert.Equal(["kept"], Directory.GetDirectories(_hosts.Root).Select(Path.GetFileName));
-    }
-
-    [Theory]
-    [InlineData("Production", 1)]
-    [InlineData("Development", 0)]
-    public async Task HostConfiguration_WarnsOnlyInProduction(string environment, int warnings)
-    {
-        IHost host = _hosts.Build(akka => akka.WithHarmonyDb(_hosts.In("new")));
-        host.Services.GetRequiredService<IConfiguration>()["Harmony:Temporary"] = "True";
-        host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = environment;
-        await host.StartAsync();
-
-        Assert.Equal(warnings, _hosts.Log.Events.Count(e =>
-            e.Level == LogLevel.Warning && e.Text.Contains("Harmony:Temporary", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -40,11 +40,13 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
         IHost host;
         try
         {
-            host = await _hosts.StartAsync(akka => akka
+            host = _hosts.Build(akka => akka
                 .WithHarmonyDb()
                 .WithHarmonyDb(db => db.Name = "orders")
                 .WithHarmonyDb(db => db.Name = "late")
                 .AddHocon("harmony.databases.late.data-dir = appended", HoconAddMode.Append));
+            host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = Environments.Development;
+            await host.StartAsync();
         }
         finally
         {

@@ -37,7 +37,7 @@ try {
 async function startShop(till) {
   const shop = new Node(till, ...await freePorts(1));
   const endpoints = cluster.nodes.map(node => node.url).join(',');
-  const options = [`--till=${till}`, `--listen=${shop.url}`, `--Harmony:ConnectionString=Endpoints=${endpoints}`];
+  const options = [`--till=${till}`, `--listen=${shop.url}`, `--ConnectionStrings:harmony=Endpoints=${endpoints}`];
   shop.process = spawn('dotnet', [SHOP, ...options],
     { cwd: cluster.directory, stdio: ['ignore', 'ignore', 'inherit'] });
   return shop;

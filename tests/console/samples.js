@@ -45,7 +45,7 @@ async function startShop(cwd, data) {
   if (data) {
     await rename(data, join(cwd, 'data', `${number}`));
   }
-  const env = { ...process.env, ARCHIVE_KEY: base64(randomBytes(32)) };
+  const env = { ...process.env, DOTNET_ENVIRONMENT: 'Development', ARCHIVE_KEY: base64(randomBytes(32)) };
   return Object.assign(new Node('shop', CLIENT_PORT + number), {
     salesUrl: `http://127.0.0.1:${SHOP_PORT + number}/sales`,
     process: spawn('dotnet', [built('samples/Tutorial/Shop', 'Shop.dll'), `--node=${number}`],

@@ -22,9 +22,8 @@ internal static class ClusterExamples
             })
             .WithHarmonyDb(db =>
             {
-                db.DataDirectory = "harmony-data";    // the default; if you have set another, keep that
+                db.DataDirectory = "harmony-data";    // the directory that the single node has used
                 db.AllowBootstrap = false;            // the database exists already
-                db.ClusterKey = builder.Configuration["Harmony:ClusterKey"];
             })
             .WithHarmonyPersistence());               // and your other calls, as before
     }

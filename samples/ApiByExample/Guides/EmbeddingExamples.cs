@@ -22,7 +22,7 @@ internal static class EmbeddingExamples
 
     public static void FromConfiguration(AkkaConfigurationBuilder akka, IHostApplicationBuilder builder)
     {
-        akka.WithHarmonyDb(builder.Configuration);
+        akka.WithHarmonyDb(builder.Configuration.GetSection("Orders"), db => db.Name = "orders");
     }
 
     public static void Connected(AkkaConfigurationBuilder akka, IHostApplicationBuilder builder)

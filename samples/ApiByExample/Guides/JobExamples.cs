@@ -11,7 +11,9 @@ internal static class JobExamples
     public static void SetUp(IHostApplicationBuilder builder)
     {
         builder.Services.AddHarmonyDb();
-        builder.Services.AddAkka("shop", akka => akka.WithHarmonyDb().WithHarmonyCollections());
+        builder.Services.AddAkka("shop", akka => akka
+            .WithHarmonyDb(db => db.DataDirectory = "data")
+            .WithHarmonyCollections());
         builder.Services.AddHarmonyJob<Report>("report", new CronSchedule("30 2 * * *", "Europe/Berlin"));
     }
 

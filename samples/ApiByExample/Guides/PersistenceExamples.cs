@@ -19,7 +19,7 @@ internal static class PersistenceExamples
     {
         builder.Services.AddHarmonyDb();
         builder.Services.AddAkka("shop", akka => akka
-            .WithHarmonyDb()
+            .WithHarmonyDb(db => db.DataDirectory = "data")
             .WithHarmonyPersistence());
     }
 

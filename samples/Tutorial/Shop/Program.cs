@@ -10,7 +10,8 @@ using Shop;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 bool cluster = builder.Configuration.GetValue<bool>("cluster");
-bool embedded = builder.Configuration["Harmony:ConnectionString"] is null;
+string? servers = builder.Configuration.GetConnectionString("harmony");
+bool embedded = servers is null && (cluster || builder.Environment.IsDevelopment());
 int node = builder.Configuration.GetValue("node", 1);
 var archive = new ShopArchive(builder.Configuration);
 if (builder.Configuration["restore"] is { } mark)
@@ -25,9 +26,17 @@ builder.Services.AddOpenTelemetry()
     .WithMetrics(metrics => metrics.AddMeter("HarmonyDB", "System.Runtime").AddPrometheusExporter());
 builder.Services.AddAkka("shop", akka => akka
     .WithShopCluster(node, cluster, builder.Configuration.GetSection("Peer"))
-    .WithHarmonyDb(builder.Configuration.GetSection("Harmony"), db =>
+    .WithHarmonyDb(db =>
     {
-        db.DataDirectory = embedded ? $"data/{node}" : null;
+        if (embedded)
+        {
+            db.DataDirectory = $"data/{node}";
+        }
+        else
+        {
+            db.RequireConnectionString(servers);
+        }
+
         db.Transport = cluster ? HarmonyTransport.Sockets : null;
     })
     .WithApiAndArchive(embedded, builder.Configuration["api"] ?? $"http://127.0.0.1:{5300 + node}", archive)

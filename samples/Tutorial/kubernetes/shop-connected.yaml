@@ -29,7 +29,7 @@ spec:
         - name: shop
           image: registry.example.com/shop:1
           env:
-            - name: Harmony__ConnectionString
+            - name: ConnectionStrings__harmony
               value: >-
                 Endpoints=https://harmony:2379;
                 CaFile=/etc/harmony-tls/ca.crt;

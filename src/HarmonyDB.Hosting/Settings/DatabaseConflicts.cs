@@ -13,6 +13,12 @@ internal static class DatabaseConflicts
                by Path.TrimEndingDirectorySeparator(setup.Settings.DataDirectory) into same
            where same.Count() > 1
            select $"{string.Join(" and ", same)} are the same, {same.Key}. Give each database its own directory.",
+        .. from setup in setups
+           where setup.Settings.Archive is not null
+           group NameOf(setup) by setup.Settings.Archive!.Store ?? PlaceOf(setup.Settings.Archive.Url) into same
+           where same.Count() > 1
+           select $"There is one archive for {string.Join(" and ", same)}, and it can serve only one of them. Give "
+               + "each its own URL, such as a prefix with its name.",
         .. from other in deciders.Skip(1)
            select $"DecidesSplitBrain is set for {HostedDatabases.Describe(deciders[0])} and "
                + $"{HostedDatabases.Describe(other)}. Two quorums can be on opposite sides, so choose one.",
@@ -27,12 +33,6 @@ internal static class DatabaseConflicts
 
     public static IEnumerable<string> Warnings(DatabaseSetup[] setups) =>
     [
-        .. from setup in setups
-           where setup.Settings.Archive is not null
-           group NameOf(setup) by setup.Settings.Archive!.Store ?? PlaceOf(setup.Settings.Archive.Url) into same
-           where same.Count() > 1
-           select $"There is one archive for {string.Join(" and ", same)}, and it can serve only one of them. Give "
-               + "each its own URL, such as a prefix with its name.",
         .. from setup in setups
            let directory = Path.GetFullPath(HostedDatabases.DefaultDirectoryOf(setup.Settings.DatabaseName))
            where setup.IsConnected && Directory.Exists(directory)

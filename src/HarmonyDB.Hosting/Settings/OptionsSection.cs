@@ -48,13 +48,19 @@ internal static class OptionsSection
         return options;
     }
 
+    /// <summary>The option that a key names; null if it names none.</summary>
+    public static PropertyInfo? OptionOf(IConfigurationSection key) => Options.GetValueOrDefault(key.Key);
+
     /// <summary>Whether a key names an option, which has its value. The application may have copied it.</summary>
     public static bool IsInForce(IConfigurationSection key, HarmonyDbOptions options) =>
-        Options.TryGetValue(key.Key, out PropertyInfo? option) && Parse(key, option) is { } value
-        && (value is string[] list ? list.SequenceEqual(options.Members) : value.Equals(option.GetValue(options)));
+        OptionOf(key) is { } option && Parse(key, option) is { } value && AreEqual(value, option.GetValue(options));
 
-    // Null for a value that is missing or bad.
-    private static object? Parse(IConfigurationSection key, PropertyInfo option)
+    /// <summary>Whether a key's option has neither the key's value nor its default.</summary>
+    public static bool IsOverridden(IConfigurationSection key, PropertyInfo option, HarmonyDbOptions options) =>
+        !IsInForce(key, options) && !AreEqual(option.GetValue(new HarmonyDbOptions()), option.GetValue(options));
+
+    /// <summary>A key's value; null if it is missing or bad.</summary>
+    public static object? Parse(IConfigurationSection key, PropertyInfo option)
     {
         Type type = TypeOf(option);
         if (type == typeof(IReadOnlyList<string>))
@@ -102,6 +108,11 @@ internal static class OptionsSection
 
         return null;
     }
+
+    private static bool AreEqual(object? left, object? right) =>
+        (left, right) is (IReadOnlyList<string> first, IReadOnlyList<string> second)
+            ? first.SequenceEqual(second)
+            : Equals(left, right);
 
     // .NET reads a bare number as days, and HOCON as milliseconds.
     private static TimeSpan? ParseDuration(string text)

@@ -44,6 +44,11 @@ internal sealed class Application(Config config)
         AkkaConfigurationBuilder builder = services.GetService<AkkaConfigurationBuilder>()
             ?? throw new MoveException(
                 "The host has no ActorSystem of AddAkka. Pass the application's HOCON to HarmonyMove.RunAsync.");
+        if (HostedDatabases.ReadHost(builder, services) is [_, ..] problems)
+        {
+            throw new MoveException(string.Join(' ', problems));
+        }
+
         return new Application(builder.Configuration.GetOrElse(Config.Empty))
         {
             _builder = builder,
@@ -63,7 +68,10 @@ internal sealed class Application(Config config)
     public string? HostConnectionString() => _services is null
         ? null
         : _services.GetService<HarmonyDbHostOptions>()?.ConnectionString
-            ?? new HostConfiguration(_services.GetService).ConnectionString;
+            ?? HostConfiguration?["Harmony:ConnectionString"]
+            ?? (HostConfiguration?[HostKeys.UsualKey] is [_, ..] usual && SetupOf<HostedDatabases>() is null
+                ? usual
+                : null);
 
     /// <summary>Starts a local system with the application's serializers, and none of its extensions.</summary>
     public ActorSystem StartSerializers()

@@ -55,7 +55,8 @@ internal sealed class HarmonyPlace
     public string Directory { get; }
 
     public static bool IsConnectionKey(string key) =>
-        key.Equals("Harmony:ConnectionString", StringComparison.OrdinalIgnoreCase);
+        key.Equals("Harmony:ConnectionString", StringComparison.OrdinalIgnoreCase)
+        || key.Equals(HostKeys.UsualKey, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The settings of an ActorSystem that opens it as its unnamed database.</summary>
     public Config ToConfig()

@@ -29,7 +29,7 @@ internal static class ConnectedSettings
     public static string NeedsLocalData(string what) =>
         $"{what} is for a database whose data is in this application, but {ConnectionStrings.Path} "
         + "(ConnectionString) is set. Remove it, and configure the servers instead. To embed the database, remove the "
-        + "connection string.";
+        + "connection string, which may come from ConnectionStrings:harmony.";
 
     /// <summary>The options of the network client; a stand-in if the reader has got a problem.</summary>
     public static EtcdClientOptions Read(Config config, SettingsReader reader)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Does with samples/Tutorial what docs/tutorial.md tells its reader to do: one local node, three nodes, a killed leader,
-# and an undone mistake. Then checks that samples/ApiByExample prints the outputs of docs/guide/api.md. DocsTests
-# compares the pages' code with these samples.
+# an undone mistake, and a lost disk. Then checks that samples/ApiByExample prints the outputs of docs/guide/api.md.
+# DocsTests compares the pages' code with these samples.
 #
 #   dotnet build -c Release && tests/scripts/samples/tutorial.sh
 set -euo pipefail
@@ -71,6 +71,11 @@ mark() {
 
 has_three_voters() { [ "$(harmony status --cluster 2>&1 | tee status.log | grep -cE ' (leader|follower) +up ')" = 3 ]; }
 
+{ timeout 60 dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" || true; } >alone.log 2>&1
+grep -q "A connection string is required" alone.log || fail "a single shop starts in Production without its string"
+
+# As dotnet run does.
+export DOTNET_ENVIRONMENT=Development
 start false 1
 sell 1 1
 stop KILL 1
@@ -122,6 +127,13 @@ expect GET $survivor 5
 stop TERM $survivor
 echo "the archive: the till and the read model are back before the mistake, and both continue"
 
+rm -r data
+Harmony__Hocon='archive.restore-after = 1s' start false $survivor
+sell $survivor $((mistake + 1))
+stop TERM $survivor
+echo "a lost disk: the node restores the archive by itself"
+
+unset DOTNET_ENVIRONMENT
 dotnet "$root/samples/ApiByExample/$built/ApiByExample.dll" >examples.log 2>&1 || fail "the API's examples failed"
 awk '/^```/ { inside = ($0 == "```text"); next } inside' "$root/docs/guide/api.md" | diff - examples.log ||
   fail "docs/guide/api.md shows other outputs than its examples print"
