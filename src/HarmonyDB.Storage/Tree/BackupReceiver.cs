@@ -130,6 +130,25 @@ public sealed class BackupReceiver
         return summary;
     }
 
+    /// <summary>At most how long the finished file is, with its meta pages, space map and reserve.</summary>
+    /// <param name="start">The backup's first bytes, which have its page size.</param>
+    /// <param name="backupBytes">The backup's length.</param>
+    /// <inheritdoc cref="Append" path="/exception"/>
+    internal static long EstimateFileBytes(ReadOnlySpan<byte> start, long backupBytes)
+    {
+        if (start.Length < BackupFormat.HeaderBytes)
+        {
+            return backupBytes;
+        }
+
+        var reader = new BackupReader(_ => { });
+        reader.Append(start[..BackupFormat.HeaderBytes]);
+        int pageSizeBytes = reader.PageSizeBytes;
+        long pages = (long)PageHeader.FirstPageId + (backupBytes / pageSizeBytes);
+        pages += SpaceMap.PageCountMaximum((ulong)pages, pageSizeBytes);
+        return (pages + Freelist.KeptCount((ulong)pages, pages, pageSizeBytes, addsEntries: true)) * pageSizeBytes;
+    }
+
     /// <inheritdoc cref="BackupReader.ReadToEnd"/>
     internal void ReadToEnd(Stream source, IProgress<long>? progress, CancellationToken cancellationToken) =>
         _reader.ReadToEnd(source, progress, cancellationToken);

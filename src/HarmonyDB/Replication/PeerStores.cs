@@ -8,11 +8,18 @@ namespace HarmonyDB.Replication;
 /// <param name="activeFor">How long a peer counts as present after it was heard.</param>
 internal sealed class PeerStores(TimeSpan activeFor)
 {
-    private readonly Dictionary<MemberId, (StoreHealth Health, TimeSpan? NeedsRoomSince)> _reports = [];
+    private readonly Dictionary<MemberId, (StoreHealth Health, TimeSpan? NeedsRoomSince, ulong Round)> _reports = [];
     private Term _term;
 
     /// <summary>Whether a message of this kind carries the report.</summary>
     public static bool IsCarriedBy(RaftMessage message) => message is Heartbeat or HeartbeatResponse;
+
+    /// <summary>
+    /// Whether a heartbeat or its response has arrived after that of a later round. Its report and its permit may be
+    /// out of date.
+    /// </summary>
+    public bool IsOvertaken(RaftMessage message) =>
+        message.Term == _term && RoundOf(message) < _reports.GetValueOrDefault(message.From).Round;
 
     /// <summary>A peer's store; null if it has not reported in this term.</summary>
     public StoreHealth? HealthOf(MemberId peer) => _reports.TryGetValue(peer, out var report) ? report.Health : null;
@@ -47,7 +54,14 @@ internal sealed class PeerStores(TimeSpan activeFor)
             && (message.From == node.Leader || node.Configuration.IsMember(message.From)))
         {
             TimeSpan since = _reports.GetValueOrDefault(message.From).NeedsRoomSince ?? now;
-            _reports[message.From] = (frame.Store, frame.NeedsRoom ? since : null);
+            _reports[message.From] = (frame.Store, frame.NeedsRoom ? since : null, RoundOf(message)!.Value);
         }
     }
+
+    private static ulong? RoundOf(RaftMessage message) => message switch
+    {
+        Heartbeat heartbeat => heartbeat.Round,
+        HeartbeatResponse response => response.Round,
+        _ => null,
+    };
 }

@@ -601,9 +601,13 @@ internal sealed partial class Replica
         _monitor.Heard(frame, node, Configuration, _now);
         _fullPeers.Heard(frame, node, _now);
         _replay.Heard(frame, node, _now);
-        _stores.Heard(frame, node, _now);
-        _repair.Heard(frame, node, _now);
-        EvictIfPermitted(frame, node);
+        if (!_stores.IsOvertaken(message))
+        {
+            _stores.Heard(frame, node, _now);
+            _repair.Heard(frame, node, _now);
+            EvictIfPermitted(frame, node);
+        }
+
         _leaderHeardAt = message.From == node.Leader ? _now : _leaderHeardAt;
         _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
         if (node.HasLostEntries)

@@ -169,8 +169,9 @@ internal sealed class RepairRound(Orchestrator world, SimulatedRandom random)
             member.Node.Start();
         }
 
-        // A sound copy is of no use if the other logs were compacted beyond it before they knew of their damage.
-        ulong reach = members.Min(member => member.Node.Files!.Log.FirstIndex);
+        // A sound copy is of no use if the damaged members compacted their logs beyond it before they knew.
+        ulong reach = members.Where(member => member.Rot >= Rot.History)
+            .Min(member => (ulong?)member.Node.Files!.Log.FirstIndex) ?? 0;
         if (!members.Any(member => member.Rot < Rot.History && member.Node.Files!.Log.LastIndex + 1 >= reach))
         {
             Array.ForEach(members, member => member.Disk.Mend());

@@ -266,6 +266,30 @@ public sealed class IncomingSnapshotTests
         }
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(200_000)]
+    public void RoomThatItAsksFor_HoldsTheFinishedStore_WithItsReserve(int bytes)
+    {
+        byte[] stream = MakeLargeStream(bytes);
+        using SimulatedDisk disk = Member(OldIndex);
+        long asked = 0;
+        using var incoming = new IncomingSnapshot(disk, Settings.DataDirectory, Guid.NewGuid(), 32 << 10)
+        {
+            MakeRoom = needed =>
+            {
+                asked = needed;
+                return SnapshotRoom.Enough;
+            },
+        };
+
+        Assert.Null(incoming.Write(new WriteSnapshotEffect(0, stream) { TotalBytes = stream.Length }));
+        Assert.Null(incoming.Check(Complete));
+
+        string store = Path.Combine(IncomingDirectory, Assert.Single(disk.ListFiles(IncomingDirectory)));
+        Assert.InRange(asked - Read(disk, store).Length, 0, 32 << 10);
+    }
+
     [Fact]
     public void Check_SnapshotOfAnotherIndex_IsRefused()
     {

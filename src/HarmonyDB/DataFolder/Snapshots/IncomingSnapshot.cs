@@ -37,7 +37,7 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
     /// <summary>Whether the last operation failed for lack of space, and what would help.</summary>
     public SnapshotRoom Room { get; private set; }
 
-    /// <summary>Frees space for a snapshot of so many bytes, and says whether it fits then.</summary>
+    /// <summary>Frees space for a store file of so many bytes, and says whether it fits then.</summary>
     public Func<long, SnapshotRoom> MakeRoom { get; init; } = _ => SnapshotRoom.Enough;
 
     /// <summary>
@@ -55,7 +55,7 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
         if (part.Offset == 0)
         {
             Begin(part.Resumable);
-            _expectedRoom = MakeRoom(part.TotalBytes);
+            _expectedRoom = MakeRoom(BackupReceiver.EstimateFileBytes(part.Data.Span, part.TotalBytes));
 
             // A member that is being repaired still appends, and must not fill its disk in vain.
             if (_expectedRoom != SnapshotRoom.Enough && part.Resumable is { IsRepair: true })

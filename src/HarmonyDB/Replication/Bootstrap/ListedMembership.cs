@@ -13,6 +13,7 @@ internal sealed class ListedMembership(
         new(options.Members, options.BirthProbeInterval, parts.Settings, !options.MayBootstrap);
 
     private readonly OwnAddress _address = new();
+    private readonly bool _hasLostStore = restore.StoreDamage is { IsLost: true };
     private RestoreCheck? _restoreCheck =
         RestoreCheck.IsNeeded(options, restore) ? new(restore.Identity, options.Members, startedAt) : null;
 
@@ -117,7 +118,11 @@ internal sealed class ListedMembership(
     }
 
     // Without a leader, this node may have been removed, or be in the wrong cluster.
-    private bool Probes(ReplicaState state) => !state.HasLeader && parts.Retirement.Step is null;
+    private bool Probes(ReplicaState state) =>
+        (!state.HasLeader || HasLostMembers(state)) && parts.Retirement.Step is null;
+
+    // Only probes then find the members that can send a copy of the store. The leader may be unable to.
+    private bool HasLostMembers(ReplicaState state) => _hasLostStore && state.Configuration is null;
 
     private string? WhyOnlyJoins(NodeIdentity self)
     {
