@@ -27,6 +27,8 @@ public sealed class ExportCommandTests : IDisposable
 
         string file = Path.Combine(_directory.FullName, name);
         Assert.Equal(0, (await CommandRun.OfAsync(source, "export", "-o", file)).ExitCode);
+        Assert.True(OperatingSystem.IsWindows()
+            || File.GetUnixFileMode(file) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
         CommandRun import = await CommandRun.OfAsync(target, "import", file);
         Assert.Equal((0, "", source.Content()), (import.ExitCode, import.Error, target.Content()));
         Assert.Equal(ExitCode.Usage, (await CommandRun.OfAsync(source, "export", "-o", file)).ExitCode);

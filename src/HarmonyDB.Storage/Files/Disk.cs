@@ -30,7 +30,10 @@ public abstract class Disk
     /// <exception cref="IOException">The file exists although it must not, or the OS returned an error.</exception>
     /// <exception cref="DiskFullException">There is no space for a new file.</exception>
     /// <exception cref="DeviceFailedException">The device failed, or became read-only; the disk is latched.</exception>
-    /// <remarks>A created file survives power loss only after its contents and its directory were flushed.</remarks>
+    /// <remarks>
+    /// A created file has mode 0600 where the OS has modes. It survives power loss only after its contents and its
+    /// directory were flushed.
+    /// </remarks>
     public abstract IDiskFile Open(string path, DiskFileMode mode);
 
     /// <summary>Whether a file exists.</summary>

@@ -265,16 +265,30 @@ public sealed class SystemDisk : Disk
         }
     }
 
-    private static SafeFileHandle OpenHandle(string path, DiskFileMode mode) => File.OpenHandle(
-        path,
-        mode switch
+    private static SafeFileHandle OpenHandle(string path, DiskFileMode mode)
+    {
+        var options = new FileStreamOptions
         {
-            DiskFileMode.CreateNew => FileMode.CreateNew,
-            DiskFileMode.OpenOrCreate => FileMode.OpenOrCreate,
-            _ => FileMode.Open,
-        },
-        mode == DiskFileMode.ReadOnly ? FileAccess.Read : FileAccess.ReadWrite,
-        FileShare.ReadWrite | FileShare.Delete);
+            Mode = mode switch
+            {
+                DiskFileMode.CreateNew => FileMode.CreateNew,
+                DiskFileMode.OpenOrCreate => FileMode.OpenOrCreate,
+                _ => FileMode.Open,
+            },
+            Access = mode == DiskFileMode.ReadOnly ? FileAccess.Read : FileAccess.ReadWrite,
+            Share = FileShare.ReadWrite | FileShare.Delete,
+            BufferSize = 0,
+        };
+        if (options.Mode == FileMode.Open || OperatingSystem.IsWindows())
+        {
+            return File.OpenHandle(path, options.Mode, options.Access, options.Share);
+        }
+
+        // Only a stream takes a mode. Setting it later would leave other users a moment in which to open the file.
+        // The stream has no buffer, and does not close the handle when it is collected.
+        options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        return new FileStream(path, options).SafeFileHandle;
+    }
 
     // A flood of connections is over after seconds. The disk has nothing to do with it.
     private static int WhileOutOfDescriptors(string path, Func<int> open)

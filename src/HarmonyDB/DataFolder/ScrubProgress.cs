@@ -1,4 +1,5 @@
 using System.Globalization;
+using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.DataFolder;
 
@@ -34,6 +35,8 @@ internal sealed record ScrubProgress(long FinishedAt, ReadOnlyMemory<byte> Tree,
     {
         try
         {
+            // This creates it with mode 0600: it names a key.
+            new SystemDisk().Open(PathIn(directory), DiskFileMode.OpenOrCreate).Dispose();
             File.WriteAllText(
                 PathIn(directory), $"{FinishedAt}:{Convert.ToHexString(Tree.Span)}:{Convert.ToHexString(Key.Span)}\n");
         }

@@ -149,7 +149,24 @@ public sealed class SystemDiskTests : IDisposable
             Assert.Equal(
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
                 File.GetUnixFileMode(directory));
+            _disk.Open(Path.Combine(directory, "4"), DiskFileMode.OpenOrCreate).Dispose();
+            foreach (string file in Directory.GetFiles(directory))
+            {
+                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+            }
         }
+    }
+
+    [Fact]
+    public void CreatedFile_StaysOpen_AcrossAGarbageCollection()
+    {
+        using IDiskFile file = _disk.Open(Path.Combine(_directory, "new"), DiskFileMode.CreateNew);
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+
+        file.Write(0, [1]);
+
+        Assert.Equal(1, file.LengthBytes);
     }
 
     [Fact]

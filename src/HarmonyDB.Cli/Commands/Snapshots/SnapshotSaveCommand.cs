@@ -96,7 +96,7 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
         var disk = new SystemDisk();
         SnapshotContent content = await StoreReplacement.WriteAsync(disk, path, async temporary =>
         {
-            await using (var file = new DiskFileStream(disk, temporary, isPrivate: true))
+            await using (var file = new DiskFileStream(disk, temporary))
             {
                 await using (Stream? gzip = NewFile.Compress(path, file))
                 {

@@ -83,13 +83,8 @@ internal sealed class SqlDatabase : IDisposable
     /// <summary>Copies the loaded tables into a new file, which only its owner can read.</summary>
     public Task SaveAsync(string path) => GuardAsync(() => StoreReplacement.WriteAsync(new SystemDisk(), path, file =>
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        File.Open(file, options).Dispose();
+        // SQLite would create the file for all to read.
+        new SystemDisk().Open(file, DiskFileMode.CreateNew).Dispose();
         var settings = new SqliteConnectionStringBuilder { DataSource = file, Pooling = false };
         using var copy = new SqliteConnection(settings.ConnectionString);
         _connection.BackupDatabase(copy);

@@ -16,25 +16,8 @@ internal sealed class DiskFileStream : Stream
     private int _buffered;
     private long _offset;
 
-    /// <summary>Creates the file. A private one has mode 0600 from the start.</summary>
-    public DiskFileStream(Disk disk, string path, bool isPrivate = false)
-    {
-        if (isPrivate && !OperatingSystem.IsWindows())
-        {
-            var options = new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.Write,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            };
-            File.Open(path, options).Dispose();
-            _file = disk.Open(path, DiskFileMode.OpenOrCreate);
-        }
-        else
-        {
-            _file = disk.Open(path, DiskFileMode.CreateNew);
-        }
-    }
+    /// <summary>Creates the file.</summary>
+    public DiskFileStream(Disk disk, string path) => _file = disk.Open(path, DiskFileMode.CreateNew);
 
     /// <inheritdoc/>
     public override bool CanRead => false;

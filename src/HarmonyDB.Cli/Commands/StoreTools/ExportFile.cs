@@ -23,13 +23,13 @@ internal static class ExportFile
     /// <summary>Whether a file with this name is compressed.</summary>
     public static bool IsGzip(string file) => file.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Writes a new file durably. It gets its name when it is complete. A private one has mode 0600.</summary>
-    public static Task<T> WriteAsync<T>(string file, Func<Stream, Task<T>> write, bool isPrivate = false)
+    /// <summary>Writes a new file durably, with mode 0600. It gets its name when it is complete.</summary>
+    public static Task<T> WriteAsync<T>(string file, Func<Stream, Task<T>> write)
     {
         var disk = new SystemDisk();
         return StoreReplacement.WriteAsync(disk, NewFile.FullPath(file), async temporary =>
         {
-            await using var stream = new DiskFileStream(disk, temporary, isPrivate);
+            await using var stream = new DiskFileStream(disk, temporary);
             await using GZipStream? gzip =
                 IsGzip(file) ? new GZipStream(stream, CompressionLevel.Optimal, leaveOpen: true) : null;
             T result = await write((Stream?)gzip ?? stream);

@@ -55,7 +55,7 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
         var file = FullPathOfNewFile(target);
         var summary = await StoreReplacement.WriteAsync(Disk, file, async temporary =>
         {
-            await using var output = new DiskFileStream(Disk, temporary, isPrivate: true);
+            await using var output = new DiskFileStream(Disk, temporary);
             await using Stream? gzip = NewFile.Compress(file, output);
             var written = await WithPagesAsync(
                 "backing up",

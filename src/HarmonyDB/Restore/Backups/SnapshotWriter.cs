@@ -38,11 +38,6 @@ internal static class SnapshotWriter
             disk.CreateDirectory(scratch);
             using (IDiskFile file = disk.Open(temporary, DiskFileMode.CreateNew))
             {
-                if (!OperatingSystem.IsWindows())
-                {
-                    File.SetUnixFileMode(temporary, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-                }
-
                 Write(parts, file, path.EndsWith(CompressedExtension, StringComparison.OrdinalIgnoreCase));
             }
 

@@ -31,7 +31,7 @@ internal static class UndoFile
             Data = seen.Data,
             Replacement = EventRepairRules.ContentHashOf(seen, replacement),
         };
-        return ExportFile.WriteAsync(file, WriteLineAsync, isPrivate: true);
+        return ExportFile.WriteAsync(file, WriteLineAsync);
 
         async Task<bool> WriteLineAsync(Stream output)
         {
