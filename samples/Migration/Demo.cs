@@ -17,7 +17,7 @@ using Npgsql;
 namespace HarmonyDB.Samples.Migration;
 
 /// <summary>Runs one application on PostgreSQL, on HarmonyDB, and on PostgreSQL again.</summary>
-internal sealed class Demo(NpgsqlDataSource database, string directory)
+internal sealed class Demo(string directory)
 {
     // Sharding takes snapshots of its own early, and the demo does not wait long for its timers.
     private const string Settings = """
@@ -44,7 +44,7 @@ internal sealed class Demo(NpgsqlDataSource database, string directory)
         DirectoryInfo directory = Directory.CreateTempSubdirectory("harmony-migration-");
         try
         {
-            await new Demo(database, directory.FullName)
+            await new Demo(directory.FullName)
                 .MoveInAndOutAsync($"{postgres};Search Path={schema}_old", $"{postgres};Search Path={schema}_new");
         }
         finally
@@ -92,13 +92,14 @@ internal sealed class Demo(NpgsqlDataSource database, string directory)
         await new HarmonyArchive(new() { Url = archive, Unencrypted = true }).RestoreAsync(restored, new());
         Check(await Move.OutAsync(new(newPostgres, restored)) == 0, "The way back has failed.");
 
-        await using (AkkaHost app = await StartAsync("PostgreSQL", OnPostgres(newPostgres)))
+        // The way back has printed this setting. It lets the plugin's queries pass the gap in the offsets.
+        const string PassesGaps =
+            "akka.persistence.query.journal.sql.journal-sequence-retrieval { query-delay = 20ms, max-tries = 500 }";
+        await using (AkkaHost app = await StartAsync(
+            "PostgreSQL", akka => OnPostgres(newPostgres)(akka.AddHocon(PassesGaps, HoconAddMode.Prepend))))
         {
-            object? translated = await database.CreateCommand(
-                    $"SELECT coalesce(max(ordering), 0) FROM harmony_offsets WHERE harmony_offset <= {savedOffset}")
-                .ExecuteScalarAsync();
             long[] offsets = await CheckTagAsync<SqlReadJournal>(app.System, SqlReadJournal.Identifier);
-            Check(offsets[^1].Equals(translated), "A saved offset does not lead to its event.");
+            Check(offsets[^1] == savedOffset, "A saved offset does not lead to its event.");
             await AddItemsAsync(app.System, carts: 5);
         }
     }

@@ -82,7 +82,7 @@ internal static class MoveCommand
             IsBack = arguments.Action == MoveAction.Back,
             IsLastRun = arguments.IsLastRun,
             IsAfterSwitch = arguments.IsAfterSwitch,
-            KeepsOffsets = arguments.KeepsOffsets,
+            KeepsOffsets = arguments.KeepsOffsets ?? arguments.Action == MoveAction.Back,
             Skipped = arguments.Skipped,
         };
         var run = new MoveRun(plan, arguments, context);
@@ -109,7 +109,7 @@ internal static class MoveCommand
                 ["What HarmonyDB still has of the SQL tables is equal."],
             (MoveAction.Verify, _, _) => ["The databases are equal."],
             (_, _, true) => ["Nothing was written. Run it without --dry-run to move."],
-            (MoveAction.Back, _, _) => NextSteps.AfterBack(plan, arguments.KeepsOffsets, run.HasLargeGap),
+            (MoveAction.Back, _, _) => NextSteps.AfterBack(plan, context.KeepsOffsets, run.HasLargeGap),
             _ => NextSteps.AfterIn(plan, run.IsPartial),
         };
         foreach (string line in end)

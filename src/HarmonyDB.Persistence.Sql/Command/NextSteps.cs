@@ -12,6 +12,8 @@ internal static class NextSteps
     public const string PassesGaps =
         "akka.persistence.query.journal.sql.journal-sequence-retrieval { query-delay = 20ms, max-tries = 500 }";
 
+    private const string StartOnSql = "Start the application with the SQL plugins, and without WithHarmonyPersistence.";
+
     /// <summary>The lines that end a move in.</summary>
     public static IEnumerable<string> AfterIn(MovePlan plan, bool isPartial)
     {
@@ -56,17 +58,19 @@ internal static class NextSteps
     public static IEnumerable<string> AfterBack(MovePlan plan, bool keepsOffsets, bool hasLargeGap)
     {
         yield return "Everything is verified, and HarmonyDB did not change during this run. Next:";
-        yield return "1. Start the application with the SQL plugins, and without WithHarmonyPersistence.";
+        if (keepsOffsets && hasLargeGap)
+        {
+            yield return "1. Add this setting. The offsets have a large gap, at which the plugin's queries can hang.";
+            yield return "   With it, they pass the gap about 10 s after each start of a node.";
+            yield return $"     {PassesGaps}";
+            yield return $"2. {StartOnSql} Saved offsets stay valid.";
+            yield break;
+        }
+
+        yield return $"1. {StartOnSql}";
         if (keepsOffsets)
         {
             yield return "2. Saved offsets stay valid.";
-            if (hasLargeGap)
-            {
-                yield return "3. They have a large gap, at which the plugin's queries can hang. With this setting";
-                yield return "   they pass it, about 10 s after each start of a node:";
-                yield return $"     {PassesGaps}";
-            }
-
             yield break;
         }
 
@@ -79,7 +83,7 @@ internal static class NextSteps
         }
 
         yield return "3. Rebuild each projection that keeps its offset where you cannot translate it, as inside an";
-        yield return "   event or a snapshot. Or empty the tables, and run this again with --keep-offsets.";
+        yield return "   event or a snapshot. Or empty the tables, and run this again without --new-offsets.";
     }
 
     private static string DatabaseOptions(HarmonyPlace place)

@@ -27,7 +27,8 @@ internal sealed class MoveArguments
           --dry-run              checks the source and the servers' login, and prints what would move
           --last-run             compares only what is new since the last complete run, and counts the rest
           --after-switch         verify: allows for what the application has written to HarmonyDB since
-          --keep-offsets         back: keeps the events' offsets, instead of numbering them from 1
+          --keep-offsets         back: keeps the events' offsets. This is the default
+          --new-offsets          back: numbers the events from 1, so saved offsets must be translated
           --data-dir DIRECTORY   the embedded database. Default: the application's directory or connection
                                  string, or else harmony-data
           --compress             stores payloads compressed in HarmonyDB
@@ -47,7 +48,8 @@ internal sealed class MoveArguments
 
     public bool IsAfterSwitch { get; private set; }
 
-    public bool KeepsOffsets { get; private set; }
+    /// <summary>Whether the way back keeps the events' offsets; null if no option says so.</summary>
+    public bool? KeepsOffsets { get; private set; }
 
     public int? SerializerId { get; private set; }
 
@@ -76,8 +78,8 @@ internal sealed class MoveArguments
         var rest = new Queue<string>(args);
         for (string? previous = null; rest.TryDequeue(out string? argument); previous = argument)
         {
-            bool followsFlag =
-                previous is "--dry-run" or "--compress" or "--last-run" or "--after-switch" or "--keep-offsets";
+            bool followsFlag = previous is "--dry-run" or "--compress" or "--last-run" or "--after-switch"
+                or "--keep-offsets" or "--new-offsets";
             switch (argument)
             {
                 case "--help" or "-h":
@@ -97,8 +99,8 @@ internal sealed class MoveArguments
                 case "--after-switch":
                     parsed.IsAfterSwitch = true;
                     break;
-                case "--keep-offsets":
-                    parsed.KeepsOffsets = true;
+                case "--keep-offsets" or "--new-offsets":
+                    parsed.KeepsOffsets = argument == "--keep-offsets";
                     break;
                 case "--serializer-id":
                     parsed.SerializerId = int.TryParse(ValueOf(argument), provider: null, out int id)
@@ -142,7 +144,8 @@ internal sealed class MoveArguments
 
         parsed.RequireAction(parsed.IsLastRun, MoveAction.In, "--last-run is for a move into HarmonyDB.");
         parsed.RequireAction(parsed.IsAfterSwitch, MoveAction.Verify, "--after-switch is an option of verify.");
-        parsed.RequireAction(parsed.KeepsOffsets, MoveAction.Back, "--keep-offsets is an option of back.");
+        parsed.RequireAction(
+            parsed.KeepsOffsets is not null, MoveAction.Back, "--keep-offsets and --new-offsets are options of back.");
         return parsed;
 
         string ValueOf(string option) => rest.TryDequeue(out string? value) && value is not ("" or ['-', '-', ..])

@@ -168,6 +168,11 @@ internal sealed class JournalComparison(
             return KeepsOffsets && !context.IsAfterSwitch ? throw Comparison.Failure(difference, plugin) : false;
         }
 
+        if (context.KeepsOffsets && own!.Position != row.Ordering)
+        {
+            _difference ??= $"{row} has the ordering {row.Ordering}, and not its offset {own.Position}";
+        }
+
         if (!HasSameTags(row, own!))
         {
             _difference ??= $"{row} has other tags";

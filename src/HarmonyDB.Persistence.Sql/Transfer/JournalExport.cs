@@ -8,22 +8,22 @@ using LinqToDB.Mapping;
 namespace HarmonyDB.Persistence.Sql;
 
 /// <summary>
-/// Fills the empty tables of a journal. By default the database gives the events new orderings: HarmonyDB's positions
-/// can jump by 2^40, and the SQL read journal checks each number of a gap.
+/// Fills the empty tables of a journal. An event's ordering is its position, unless the run asks for new offsets.
 /// </summary>
 internal sealed class JournalExport(JournalTables tables, DataConnection connection, MoveContext context)
 {
-    // The plugin's queries check each number of a gap, unless the gap lies before the last row when they start.
-    private const long MaxCheckedGap = 1 << 24;
+    /// <summary>
+    /// The plugin's queries check each number of a gap, unless the gap lies before the last row when they start.
+    /// </summary>
+    public const long MaxCheckedGap = 1 << 24;
+
+    private const string PurgedOffsets = "purged-offsets";
 
     private readonly JournalQueries _queries = new(connection);
     private readonly Dictionary<string, (long Number, string Writer)> _lastEvents = [];
     private long _lastOrdering = long.MinValue;
     private long _lostManifests;
     private string? _splitTag;
-
-    /// <summary>Whether the orderings have a gap that the plugin's queries cannot check number by number.</summary>
-    public bool HasLargeGap { get; private set; }
 
     /// <summary>The table that translates a journal's saved offsets.</summary>
     public static string OffsetsOf(string journalName) =>
@@ -62,8 +62,9 @@ internal sealed class JournalExport(JournalTables tables, DataConnection connect
                where stream.HighestSequenceNumber > _lastEvents.GetValueOrDefault(stream.Name).Number
                select MarkOf(stream.Name, stream.HighestSequenceNumber),
         ];
-        await (context.KeepsOffsets ? EndAtAsync(counters.Position, marks) : InsertAsync(_queries.Rows, marks, token))
-            .ConfigureAwait(false);
+        await (context.KeepsOffsets
+            ? EndAtAsync(store, counters.Position, marks)
+            : InsertAsync(_queries.Rows, marks, token)).ConfigureAwait(false);
         if (_lostManifests > 0)
         {
             context.Output.Line(
@@ -81,29 +82,15 @@ internal sealed class JournalExport(JournalTables tables, DataConnection connect
         new() { Deleted = true, PersistenceId = id, SequenceNumber = number, Identifier = 0, WriterUuid = "" };
 
     // New events must follow every offset that HarmonyDB has given out, also those of deleted events.
-    private async Task EndAtAsync(long position, JournalRow[] marks)
+    private async Task EndAtAsync(PluginStore store, long position, JournalRow[] marks)
     {
-        long last = Math.Max(0, _lastOrdering);
         foreach ((int index, JournalRow mark) in marks.Index())
         {
             mark.Ordering = position + 1 + index;
         }
 
-        await InsertAtTheirOrderingsAsync(marks).ConfigureAwait(false);
-        if (marks is [] && position - last > MaxCheckedGap)
-        {
-            context.Output.Line(
-                $"Note: the events after offset {last} were purged, and new ones get the next offsets. Set a saved "
-                + $"offset above it to {last}.");
-        }
-        else if (marks is [] && position > last)
-        {
-            // The column's counter stays beyond a row that is gone.
-            JournalRow passing = MarkOf(UnfinishedMove.Stream, 1);
-            passing.Ordering = position;
-            await InsertAtTheirOrderingsAsync([passing]).ConfigureAwait(false);
-            await _queries.Rows.DeleteAsync(row => row.Ordering == position, context.Token).ConfigureAwait(false);
-        }
+        await (marks is [] ? RaiseCounterAsync(store, position) : InsertAtTheirOrderingsAsync(marks))
+            .ConfigureAwait(false);
 
         // The other databases raise their counters with each row.
         if (_lastOrdering > 0 && SqlDatabase.Is(connection, ProviderName.PostgreSQL))
@@ -117,13 +104,42 @@ internal sealed class JournalExport(JournalTables tables, DataConnection connect
         }
     }
 
-    private async Task InsertAtTheirOrderingsAsync(IReadOnlyList<JournalRow> rows)
+    // No row can stay at the position, so the counter must not leave a gap that is too large for the plugin's queries.
+    private async Task RaiseCounterAsync(PluginStore store, long position)
     {
-        foreach (JournalRow row in rows)
+        // No event has had the positions that a restore has skipped, or those that a move in has reserved.
+        // A restore leaves the journal at the position after those that it reports as lost.
+        while (position > 1 && await store.FindLossAsync(position - 1, context.Token).ConfigureAwait(false) is { } loss)
         {
-            HasLargeGap |= row.Ordering - Math.Max(0, _lastOrdering) > MaxCheckedGap;
-            _lastOrdering = row.Ordering;
+            position = loss.KeptThrough;
         }
+
+        long last = Math.Max(0, _lastOrdering);
+        if (position <= last || position - last == EventImporter.MinReservedPositions)
+        {
+            return;
+        }
+
+        if (position - last <= MaxCheckedGap)
+        {
+            // The column's counter stays beyond a row that is gone.
+            JournalRow passing = MarkOf(UnfinishedMove.Stream, 1);
+            passing.Ordering = position;
+            await InsertAtTheirOrderingsAsync([passing]).ConfigureAwait(false);
+            await _queries.Rows.DeleteAsync(row => row.Ordering == position, context.Token).ConfigureAwait(false);
+        }
+        else if (!context.Skipped.Contains(PurgedOffsets))
+        {
+            throw new MoveException(
+                $"The events after offset {last} were purged, and {tables.Name} cannot continue after their offsets. "
+                + "A projection that has seen them would miss new events. Persist one more event in HarmonyDB, and run "
+                + $"this again. Or set each saved offset above {last} to {last}, and add --skip {PurgedOffsets}.");
+        }
+    }
+
+    private async Task InsertAtTheirOrderingsAsync(JournalRow[] rows)
+    {
+        _lastOrdering = rows is [.., var newest] ? newest.Ordering : _lastOrdering;
 
         // PostgreSQL's column is GENERATED ALWAYS, which COPY overrides.
         bool copies = SqlDatabase.Is(connection, ProviderName.PostgreSQL);

@@ -48,10 +48,8 @@ internal sealed class JournalTransfer : Transfer
     /// <inheritdoc/>
     public override IReadOnlyCollection<string> Ids => Numbers.Keys;
 
-    /// <summary>
-    /// Whether the way back has left a gap before the next event, which the plugin's queries wait at.
-    /// </summary>
-    public bool HasLargeGap => _export.HasLargeGap;
+    /// <summary>Whether the orderings may have a gap that is too large for the plugin, as of the survey.</summary>
+    public bool HasLargeGap => _figures.LastOrdering > _figures.Events + JournalExport.MaxCheckedGap;
 
     private CancellationToken Token => _context.Token;
 

@@ -15,6 +15,9 @@ internal static class StoreCalls
     public static Task<JournalStatistics> StatisticsAsync(this PluginStore store, CancellationToken token) =>
         store.CallAsync(Operation, "", streams => streams.StatisticsAsync(token), token);
 
+    public static Task<PositionLoss?> FindLossAsync(this PluginStore store, long position, CancellationToken token) =>
+        store.CallAsync(Operation, "", streams => streams.FindLossAsync(position, token), token);
+
     public static IAsyncEnumerable<IReadOnlyList<StoredEvent>> PagesAsync(
         this PluginStore store, EventQuery query, CancellationToken token) =>
         store.ReadAsync((streams, stop) => streams.ReadAsync(query, stop), isLive: false, token);

@@ -203,7 +203,7 @@ public sealed partial class MoveRuleTests
     [InlineData("sqlite")]
     [InlineData("postgres")]
     [InlineData("mariadb")]
-    public async Task WayBack_CanKeepOffsets_AlsoThoseOfPurgedEvents_AndFillsInAMissingWriter(string database)
+    public async Task WayBack_KeepsOffsets_AlsoThoseOfPurgedEvents_AndFillsInAMissingWriter(string database)
     {
         const long First = (1L << 40) + 4;
         SqlPlace fresh = database switch
@@ -222,7 +222,8 @@ public sealed partial class MoveRuleTests
             await streams.PurgeAsync("purged");
         });
 
-        await MoveAsync(fresh, 0, "", "back", "--keep-offsets");
+        Assert.Contains(NextSteps.PassesGaps, await MoveAsync(fresh, 0, "", "back"), StringComparison.Ordinal);
+        Assert.Contains(NextSteps.PassesGaps, await MoveAsync(fresh, 0, "", "back", "--keep-offsets"));
         await fresh.RunAsync("""
             INSERT INTO journal (deleted, persistence_id, sequence_number, created, message)
             SELECT deleted, 'next', 1, created, message FROM journal WHERE ordering = 1
@@ -233,13 +234,32 @@ public sealed partial class MoveRuleTests
     }
 
     [Fact]
-    public async Task WayBack_ByDefault_NumbersFromOne_AndSaysWhatToRebuild()
+    public async Task WayBack_AfterAPurgeOfAllNewEvents_IsRefused_UntilItIsSkipped()
+    {
+        SqlPlace fresh = servers.Sqlite();
+        await MoveAsync(await SqliteAsync(""), 0);
+        Assert.DoesNotContain(NextSteps.PassesGaps, await MoveAsync(servers.Sqlite(), 0, "", "back"));
+        await WithStreamsAsync(async streams =>
+        {
+            await streams.AppendAsync(new("purged", [new(1, new StoredPayload(1, "", new byte[1]).Encode())]));
+            await streams.PurgeAsync("purged");
+        });
+
+        Assert.Contains("after offset 3 were purged", await MoveAsync(fresh, 3, "", "back"), StringComparison.Ordinal);
+
+        Assert.Equal(0L, await fresh.RunAsync("SELECT count(*) FROM journal"));
+        await MoveAsync(fresh, 0, "", "back", "--skip", "purged-offsets");
+    }
+
+    [Fact]
+    public async Task WayBack_WithNewOffsets_NumbersFromOne_AndSaysWhatToRebuild()
     {
         SqlPlace fresh = servers.Sqlite();
         await MoveAsync(await SqliteAsync(""), 0);
 
-        Assert.Contains("Rebuild each projection", await MoveAsync(fresh, 0, "", "back"), StringComparison.Ordinal);
+        Assert.Contains("Rebuild each projection", await MoveAsync(fresh, 0, "", "back", "--new-offsets"));
 
+        Assert.Contains("and not its offset 3", await MoveAsync(fresh, 3, "", "back"), StringComparison.Ordinal);
         Assert.Equal(2L, await fresh.RunAsync("SELECT ordering FROM harmony_offsets WHERE harmony_offset = 3"));
     }
 }

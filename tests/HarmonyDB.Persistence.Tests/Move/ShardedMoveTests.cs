@@ -93,7 +93,7 @@ public sealed class ShardedMoveTests(SqlServers servers) : IClassFixture<SqlServ
     private async Task MoveInAndBackAsync(
         SqlPlace old, SqlPlace fresh, string? connectionString, Action<AkkaConfigurationBuilder, SqlPlace> withSql)
     {
-        // SQLite takes the default way back.
+        // The runs on servers take new offsets on the way back.
         bool keepsOffsets = connectionString is null;
         string directory = _folder.File("data");
         ShardedShop.Bookmark? bookmark = null;
@@ -123,7 +123,7 @@ public sealed class ShardedMoveTests(SqlServers servers) : IClassFixture<SqlServ
         });
         Assert.Contains("the move is over", await MoveAsync(old, exitCode: 3), StringComparison.Ordinal);
         Assert.Contains("are not empty", await MoveAsync(old, "back", exitCode: 3), StringComparison.Ordinal);
-        string steps = await MoveAsync(fresh, keepsOffsets ? "back --keep-offsets" : "back");
+        string steps = await MoveAsync(fresh, keepsOffsets ? "back" : "back --new-offsets");
 
         Assert.InRange(bookmark!.Offset, 1L << 40, long.MaxValue);
         Assert.Equal(keepsOffsets, steps.Contains(NextSteps.PassesGaps, StringComparison.Ordinal));
