@@ -303,7 +303,6 @@ internal sealed class HostedDatabases : Setup, IExtension
         var conflicts = new SettingConflicts(
             system, Array.FindAll(setups, setup => Defaults.Embedded.Contains(setup.Settings.DatabaseName)));
         Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
-        Array.ForEach([.. Plugins.Warnings(system.Settings.Config)], host.Warn);
         host.WarnOfMissingServices();
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
         IEnumerable<string> problems =
@@ -324,6 +323,7 @@ internal sealed class HostedDatabases : Setup, IExtension
             .. setups.SelectMany(setup => NodeRequirements.ProblemsOf(system, setup)),
             .. DatabaseConflicts.Problems(setups, Deciders),
             .. conflicts.Problems(),
+            .. Plugins.Problems(system.Settings.Config),
         ];
         return [.. problems.Distinct()];
     }

@@ -54,8 +54,8 @@ public static class HarmonyPersistenceHostingExtensions
 
     /// <summary>The same with options objects, which Cluster Sharding's options also take.</summary>
     /// <remarks>
-    /// Options make their plugin the default one, even in a second call. Create those of a further journal with
-    /// <c>isDefaultPlugin: false</c>.
+    /// Options make their plugin the default one, and two defaults fail the host's start. Create those of a further
+    /// journal with <c>isDefaultPlugin: false</c>.
     /// </remarks>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="journalOptions">The journal and its read journal; null for none.</param>

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence.Hosting;
@@ -17,34 +18,30 @@ public sealed class MisplacedDataTests
     private static readonly QueueDefinition<string> Mail = new("mail");
 
     [Theory]
-    [InlineData("options", "audit", 2)]
-    [InlineData("WithJournal", "audit", 1)]
-    [InlineData("not the default", "harmony", 0)]
-    [InlineData("identifier", "harmony", 0)]
-    [InlineData("chosen", "audit", 0)]
-    public async Task SecondPlugin_ThatTakesTheDefaultUnasked_KeepsItWithAWarning(string how, string winner, int count)
+    [InlineData("options", 2)]
+    [InlineData("WithJournal", 1)]
+    public async Task SecondPlugin_ThatTakesTheDefaultUnasked_FailsTheStart(string how, int plugins)
     {
-        using var log = new RecordingLogger();
         await using var nodes = new TestNodes();
 
-        ActorSystem system = await nodes.StartAsync(
-            akka => AddSecond(akka.WithHarmonyDb(nodes.In("local")).WithHarmonyPersistence()),
-            services => services.AddSingleton<ILoggerProvider>(log));
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => StartWithSecondAsync(nodes, how));
+
+        Assert.Equal(plugins, Regex.Count(refusal.Message, @"\.harmony and \S+\.audit .*isDefaultPlugin: false"));
+        Assert.False(Directory.Exists(Path.Combine(nodes.Root, "local")));
+    }
+
+    [Theory]
+    [InlineData("not the default", "harmony")]
+    [InlineData("identifier", "harmony")]
+    [InlineData("chosen", "audit")]
+    public async Task SecondPlugin_IsTheDefault_OnlyIfItIsChosen(string how, string winner)
+    {
+        await using var nodes = new TestNodes();
+
+        ActorSystem system = await StartWithSecondAsync(nodes, how);
 
         const string Section = "akka.persistence.journal";
         Assert.Equal($"{Section}.{winner}", system.Settings.Config.GetString($"{Section}.plugin"));
-        string[] warnings = WarningsOf(log, "isDefaultPlugin");
-        Assert.Equal(count, warnings.Length);
-        Assert.All(warnings, warning => Assert.Matches(@"\.harmony and \S+\.audit", warning));
-
-        AkkaConfigurationBuilder AddSecond(AkkaConfigurationBuilder akka) => how switch
-        {
-            "options" => akka.WithHarmonyPersistence(new(identifier: "audit"), snapshotOptions: new(true, "audit")),
-            "WithJournal" => akka.WithJournal(new HarmonyJournalOptions { Identifier = "audit" }),
-            "not the default" => akka.WithHarmonyPersistence(new(false, "audit"), snapshotOptions: new(false, "audit")),
-            "identifier" => akka.WithHarmonyPersistence(pluginIdentifier: "audit"),
-            _ => akka.WithHarmonyPersistence(pluginIdentifier: "audit", isDefaultPlugin: true),
-        };
     }
 
     [Fact]
@@ -94,6 +91,19 @@ public sealed class MisplacedDataTests
         static async Task<string> ErrorOfAsync(Func<Task> call) =>
             (await Assert.ThrowsAsync<DeliveryLostException>(call)).Message;
     }
+
+    private static Task<ActorSystem> StartWithSecondAsync(TestNodes nodes, string how) => nodes.StartAsync(akka =>
+    {
+        akka.WithHarmonyDb(nodes.In("local")).WithHarmonyPersistence();
+        return how switch
+        {
+            "options" => akka.WithHarmonyPersistence(new(identifier: "audit"), snapshotOptions: new(true, "audit")),
+            "WithJournal" => akka.WithJournal(new HarmonyJournalOptions { Identifier = "audit" }),
+            "not the default" => akka.WithHarmonyPersistence(new(false, "audit"), snapshotOptions: new(false, "audit")),
+            "identifier" => akka.WithHarmonyPersistence(pluginIdentifier: "audit"),
+            _ => akka.WithHarmonyPersistence(pluginIdentifier: "audit", isDefaultPlugin: true),
+        };
+    });
 
     private static AkkaConfigurationBuilder WithTwo(AkkaConfigurationBuilder akka, TestNodes nodes) => akka
         .WithHarmonyDb(nodes.In("orders"))
