@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
 using static HarmonyDB.Collections.Tests.SharedCluster;
@@ -181,6 +182,35 @@ public class WorkerTests(SharedCluster shared)
         await host.StopAsync();
 
         Assert.StartsWith("TimeoutException", (await Jobs.DeadLettersAsync().SingleAsync()).LastError);
+    }
+
+    [Theory]
+    [InlineData(null, 30)]
+    [InlineData(45, 45)]
+    [Trait("Speed", "Slow")]
+    public async Task Handler_ThatRunsForLong_DegradesTheHealth_UntilItReturns(int? timeoutMinutes, int limitMinutes)
+    {
+        await EnqueueAsync(1);
+        using IHost host = await StartAsync(
+            Limit, concurrency: 1, timeout: timeoutMinutes is { } minutes ? TimeSpan.FromMinutes(minutes) : null);
+        HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
+        Handler handler = await NextAsync();
+        var end = new TaskCompletionSource();
+        handler.CleanUp = end.Task;
+
+        _time.Advance(TimeSpan.FromMinutes(limitMinutes) - TimeSpan.FromSeconds(1));
+        Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        HealthReportEntry stuck = (await health.CheckHealthAsync()).Entries["harmonydb.handlers"];
+        Assert.Equal(HealthStatus.Degraded, stuck.Status);
+        Assert.Contains($"{nameof(Handler)} of {_jobs.Name}", stuck.Description, StringComparison.Ordinal);
+        Assert.Equal(timeoutMinutes is not null, handler.Token.IsCancellationRequested);
+        handler.Done.SetResult();
+        end.SetResult();
+        await Poll.UntilAsync(
+            "it is healthy", async () => (await health.CheckHealthAsync()).Status == HealthStatus.Healthy);
+        await host.StopAsync();
     }
 
     [Fact]
@@ -429,6 +459,7 @@ public class WorkerTests(SharedCluster shared)
         builder.Services.AddSingleton(Collections).AddSingleton(_begun).AddHarmonyWorker<int, Handler>(
             _jobs,
             options => (options.MaxConcurrency, options.DrainTimeout, options.Timeout) = (concurrency, drain, timeout));
+        builder.Services.AddHealthChecks();
         IHost host = builder.Build();
         await host.StartAsync();
         return host;
@@ -444,10 +475,15 @@ public class WorkerTests(SharedCluster shared)
 
         public bool ReturnsWhenCancelled { get; set; }
 
+        public CancellationToken Token { get; private set; }
+
+        /// <summary>What it waits for at its end, whatever its token says.</summary>
+        public Task CleanUp { get; set; } = Task.CompletedTask;
+
         public async Task HandleAsync(Delivery<int> delivery, CancellationToken cancellationToken)
         {
             _ = delivery.Item;
-            Delivery = delivery;
+            (Delivery, Token) = (delivery, cancellationToken);
             begun.Writer.TryWrite(this);
             try
             {
@@ -456,6 +492,10 @@ public class WorkerTests(SharedCluster shared)
             catch (OperationCanceledException) when (ReturnsWhenCancelled)
             {
                 // Like a loop that ends on IsCancellationRequested.
+            }
+            finally
+            {
+                await CleanUp;
             }
         }
 

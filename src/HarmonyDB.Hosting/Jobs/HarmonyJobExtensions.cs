@@ -87,6 +87,7 @@ public static class HarmonyJobExtensions
             JobHealthCheck.Register(services);
         }
 
+        StuckHandlers.Register(services);
         services.AddSingleton(identity).TryAddScoped<TJob>();
         return services.AddSingleton<IHostedService>(provider =>
             new HostedWorker(provider, $"The job \"{name}\"", options.Worker, collections =>

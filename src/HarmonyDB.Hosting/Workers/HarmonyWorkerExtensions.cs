@@ -27,6 +27,7 @@ public static class HarmonyWorkerExtensions
         var options = new HarmonyWorkerOptions();
         configure?.Invoke(options);
         services.TryAddScoped<THandler>();
+        StuckHandlers.Register(services);
 
         // AddHostedService would drop a second worker with the same types.
         return services.AddSingleton<IHostedService>(provider => new HostedWorker(

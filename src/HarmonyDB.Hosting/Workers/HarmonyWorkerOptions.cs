@@ -41,6 +41,10 @@ public sealed class HarmonyWorkerOptions
     /// How long an attempt may run: 1 millisecond to 1 day. Its token is then cancelled, and it fails with a
     /// <see cref="TimeoutException"/> once the handler returns. Null, the default, sets no limit.
     /// </summary>
+    /// <remarks>
+    /// An attempt that has run for 30 minutes, or for this time if it is longer, degrades the health check
+    /// <c>harmonydb.handlers</c>.
+    /// </remarks>
     public TimeSpan? Timeout
     {
         get;

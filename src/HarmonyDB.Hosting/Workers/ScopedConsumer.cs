@@ -11,6 +11,8 @@ internal abstract partial class ScopedConsumer<TItem, THandler>(
     : QueueConsumer<TItem>(queue, options.ClaimFor)
     where THandler : class
 {
+    private readonly StuckHandlers _stuck = services.GetRequiredService<StuckHandlers>();
+
     protected ILogger Logger { get; } = HostLoggers.For<THandler>(services);
 
     protected override bool TricklesRetries => options.TrickleRetries;
@@ -24,6 +26,8 @@ internal abstract partial class ScopedConsumer<TItem, THandler>(
         using IDisposable? guard = Scheduler.GuardThreadPool();
         await Scheduler.Yield();
         BackgroundWork.End();
+        TimeSpan limit = options.Timeout > StuckHandlers.Limit ? options.Timeout.Value : StuckHandlers.Limit;
+        using IDisposable watch = _stuck.Watch(limit, Time, () => ReportStuck(id, limit));
         if (options.Timeout is not { } timeout)
         {
             await CallAsync(call, token).ConfigureAwait(false);
@@ -59,6 +63,21 @@ internal abstract partial class ScopedConsumer<TItem, THandler>(
             token.ThrowIfCancellationRequested();
         }
     }
+
+    // The text lacks the item's id, since health endpoints often need no login.
+    private string ReportStuck(string id, TimeSpan limit)
+    {
+        LogStuck(Logger, id, Name, limit);
+        return $"The handler {typeof(THandler).Name} of {Name} has run for over {limit}. The log names its item.";
+    }
+
+    [LoggerMessage(
+        112,
+        LogLevel.Warning,
+        "\"{Id}\" of {Queue} has been in its handler for {Duration}, and keeps its slot. If the handler hangs, "
+        + "restart this process. A Timeout cancels such a call, or allows for a longer one.",
+        EventName = "HandlerStuck")]
+    private static partial void LogStuck(ILogger logger, string id, string queue, TimeSpan duration);
 
     [LoggerMessage(
         110,

@@ -148,6 +148,7 @@ internal sealed class WorkerNode(WorkerWorld world, string name, HarmonyWorkerOp
         using var abort = new CancellationTokenSource();
         await using ServiceProvider services = new ServiceCollection()
             .AddSingleton(this)
+            .AddSingleton<StuckHandlers>()
             .AddSingleton<ILogger<WorkerNode>>(NullLogger<WorkerNode>.Instance)
             .BuildServiceProvider();
         _stop = () =>
