@@ -107,7 +107,7 @@ const string Usage = """
                 --round-trip-ms N (0; needs root, iproute2 and gcc)
                 --dir DIR (temporary)  --check
       typed     events of ten members with the default serializer, against the same peer and another build
-                --against DIR with that build's libraries  --only 100,recovery,catchup  --events N (100000)
+                --against DIR with that build's libraries  --only 100,recovery,catchup,compress  --events N (100000)
                 --seconds N (3)  --rounds N (9)  --warm-up N (180)  --peer postgres|none (postgres)  --dir DIR  --check
       sizes     space and speed for values from 100 bytes to 100 KB, against the same peer (30 GiB of disk)
                 --only event-space,key-space,reads,persist,recover,compression  --of SHAPE,... such as 2000,mix,json

@@ -10,6 +10,9 @@ internal sealed class EventShape
     /// <summary>The name of the shape whose events are objects, <see cref="OrderPlaced"/>, and not bytes.</summary>
     public const string Typed = "typed";
 
+    /// <summary>The same objects with a long list, so that they are large enough to be compressed.</summary>
+    public const string LargeTyped = "typed-large";
+
     private const int SampleCount = 256;
     private const int OrdersPerEvent = 20;
 
@@ -23,19 +26,22 @@ internal sealed class EventShape
         var random = new Random(1);
         _samples = [.. Enumerable.Range(0, SampleCount).Select(i => name switch
         {
-            Typed => [],
+            Typed or LargeTyped => [],
             "json" => Json(i),
             "mix" => RandomBytes(random, LogNormal(random)),
             _ => RandomBytes(random, int.Parse(name, provider: null)),
         })];
         _isJson = name == "json";
-        IsTyped = name == Typed;
+        IsTyped = name is Typed or LargeTyped;
+        FurtherCoupons = name == LargeTyped ? 60 : 0;
         MeanBytes = _samples.Average(sample => sample.Length);
     }
 
     public double MeanBytes { get; }
 
     public bool IsTyped { get; }
+
+    public int FurtherCoupons { get; }
 
     /// <param name="name">
     /// A number of random bytes; <c>mix</c> for log-normal sizes with a median of 1.5 KB; or <c>json</c> for 4 KB.

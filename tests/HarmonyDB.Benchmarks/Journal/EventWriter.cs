@@ -58,7 +58,7 @@ internal sealed class EventWriter(string id, string? tag, EventShape shape) : Un
             return OrderEvents.Data(Random.Shared.Next(1_000_000), (int)LastSequenceNr);
         }
 
-        object data = shape.IsTyped ? OrderPlaced.Of(_next++) : shape.Next(_next++);
+        object data = shape.IsTyped ? OrderPlaced.Of(_next++, shape.FurtherCoupons) : shape.Next(_next++);
         return tag is null ? data : new Tagged(data, [tag]);
     }
 

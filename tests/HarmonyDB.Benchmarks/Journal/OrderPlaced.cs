@@ -20,7 +20,7 @@ public sealed record OrderPlaced(
     List<string> Coupons,
     bool IsGift)
 {
-    public static OrderPlaced Of(long number) => new(
+    public static OrderPlaced Of(long number, int furtherCoupons) => new(
         Guid.NewGuid(),
         $"customer-{number % 10_000}",
         $"item-{number % 997}",
@@ -29,6 +29,17 @@ public sealed record OrderPlaced(
         "EUR",
         (Channel)(number % 3),
         DateTimeOffset.UtcNow,
-        number % 4 == 0 ? ["WELCOME"] : [],
+        CouponsOf(number, furtherCoupons),
         number % 7 == 0);
+
+    private static List<string> CouponsOf(long number, int further)
+    {
+        List<string> coupons = number % 4 == 0 ? ["WELCOME"] : [];
+        for (int i = 0; i < further; i++)
+        {
+            coupons.Add($"SEASON-{(number + i) * 7919 % 99_991}");
+        }
+
+        return coupons;
+    }
 }

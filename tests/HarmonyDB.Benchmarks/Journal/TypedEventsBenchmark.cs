@@ -16,6 +16,10 @@ internal sealed class TypedEventsBenchmark(
         new("typed-100-build", Verb, "the same over the other build's", 1.1),
         new("typed-recovery-build", Verb, "events/s of one long recovery, over the other build's", 2),
         new("typed-catchup-build", Verb, "events/s of a projection's catch-up, over the other build's", 1.5),
+        new("typed-compress-100", Verb, "events/s of 100 actors, with compression over without", 0.95),
+        new("typed-compress-recovery", Verb, "the same for one long recovery", 0.95),
+        new("typed-compress-large-100", Verb, "events/s of 100 actors with events of 1 KB, likewise", 0.8),
+        new("typed-compress-large-recovery", Verb, "the same for one long recovery", 0.7),
     ];
 
     private readonly int _milliseconds = 1000 * arguments.Number("--seconds", 3, 1, 3600);
@@ -29,6 +33,21 @@ internal sealed class TypedEventsBenchmark(
     public async Task<int> RunAsync(bool check)
     {
         ClusterFigure.CheckSelection(only, All);
+        if (only is [] || only.Any(part => !part.Contains("compress", StringComparison.Ordinal)))
+        {
+            await CompareWithPeersAsync();
+        }
+
+        if (only.Any(part => part.Contains("compress", StringComparison.Ordinal)))
+        {
+            await CompareCompressionAsync();
+        }
+
+        return ClusterFigure.Report(_figures, check, All);
+    }
+
+    private async Task CompareWithPeersAsync()
+    {
         using var builds = new TemporaryFolder();
         Build? other = _other is "" ? null : Build.Stage([_other, Build.This.Name], builds.FullPath)[0];
         await using SqlJournal? sql = SqlJournal.IsWanted(arguments) ? new(_directory, network, standbys: 2) : null;
@@ -46,15 +65,31 @@ internal sealed class TypedEventsBenchmark(
         // First, while the journals have the same events.
         await CompareAsync(
             "typed-catchup", async (hosts, _) => (await hosts[0]($"catch-up {_events}"))[0], own, peers[..1]);
-        await CompareAsync(
-            "typed-recovery", async (hosts, _) => (await hosts[0]($"recover {_events}"))[0], own, peers);
-        await CompareAsync(
-            "typed-100",
-            (hosts, round) => RateComparison.SpreadAsync(hosts, round, share => $"rate {share(100)} {_milliseconds}"),
-            own,
-            peers);
-        return ClusterFigure.Report(_figures, check, All);
+        await CompareAsync("typed-recovery", RecoverAsync, own, peers);
+        await CompareAsync("typed-100", PersistAsync, own, peers);
     }
+
+    private async Task CompareCompressionAsync()
+    {
+        const string Setting = "\nakka.persistence.journal.harmony.compress";
+        using var on = new JournalCluster(_directory, network, cancellationToken);
+        using var off = new JournalCluster(_directory, network, cancellationToken);
+        await on.StartAsync(3, hocon: $"{Setting} = on");
+        await off.StartAsync(3, hocon: $"{Setting} = off");
+        (string Figure, string Shape)[] sizes =
+            [("typed-compress", EventShape.Typed), ("typed-compress-large", EventShape.LargeTyped)];
+        foreach ((string figure, string shape) in sizes)
+        {
+            await Task.WhenAll(on.Hosts.Concat(off.Hosts).Select(host => host($"shape {shape}")));
+            await CompareAsync($"{figure}-recovery", RecoverAsync, on, [("", off.Hosts)]);
+            await CompareAsync($"{figure}-100", PersistAsync, on, [("", off.Hosts)]);
+        }
+    }
+
+    private async Task<double> RecoverAsync(LoadHost[] hosts, int round) => (await hosts[0]($"recover {_events}"))[0];
+
+    private Task<double> PersistAsync(LoadHost[] hosts, int round) =>
+        RateComparison.SpreadAsync(hosts, round, share => $"rate {share(100)} {_milliseconds}");
 
     private Task CompareAsync(string figure, RateLoad load, JournalCluster own, (string, LoadHost[]?)[] peers) =>
         only is [] || only.Any(part => ClusterFigure.Selects(part, $"{figure}-build"))
