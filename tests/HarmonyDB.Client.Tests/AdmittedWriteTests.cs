@@ -17,7 +17,8 @@ public sealed class AdmittedWriteTests : IDisposable
 
     public AdmittedWriteTests()
     {
-        _client = new EtcdClient(new() { RequestTimeout = TimeSpan.FromMinutes(5) }, new SilentNode(this));
+        _client = new EtcdClient(
+            new() { RequestTimeout = TimeSpan.FromMinutes(5), UseSession = false }, new SilentNode(this));
     }
 
     [Theory]

@@ -91,7 +91,7 @@ public sealed class OutcomeTests
     public async Task Put_EndpointWithoutAPort_ErrorNamesTheDefault(string endpoint, bool namesIt)
     {
         var node = new Node(takesRequest: false, () => throw new HttpRequestException("refused"));
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [endpoint] }, node);
+        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [endpoint], UseSession = false }, node);
 
         var failure = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new PutRequest()));
 
@@ -105,6 +105,7 @@ public sealed class OutcomeTests
             Endpoints = ["127.0.0.1:1", "127.0.0.1:2"],
             MaxResponseBytes = 2,
             RequestTimeout = TimeSpan.FromMinutes(1),
+            UseSession = false,
         };
         using var client = new EtcdClient(options, node);
         return await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new PutRequest()));

@@ -110,6 +110,7 @@ public sealed class AuthNode : IAsyncLifetime
     {
         _clients.Add(new EtcdClient(new EtcdClientOptions
         {
+            UseSession = false,
             Endpoints = [(url ?? Url).ToString()],
             Credentials = user is null ? null : new UserCredentials(user, password ?? PasswordOf(user)),
             Tls = tls,

@@ -337,6 +337,7 @@ public sealed class EtcdClientTests : ServerFixture
         await first.ConnectAsync(busy.LocalEndPoint!);
         using var client = new EtcdClient(new EtcdClientOptions
         {
+            UseSession = false,
             Endpoints = [busy.LocalEndPoint!.ToString()!, Server.Endpoint.ToString()],
             RequestTimeout = WaitLimit,
             ConnectTimeout = WaitLimit,
@@ -457,6 +458,7 @@ public sealed class EtcdClientTests : ServerFixture
     private EtcdClient TwiceTheSameServer() =>
         new(new EtcdClientOptions
         {
+            UseSession = false,
             Endpoints = [$"127.0.0.1:{Server.Endpoint.Port}", $"http://127.0.0.1:{Server.Endpoint.Port}"],
             RequestTimeout = WaitLimit,
             ConnectTimeout = WaitLimit,

@@ -71,6 +71,7 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
     {
         using var client = new EtcdClient(new EtcdClientOptions
         {
+            UseSession = false,
             Endpoints = [Leader.ClientEndpoint.ToString()],
             RequestTimeout = TimeSpan.FromSeconds(60),
             ConnectTimeout = TimeSpan.FromSeconds(60),

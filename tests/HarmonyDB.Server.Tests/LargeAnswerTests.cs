@@ -417,6 +417,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 
     private static EtcdClient Connect(HarmonyServer server) => new(new EtcdClientOptions
     {
+        UseSession = false,
         Endpoints = [server.Endpoint.ToString()],
         RequestTimeout = TimeSpan.FromSeconds(30),
         ConnectTimeout = TimeSpan.FromSeconds(30),
@@ -604,6 +605,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
                 """));
             Client = new EtcdClient(new EtcdClientOptions
             {
+                UseSession = false,
                 Endpoints = [Node.ClientEndpoint.ToString()],
                 RequestTimeout = TimeSpan.FromSeconds(30),
                 ConnectTimeout = TimeSpan.FromSeconds(30),

@@ -162,6 +162,7 @@ public sealed class LeaderlessClientTests : ServerFixture
     private static EtcdClient ClientOf(TimeSpan timeout, params HarmonyServer[] servers) =>
         new(new EtcdClientOptions
         {
+            UseSession = false,
             Endpoints = [.. servers.Select(server => server.Endpoint.ToString())],
             RequestTimeout = timeout,
             ConnectTimeout = WaitLimit,

@@ -37,6 +37,7 @@ public abstract class ServerFixture : IAsyncLifetime
         _server = await HarmonyServer.StartAsync(Database, Options);
         _client = new EtcdClient(new EtcdClientOptions
         {
+            UseSession = false,
             Endpoints = [_server.Endpoint.ToString()],
             RequestTimeout = WaitLimit,
             ConnectTimeout = WaitLimit,

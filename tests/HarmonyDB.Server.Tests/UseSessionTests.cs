@@ -141,17 +141,29 @@ public sealed class UseSessionTests(AuthNode node) : IClassFixture<AuthNode>, ID
     }
 
     [Fact]
-    public async Task ServerWithoutSessions_AmongTheEndpoints_WritesNothingAndNamesTheOption()
+    public async Task WriteThatMayHaveHappened_PassesOverAServerWithoutSessions()
     {
         await using HarmonyServer old =
             await HarmonyServer.StartAsync(new FakeDatabase(), new HarmonyServerOptions { Port = 0 });
         using HarmonyDbClient client = Connect(node.Url, old.Url);
 
-        await Assert.ThrowsAsync<OutcomeUnknownException>(() => LoseAsync(() => client.PutAsync(_key, _key)));
-        var refused = await Assert.ThrowsAsync<ServerFailedException>(() => client.PutAsync(_key, _key));
+        await LoseAsync(() => client.PutAsync(_key, _key));
 
-        Assert.Equal((1, false), (await VersionAsync(), refused.MayHaveHappened));
-        Assert.Contains("UseSession", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(1, await VersionAsync());
+    }
+
+    [Fact]
+    public async Task ServerWithoutSessions_TakesPlainWrites_WhichAreNotRepeated()
+    {
+        var database = new FakeDatabase();
+        await using HarmonyServer old = await HarmonyServer.StartAsync(database, new HarmonyServerOptions { Port = 0 });
+        using var client = new HarmonyDbClient(new EtcdClient(
+            new EtcdClientOptions { Endpoints = [$"{old.Url}"], RequestTimeout = AuthNode.WaitLimit }, _network));
+
+        await client.PutAsync(_key, _key);
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => LoseAsync(() => client.PutAsync(_key, _key)));
+
+        Assert.Equal(2, Assert.Single((await database.RangeAsync(new(_key))).KeyValues).Version);
     }
 
     private Task<T> LoseAsync<T>(Func<Task<T>> write)
@@ -170,7 +182,6 @@ public sealed class UseSessionTests(AuthNode node) : IClassFixture<AuthNode>, ID
             Endpoints = [.. urls.Select(url => url.ToString())],
             Credentials = new UserCredentials(user, PasswordOf(user)),
             RequestTimeout = AuthNode.WaitLimit,
-            UseSession = true,
         },
         _network));
 
@@ -220,7 +231,8 @@ public sealed class UseSessionTests(AuthNode node) : IClassFixture<AuthNode>, ID
                 Opened++;
             }
 
-            if (header is null || Interlocked.Exchange(ref _beforeLoss, null) is not { } meanwhile)
+            bool isWrite = header is not null || request.RequestUri.AbsolutePath == EtcdMethods.Put;
+            if (!isWrite || Interlocked.Exchange(ref _beforeLoss, null) is not { } meanwhile)
             {
                 return response;
             }

@@ -59,5 +59,8 @@ internal sealed record CommandHost(
                 TimeSpan.FromSeconds(Math.Max(1, 0.8 * timeout.TotalSeconds / Math.Max(1, endpoints.Count))),
             Tls = tls,
             Credentials = credentials,
+
+            // A session for each command would displace those of applications, of which a cluster keeps 4,096.
+            UseSession = false,
         });
 }

@@ -6,6 +6,7 @@ public sealed partial class EtcdClient
     private async Task<TResponse> RepeatAsync<TResponse>(
         SessionWrite write,
         Func<Uri, CallDeadline, Task<TResponse>> send,
+        Func<Func<Uri, CallDeadline, Task<TResponse>>> plainAttempts,
         TimeSpan timeout,
         CancellationToken cancellationToken)
     {
@@ -17,14 +18,23 @@ public sealed partial class EtcdClient
             try
             {
                 // A node that hangs must leave time for another.
-                using var deadline = new CallDeadline(Shorter(whole.Remaining, _timeout / 2), cancellationToken);
+                TimeSpan time = write.IsLarge ? whole.Remaining : Shorter(whole.Remaining, _timeout / 2);
+                using var deadline = new CallDeadline(time, cancellationToken);
                 TResponse response = await send(Endpoints[index], deadline).ConfigureAwait(false);
                 Volatile.Write(ref _current.Value, index);
                 return response;
             }
             catch (EtcdException failure)
             {
-                if (!write.CanRepeatAfter(failure))
+                bool canRepeat = write.CanRepeatAfter(failure);
+                if (write.NeedsPlainWrite(failure))
+                {
+                    _session!.Suspend();
+                    return await OnAnyNodeAsync(plainAttempts(), whole.Remaining, cancellationToken)
+                        .ConfigureAwait(false);
+                }
+
+                if (!canRepeat)
                 {
                     throw write.FailureAfter(failure);
                 }

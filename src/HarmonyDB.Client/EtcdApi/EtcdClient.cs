@@ -534,11 +534,12 @@ public sealed partial class EtcdClient : IDisposable
             return Fail(EtcdException.NotSent(Current));
         }
 
-        using SessionWrite? inSession = _session is null ? null : write.TryBeginIn(_session);
+        using SessionWrite? inSession = _session is { IsSuspended: false } ? write.TryBeginIn(_session) : null;
         var attempts = write.Attempts(_writes, first, _transport, inSession);
         Task<TResponse> call = inSession is null
             ? OnAnyNodeAsync(attempts, left, cancellationToken)
-            : RepeatAsync(inSession, attempts, left, cancellationToken);
+            : RepeatAsync(
+                inSession, attempts, () => write.Attempts(_writes, first: null, _transport), left, cancellationToken);
         await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return call.Exception?.InnerException is EtcdException failed
             ? Fail(failed)

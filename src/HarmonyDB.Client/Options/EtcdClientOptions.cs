@@ -45,14 +45,15 @@ public sealed record EtcdClientOptions
 
     /// <summary>
     /// Whether writes are repeated until <see cref="RequestTimeout"/> after a lost response, a failover or a restart of
-    /// the servers, and applied once. Default: false.
+    /// the servers, and applied once. Default: true.
     /// </summary>
     /// <remarks>
     /// It covers puts, deletes, transactions, granting and revoking leases, and journal writes of up to 256 KiB except
-    /// deleting snapshots. They fail unless the endpoint is a member of HarmonyDB at cluster version 7 or later. The
-    /// outcome is still unknown after the timeout, after a restore, and if a lost result was too large to be cached.
+    /// deleting snapshots. The outcome is still unknown after the timeout, after a restore, and if a lost result was
+    /// too large to be cached. Only a member of HarmonyDB at cluster version 7 or later has sessions. On other servers,
+    /// as without this option, a write that may have happened is not repeated.
     /// </remarks>
-    public bool UseSession { get; init; }
+    public bool UseSession { get; init; } = true;
 
     /// <summary>Resolves the endpoints' host names; null for the system's resolver.</summary>
     internal HostAddresses? Addresses { get; init; }

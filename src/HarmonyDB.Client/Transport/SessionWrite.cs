@@ -30,6 +30,9 @@ internal sealed class SessionWrite(WriteSession session, string path, IMessage r
         _ => null,
     };
 
+    /// <summary>Whether its upload may need most of its timeout.</summary>
+    public bool IsLarge { get; } = request.CalculateSize() >= Db.Budgets.LargeBytes;
+
     /// <summary>Makes an attempt.</summary>
     /// <exception cref="EtcdException">It failed. Ask <see cref="CanRepeatAfter"/>.</exception>
     public async Task<T> SendAsync<T>(
@@ -61,8 +64,11 @@ internal sealed class SessionWrite(WriteSession session, string path, IMessage r
         }
 
         return failure.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded
-            || (_mayHaveHappened && failure.Detail == EtcdErrors.TooManyRequests.Message);
+            || (_mayHaveHappened && (failure.Detail == EtcdErrors.TooManyRequests.Message || LacksSessions(failure)));
     }
+
+    /// <summary>Whether nothing was written, and the server takes the write only without a session.</summary>
+    public bool NeedsPlainWrite(EtcdException failure) => !_mayHaveHappened && LacksSessions(failure);
 
     /// <summary>The failure of the whole write, given that of its last attempt.</summary>
     public EtcdException FailureAfter(EtcdException last)
@@ -71,11 +77,13 @@ internal sealed class SessionWrite(WriteSession session, string path, IMessage r
         bool isResult = EtcdFailures.Of(last) is Db.LeaseException or Db.CompactedRevisionException
             or Db.JournalRuleException or Db.FutureRevisionException
             or Db.InvalidRequestException { Reason: Db.InvalidRequestReason.KeyNotFound };
-        string detail = last.IsUnknownMethod
-            ? $"{last.Detail}; with UseSession, list only members of HarmonyDB 0.8.0 or later, or turn that option off"
-            : last.Detail;
-        return new(last.StatusCode, detail, last.Endpoint, _mayHaveHappened && !isResult, last.InnerException);
+        return new(last.StatusCode, last.Detail, last.Endpoint, _mayHaveHappened && !isResult, last.InnerException);
     }
 
     public void Dispose() => session.End(_number.Sequence);
+
+    // A proxy that has routes only for etcd's services gives the same code as etcd, an older release or a node without
+    // data. A cluster that is being upgraded from an older release refuses to open a session.
+    private bool LacksSessions(EtcdException failure) => failure.StatusCode == GrpcStatusCode.Unimplemented
+        || (_sentIn is null && EtcdFailures.Of(failure) is Db.ClusterVersionException);
 }

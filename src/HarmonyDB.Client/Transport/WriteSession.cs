@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using HarmonyDB.Server.Journal;
 
 namespace HarmonyDB.Server.Client;
@@ -6,6 +7,9 @@ namespace HarmonyDB.Server.Client;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class WriteSession(GrpcTransport transport)
 {
+    // After this time, the servers may have been upgraded, or another one may be in use.
+    private static readonly TimeSpan SuspensionTime = TimeSpan.FromMinutes(1);
+
     private readonly Lock _gate = new();
 
     // Those of the writes that may still be sent. The numbering continues in a new session.
@@ -13,6 +17,14 @@ internal sealed class WriteSession(GrpcTransport transport)
     private ulong _lastSequence;
     private OpenSessionResponse? _current;
     private Task? _opening;
+    private long _suspendedAt;
+
+    /// <summary>Whether writes go without the session for now, since a server has none.</summary>
+    public bool IsSuspended =>
+        Volatile.Read(ref _suspendedAt) is not 0 and var since && Stopwatch.GetElapsedTime(since) < SuspensionTime;
+
+    /// <summary>Records that a server has no sessions.</summary>
+    public void Suspend() => Volatile.Write(ref _suspendedAt, Stopwatch.GetTimestamp());
 
     /// <summary>The current session, or a new one from this node. Concurrent writes share it.</summary>
     /// <exception cref="EtcdException">None could be opened.</exception>

@@ -84,6 +84,7 @@ internal sealed class AuthServers : IServerCluster
 
     private EtcdClient Connect() => new(new EtcdClientOptions
     {
+        UseSession = false,
         Endpoints = [.. _servers.Nodes.Select(node => node.Endpoint.ToString())],
         Credentials = new UserCredentials(User, _password),
         RequestTimeout = Timeout,

@@ -41,7 +41,7 @@ internal static class WatchFanout
         await cluster.ResumeAsync(cancellationToken);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var clients = cluster.Nodes
-            .Select(n => new EtcdClient(new EtcdClientOptions { Endpoints = [n.Endpoint.Authority] }))
+            .Select(n => new EtcdClient(new() { Endpoints = [n.Endpoint.Authority], UseSession = false }))
             .ToList();
         var counters = Enumerable.Range(0, watchers).Select(_ => new Counter()).ToList();
         var watches = counters.Select((counter, i) => CountAsync(clients[i % clients.Count], counter, ending.Token))

@@ -11,7 +11,7 @@ internal sealed class FollowerPuts(IEnumerable<Uri> endpoints, CancellationToken
         new() { Key = ByteString.CopyFromUtf8("/links"), Value = ByteString.CopyFrom(new byte[256]) };
 
     private readonly EtcdClient[] _clients =
-        [.. endpoints.Select(endpoint => new EtcdClient(new EtcdClientOptions { Endpoints = [$"{endpoint}"] }))];
+        [.. endpoints.Select(endpoint => new EtcdClient(new() { Endpoints = [$"{endpoint}"], UseSession = false }))];
 
     public Task<Calls> RunAsync(TimeSpan duration) => Roles.HoldAsync(
         () => Task.WhenAll(_clients.Select(LeaderTermAsync)),

@@ -74,8 +74,11 @@ public sealed class ClusterProcesses : IAsyncDisposable
             endpoints.Add(node.Endpoint.ToString());
         }
 
+        // These clients stand for etcd's, which have no session.
+        var options =
+            new EtcdClientOptions { Endpoints = endpoints, RequestTimeout = requestTimeout, UseSession = false };
+
         // With no other node to fail over to, a connect timeout shorter than the call's gains nothing.
-        var options = new EtcdClientOptions { Endpoints = endpoints, RequestTimeout = requestTimeout };
         return new EtcdClient(nodes.Length == 1 ? options with { ConnectTimeout = requestTimeout } : options);
     }
 
