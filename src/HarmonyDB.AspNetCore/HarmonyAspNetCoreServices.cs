@@ -15,8 +15,7 @@ public static class HarmonyAspNetCoreServices
     /// </summary>
     /// <remarks>
     /// The cache is thread-safe. A write completes once it is durable on a majority, and a failure is a
-    /// <see cref="HarmonyException"/>. With <c>harmony.compaction.mode = auto</c>, the first entry turns on periodic
-    /// compaction for all keys of the database.
+    /// <see cref="HarmonyException"/>.
     /// </remarks>
     /// <param name="services">The host's services.</param>
     /// <param name="configure">Changes the defaults.</param>
@@ -27,7 +26,7 @@ public static class HarmonyAspNetCoreServices
         ArgumentNullException.ThrowIfNull(services);
         var options = new HarmonyCacheOptions();
         configure?.Invoke(options);
-        string prefix = PrefixOf(CacheKeys.Root, options.InstanceName);
+        string prefix = PrefixOf("/harmony/cache/", options.InstanceName);
         services.AddSingleton<IBufferDistributedCache>(provider => new HarmonyCache(
             Resolve(provider, options.Database),
             prefix,

@@ -7,11 +7,7 @@ namespace HarmonyDB.Hosting;
 /// <summary>Adds typed collections and reminders to an ActorSystem of Akka.Hosting.</summary>
 public static class HarmonyCollectionsExtensions
 {
-    /// <summary>
-    /// Makes <see cref="HarmonyCollections"/> a service, for a database of <c>WithHarmonyDb</c>. With the default
-    /// <c>harmony.compaction.mode = auto</c>, it also turns on periodic compaction with 10 minutes, for all keys.
-    /// </summary>
-    /// <remarks>Call it on every node: the leader's compaction setting counts.</remarks>
+    /// <summary>Makes <see cref="HarmonyCollections"/> a service, for a database of <c>WithHarmonyDb</c>.</summary>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="indexes">The indexes that this program maintains.</param>
     /// <returns>The same builder.</returns>
@@ -39,7 +35,7 @@ public static class HarmonyCollectionsExtensions
 
     /// <summary>
     /// Makes <see cref="HarmonyReminders"/> a service, and delivers the reminders of the targets that this node has.
-    /// It includes <c>WithHarmonyCollections</c>, and so turns on compaction.
+    /// It includes <c>WithHarmonyCollections</c>.
     /// </summary>
     /// <remarks>Call it once for a database, on every node that schedules or receives reminders.</remarks>
     /// <param name="builder">The ActorSystem's builder.</param>

@@ -39,7 +39,7 @@ internal sealed class HostedDatabases : Setup, IExtension
     {
         _builder = builder;
         Defaults = new SystemSettings(builder);
-        var setup = new HostSetup(Prepare, ShutdownOrder.StopDatabases) { CompactionCause = Compaction.CauseOf };
+        var setup = new HostSetup(Prepare, ShutdownOrder.StopDatabases);
         var starter = new LastBuilderStep(
             typeof(Starter), () => Defaults.Apply([.. Deciders.Union(Names)]));
         builder.AddSetup(this).AddSetup(setup).WithExtensions(starter);
@@ -50,9 +50,6 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     /// <summary>The names of the databases; null is the unnamed one.</summary>
     public IReadOnlyList<string?> Names => [.. _databases.Select(database => database.Name)];
-
-    /// <summary>The databases whose history is compacted in the mode <c>auto</c>.</summary>
-    public DefaultCompaction Compaction { get; } = new();
 
     /// <summary>The check of Akka.Persistence's default plugins.</summary>
     public DefaultPlugins Plugins { get; } = new();
@@ -290,7 +287,6 @@ internal sealed class HostedDatabases : Setup, IExtension
                 """).WithFallback(host.DefaultsOf(name)));
         }
 
-        Compaction.Apply(system);
         List<string> leaseProblems = [];
         if (_hasLease)
         {

@@ -94,12 +94,6 @@ internal sealed record PluginSettings(
     public static string DefaultJournalOf(ActorSystem system) =>
         system.Settings.Config.GetString("akka.persistence.journal.plugin", HarmonyPersistence.JournalId);
 
-    /// <summary>The database of that journal; null for the unnamed one, and for another plugin's journal.</summary>
-    public static string? DatabaseOfDefaultJournal(ActorSystem system) =>
-        DefaultJournalOf(system) is var journal && IsOurs(system.Settings.Config, journal)
-            ? From(system, journal).Database
-            : null;
-
     /// <summary>Whether a path names one of HarmonyDB's plugins.</summary>
     public static bool IsOurs(Config config, string? pluginId) => !string.IsNullOrEmpty(pluginId)
         && config.GetString($"{pluginId}.class")?.StartsWith(

@@ -87,11 +87,6 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
             system, settings, setup.Servers!, factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)));
         OnShutdown(_ => node.StopAsync());
         var database = new DatalessDatabase(node, settings.Limits.RequestTimeout);
-        if (HostSetup.Of(system)?.CompactionCause(settings.DatabaseName) is { } cause)
-        {
-            database.Servers!.NeedCompaction(cause);
-        }
-
         var shortage = new MemberShortage(system, setup, knowsCluster: () => true);
         return new OpenDatabase(database, settings, factory, shortage, () => node.KnownVersion);
     }
@@ -102,11 +97,6 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
             setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
         var shortage = new MemberShortage(
             system, setup, () => header(0).ClusterId != 0 || started is HarmonyDb { Readiness.KnowsDatabase: true });
-        if (setup.Settings.Compaction is { Cause: { } cause } compaction)
-        {
-            log.CompactionTurnedOn(cause, compaction.Retention);
-        }
-
         if (system.Settings.HasCluster)
         {
             _secondCluster.Value.Tell(new SecondClusterActor.Database(

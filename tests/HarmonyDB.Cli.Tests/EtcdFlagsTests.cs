@@ -55,6 +55,8 @@ public sealed class EtcdFlagsTests : IDisposable
     [InlineData("--auto-compaction-retention 8", "harmony.compaction.retention = 8h")]
     [InlineData("--auto-compaction-retention 5m", "harmony.compaction.mode = periodic")]
     [InlineData("--auto-compaction-mode revision --auto-compaction-retention 8", "harmony.compaction.retention = 8")]
+    [InlineData("--auto-compaction-retention 0", "harmony.compaction.mode = off")]
+    [InlineData("--auto-compaction-mode periodic", "harmony.compaction.mode = off")]
     [InlineData("--quota-backend-bytes 8589934592", "harmony.store.quota-bytes = 8589934592")]
     [InlineData("--max-concurrent-streams 4294967295", "harmony.server.max-streams-per-connection = 1000000")]
     [InlineData("--experimental-watch-progress-notify-interval 1m0s", "harmony.watch.progress-interval = 1m0s")]

@@ -410,20 +410,13 @@ public abstract class HostingTests : IDisposable
 
     public sealed class Embedded : HostingTests
     {
-        [Theory]
-        [InlineData("", CompactionMode.Periodic, 10)]
-        [InlineData("compaction.retention = 2h", CompactionMode.Periodic, 120)]
-        [InlineData("compaction.mode = auto", CompactionMode.Periodic, 10)]
-        [InlineData("compaction { mode = auto, retention = auto }", CompactionMode.Periodic, 10)]
-        [InlineData("compaction.mode = off", CompactionMode.Off, 0)]
-        [InlineData("compaction.mode = periodic", CompactionMode.Periodic, 60)]
+        [Fact]
         [Trait("Speed", "Slow")]
-        public async Task Collections_AreAService_AndTurnOnCompactionUnlessAnotherModeIsSet(
-            string hocon, CompactionMode mode, int minutes)
+        public async Task Collections_AreAService_OnlyOfTheirDatabase()
         {
             var users = new DictionaryDefinition<int, User>("users");
             var byEmail = new IndexDefinition<User, string>(users, "email", user => user.Email);
-            using IHost host = await StartAsync(hocon, akka => akka
+            using IHost host = await StartAsync("", akka => akka
                 .WithHarmonyCollections(byEmail)
                 .WithHarmonyDb(options =>
                 {
@@ -434,19 +427,9 @@ public abstract class HostingTests : IDisposable
             HarmonyCollections collections = host.Services.GetRequiredService<HarmonyCollections>();
             await collections.Open(users).SetAsync(1, new User("a"));
 
-            CompactionSettings compaction = host.Services.GetRequiredService<HarmonyDb>().Settings.Compaction;
-            Assert.Equal((mode, TimeSpan.FromMinutes(minutes)), (compaction.Mode, compaction.Retention));
-            Assert.Equal(
-                CompactionMode.Off,
-                host.Services.GetRequiredKeyedService<HarmonyDb>("other").Settings.Compaction.Mode);
             Assert.Single(await system.GetHarmonyCollections().Open(users).FindAsync(byEmail, "a").ToListAsync());
             Assert.Contains("WithHarmonyCollections", Assert.Throws<InvalidOperationException>(
                 () => host.Services.GetRequiredKeyedService<HarmonyCollections>("other")).Message);
-            if (!hocon.Contains("mode", StringComparison.Ordinal))
-            {
-                await Poll.UntilAsync("the default is logged", () => Logged("turned on periodic compaction"));
-            }
-
             await host.StopAsync();
         }
     }

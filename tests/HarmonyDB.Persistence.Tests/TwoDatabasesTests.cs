@@ -78,8 +78,6 @@ public sealed class TwoDatabasesTests
         Assert.Equal(new JournalCopyProgress(2, 2, 2, 0, OffsetsKept: true), await copy.RunAsync());
         Assert.Equal(2, await copy.VerifyAsync());
         Assert.Equal([2L, 4L], (await billing.Streams.ReadAsync(new()).SingleAsync()).Select(e => e.Position));
-        Assert.Equal(TimeSpan.FromMinutes(10), HarmonyDb.GetNamed(system, "billing").Settings.Compaction.Retention);
-        Assert.Equal(TimeSpan.Zero, HarmonyDb.GetNamed(system, "idle").Settings.Compaction.Retention);
     }
 
     private static AkkaConfigurationBuilder Configure(

@@ -42,7 +42,7 @@ internal static class EmbeddingExamples
 
     public static void Compaction(AkkaConfigurationBuilder akka)
     {
-        akka.WithHarmonyDb(db => db.Hocon = "compaction { mode = periodic, retention = 1h }");
+        akka.WithHarmonyDb(db => db.Hocon = "compaction.retention = 12h");
     }
 
     public static void SeveralDatabases(AkkaConfigurationBuilder akka, IServiceProvider provider)

@@ -17,7 +17,6 @@ public sealed class TillTests
                 akka.extensions = ["HarmonyDB.Persistence.HarmonyPersistenceProvider, HarmonyDB.Persistence"]
                 akka.persistence.journal.plugin = "akka.persistence.journal.harmony"
                 akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.harmony"
-                harmony.compaction.mode = periodic
                 """,
             NodeStarted = node => new HarmonyProjections(node.System).Start(new Sales()),
         });

@@ -26,7 +26,6 @@ internal sealed class HostedCollections : Setup
     public static void Add(AkkaConfigurationBuilder builder, HarmonyCollectionsOptions options, string user)
     {
         HostedDatabases.Of(builder).Require(options.Database, user);
-        HostedDatabases.Of(builder).Compaction.Request(options.Database, user);
         if (builder.Setups.OfType<HostedCollections>().FirstOrDefault() is not { } hosted)
         {
             hosted = new HostedCollections();

@@ -11,8 +11,7 @@ public static class HarmonyProjectionHostingExtensions
 {
     /// <summary>
     /// Adds a projection of a journal of <c>WithHarmonyPersistence</c>. Call it on every node, with or without data;
-    /// one of them runs it at a time. It also adds the health check <c>akka.persistence.projections</c>, and turns
-    /// periodic compaction on in its journal's database and the default one's, unless a mode was chosen.
+    /// one of them runs it at a time. It also adds the health check <c>akka.persistence.projections</c>.
     /// </summary>
     /// <remarks>
     /// A projection that cannot be created, or whose name is taken, fails the host's start. One that takes scoped
@@ -46,9 +45,6 @@ public static class HarmonyProjectionHostingExtensions
             var instances = new HandlerInstances<Projection>(services, create, isService);
             try
             {
-                string journal = instances.First.JournalPluginId ?? PluginSettings.DefaultJournalOf(system);
-                string? database = PluginSettings.From(system, journal).Database;
-                DefaultCompaction.TurnOn(system, database, nameof(WithHarmonyProjection));
                 ProjectionNode.Of(system).Start(instances, role);
             }
             catch
@@ -74,8 +70,6 @@ public static class HarmonyProjectionHostingExtensions
             return known;
         }
 
-        HostedDatabases.Of(builder).Compaction
-            .Request(PluginSettings.DatabaseOfDefaultJournal, nameof(WithHarmonyProjection));
         HostedDatabases.Of(builder).Defaults.Add("akka.coordinated-shutdown.phases.service-stop.timeout = 15s");
         var registrations = new ProjectionRegistrations();
         builder

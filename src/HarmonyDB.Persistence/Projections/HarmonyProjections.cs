@@ -20,8 +20,7 @@ public sealed class HarmonyProjections(ActorSystem system)
         ProjectionNode.Of(system ?? throw new ArgumentNullException(nameof(system)));
 
     /// <summary>
-    /// Adds a projection to this node until its ActorSystem stops; for programs without Akka.Hosting. It leaves
-    /// <c>harmony.compaction.mode</c> as it is, so turn that on.
+    /// Adds a projection to this node until its ActorSystem stops; for programs without Akka.Hosting.
     /// </summary>
     /// <param name="projection">The projection. It is not disposed.</param>
     /// <param name="role">Only nodes with this role in <c>akka.cluster.roles</c> run it; null for all nodes.</param>

@@ -6,11 +6,6 @@ namespace HarmonyDB.Persistence;
 /// <summary>The log messages of one projection. Thread-safe.</summary>
 internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projection)
 {
-    public void NoCompaction() => log.Warning(
-        "The database of the projection {0} has compaction off, so it grows with every event. Set its "
-        + "compaction.mode to periodic on all members, or compact it yourself.",
-        projection);
-
     public void Owned(long position, bool isPaused) => log.Info(
         "This node owns the projection {0}, which is {1} offset {2}.",
         projection,

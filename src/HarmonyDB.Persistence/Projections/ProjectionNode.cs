@@ -91,12 +91,6 @@ internal sealed class ProjectionNode : IExtension
                     nameof(projection));
             }
 
-            DefaultCompaction.CheckServers(database, "A projection");
-            if (database is HarmonyDb { Settings.Compaction.Mode: CompactionMode.Off })
-            {
-                context.Log.NoCompaction();
-            }
-
             DateTime now = DateTime.UtcNow;
             Task begun = RunInBackground(() => FirstCheckpoint.EnsureAsync(context, now, stopping));
             context.Gate.Begun = begun;

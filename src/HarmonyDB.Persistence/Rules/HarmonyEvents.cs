@@ -61,9 +61,7 @@ public sealed class HarmonyEvents
     }
 
     /// <summary>Adds a rule to this node until its ActorSystem stops; for programs without Akka.Hosting.</summary>
-    /// <remarks>
-    /// Call it before any actor writes. It leaves <c>harmony.compaction.mode</c> as it is, so turn that on.
-    /// </remarks>
+    /// <remarks>Call it before any actor writes.</remarks>
     /// <param name="rule">The rule. It is not disposed.</param>
     /// <param name="collections">What it writes, in the journal's database. All rules of a journal share them.</param>
     /// <param name="pending">As in <c>WithHarmonyRule</c>.</param>

@@ -10,8 +10,7 @@ public static class HarmonyRuleHostingExtensions
 {
     /// <summary>
     /// Adds a rule to a journal of <c>WithHarmonyPersistence</c>. Call it on every node that writes under the rule's
-    /// prefix. It also adds the health check <c>akka.persistence.rules</c>, and turns periodic compaction on in the
-    /// journal's database, unless a mode was chosen.
+    /// prefix. It also adds the health check <c>akka.persistence.rules</c>.
     /// </summary>
     /// <remarks>
     /// The rule writes the collections of that database, with the options and indexes of <c>WithHarmonyCollections</c>.
@@ -51,7 +50,6 @@ public static class HarmonyRuleHostingExtensions
             {
                 string journal = instances.First.JournalPluginId ?? PluginSettings.DefaultJournalOf(system);
                 string? database = PluginSettings.From(system, journal).Database;
-                DefaultCompaction.TurnOn(system, database, nameof(WithHarmonyRule));
                 RuleSet.Of(system, journal).Add(
                     new LocalRule(instances, isPending), HostedCollections.CollectionsOrDefault(system, database));
             }
@@ -71,8 +69,6 @@ public static class HarmonyRuleHostingExtensions
             return known;
         }
 
-        HostedDatabases.Of(builder).Compaction
-            .Request(PluginSettings.DatabaseOfDefaultJournal, nameof(WithHarmonyRule));
         var registrations = new RuleRegistrations();
         builder
             .AddSetup(registrations)

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using HarmonyDB.Client;
-using HarmonyDB.Configuration;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
@@ -53,7 +52,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _upkeep = new LeaderUpkeep(settings, client, _log);
         _scanner = new HashScanner(settings, Self, _log);
         _streams = new StreamUpkeep(settings.UploadTimeout);
-        _space = new SpaceMonitor(settings.QuotaBytes, settings.Compaction.Mode != CompactionMode.Off);
+        _space = new SpaceMonitor(settings.QuotaBytes);
 
         Receive<LeaderKnown>(_upkeep.Follow);
         Receive<ClockTick>(_ =>
@@ -122,11 +121,11 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
             }
 
             DespiteDamage(() => streamCommands = _streams.Due(now, read));
-            DespiteDamage(() => _upkeep.TurnOnCompaction(read, _stored!.Value.State.Revision));
         }
 
         (ulong applied, KeyspaceState state, AlarmSet alarms) = _stored!.Value;
         var space = new SpacePressure(_settings.Space(), _settings.QuotaBytes, _settings.Health().IsDiskFull);
+        _space.CompactsItself = _upkeep.CompactsItself && !_upkeep.KeepsHistory(state);
         CheckSpace(now, space.Store, alarms);
         ulong self = _settings.Members().Self;
         foreach (AlarmCommand change in _alarms.Due(now, self, _settings.Health(), alarms, _upkeep.IsLeader))

@@ -19,11 +19,8 @@ internal sealed record HousekeepingSettings(
     Func<ReadTransaction> BeginRead,
     Func<(ulong Self, IReadOnlyCollection<ulong> Voters)> Members)
 {
-    /// <summary><see cref="Compaction"/> as it is now, since a feature can turn it on.</summary>
-    public Func<CompactionSettings>? CurrentCompaction { get; init; }
-
-    /// <summary>The keys that turn on <c>mode = auto</c>, whichever process wrote them.</summary>
-    public IReadOnlyList<CompactionTrigger> CompactionTriggers { get; init; } = [];
+    /// <inheritdoc cref="Messages.ClusterConfiguration.CompactsByDefault"/>
+    public Func<bool> CompactsByDefault { get; init; } = () => true;
 
     /// <summary>The health of this node.</summary>
     public Func<MemberHealth> Health { get; init; } = () => new MemberHealth(false, false, []);

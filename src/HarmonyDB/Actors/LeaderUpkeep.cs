@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Google.Protobuf;
-using HarmonyDB.Configuration;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -18,10 +17,9 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
 {
     private readonly SessionExpiry _sessions = new(settings.SessionsExpireAfter);
     private readonly EarlyCompaction _early = new();
-    private AutoCompaction _compaction = new(settings.Compaction);
+    private readonly AutoCompaction _compaction = new(settings.Compaction);
     private ulong _lastProposal;
     private bool _isProposing;
-    private long _probedRevision;
     private TimeSpan _checkedAt = settings.Clock();
     private StateSummary? _checked;
 
@@ -41,23 +39,12 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
         Leader = leader;
     }
 
-    /// <summary>With <c>mode = auto</c>, turns on periodic compaction once a feature needs it.</summary>
-    public void TurnOnCompaction(ReadTransaction read, long revision)
-    {
-        bool hasChanged = revision != _probedRevision;
-        _probedRevision = revision;
-        bool isWaiting = !CompactsItself && settings.Compaction.AutoRetention is not null;
-        if (isWaiting && settings.CurrentCompaction?.Invoke() is { Mode: CompactionMode.Periodic } current)
-        {
-            _compaction = new(current);
-        }
-        else if (isWaiting && hasChanged && FindTrigger(read) is { } trigger)
-        {
-            CompactionSettings turnedOn = settings.Compaction.TurnOn(trigger.Cause);
-            _compaction = new(turnedOn);
-            log.CompactionTurnedOn(trigger.Cause, turnedOn.Retention);
-        }
-    }
+    /// <summary>
+    /// Whether history stays until space is short. The users of an earlier release may rely on a history that was never
+    /// compacted, and a compaction cannot be undone.
+    /// </summary>
+    public bool KeepsHistory(KeyspaceState state) =>
+        settings.Compaction.IsDefault && state.CompactedRevision == 0 && !settings.CompactsByDefault();
 
     /// <summary>Notes the progress of the store. Every member does, so that a new leader knows what is old.</summary>
     public void Observe(TimeSpan now, ulong applied, KeyspaceState state, SpacePressure space)
@@ -111,9 +98,6 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
         }
     }
 
-    private CompactionTrigger? FindTrigger(ReadTransaction read) => settings.CompactionTriggers
-        .FirstOrDefault(trigger => KeyspaceReader.Range(read, trigger.FirstKey, default).KeyValues is [_]);
-
     private CommandBatch Due(TimeSpan now, KeyspaceState state, List<Command> streamCommands)
     {
         // First, because it throws if no reader is free, and then nothing else may count as proposed.
@@ -122,7 +106,8 @@ internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef clie
 
         // A damaged member leads only if no voter is sound. A compaction that met the bad page would stall it.
         bool mayCompact = !settings.IsStoreDamaged();
-        if (mayCompact && _compaction.Due(now, state.Revision, state.CompactedRevision) is { } revision)
+        if (mayCompact && !KeepsHistory(state)
+            && _compaction.Due(now, state.Revision, state.CompactedRevision) is { } revision)
         {
             _compaction.Proposed(now);
             log.Compacting(revision);

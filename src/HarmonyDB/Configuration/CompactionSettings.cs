@@ -6,7 +6,6 @@ namespace HarmonyDB.Configuration;
 public sealed record CompactionSettings
 {
     private static readonly TimeSpan DefaultRetention = TimeSpan.FromHours(1);
-    private static readonly TimeSpan HostedRetention = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan RetentionMinimum = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetentionMaximum = TimeSpan.FromDays(3650);
 
@@ -26,23 +25,11 @@ public sealed record CompactionSettings
     /// <summary>Whether history within the retention is given up when space is short.</summary>
     internal bool MayShortenRetention { get; init; }
 
-    /// <summary>While <c>mode = auto</c> is not turned on: the retention that it will have. Null otherwise.</summary>
-    internal TimeSpan? AutoRetention { get; init; }
-
-    /// <summary>What has turned on <c>mode = auto</c>, for the log. Null if nothing has.</summary>
-    internal string? Cause { get; init; }
-
-    private bool HasDefaultRetention { get; init; }
-
-    /// <summary>Makes <c>mode = auto</c> periodic, for a feature that rewrites keys all the time.</summary>
-    internal CompactionSettings TurnOn(string cause) => AutoRetention is { } retention
-        ? this with { Mode = CompactionMode.Periodic, Retention = retention, AutoRetention = null, Cause = cause }
-        : this;
-
-    /// <summary>The same with the default retention of Akka.Hosting's features.</summary>
-    internal CompactionSettings TurnOnForHost(string cause) =>
-        (HasDefaultRetention && AutoRetention is not null ? this with { AutoRetention = HostedRetention } : this)
-            .TurnOn(cause);
+    /// <summary>
+    /// Whether neither the mode nor the retention was chosen. A database of an earlier release that was never compacted
+    /// then keeps its history until space is short.
+    /// </summary>
+    internal bool IsDefault { get; init; }
 
     internal static CompactionSettings From(SettingsReader reader)
     {
@@ -52,11 +39,11 @@ public sealed record CompactionSettings
         string text = reader.Text(ModePath);
         CompactionMode mode = text switch
         {
-            "periodic" => CompactionMode.Periodic,
+            "auto" or "periodic" => CompactionMode.Periodic,
             "revision" => CompactionMode.Revision,
             _ => CompactionMode.Off,
         };
-        if (mode == CompactionMode.Off && text != "auto" && !reader.IsOff(ModePath))
+        if (mode == CompactionMode.Off && !reader.IsOff(ModePath))
         {
             reader.Problems.Add($"{ModePath} is \"{text}\"; it must be auto, off, periodic or revision.");
         }
@@ -75,10 +62,15 @@ public sealed record CompactionSettings
         // A number meant as minutes, hours or revisions would be read as milliseconds and discard all history.
         string given = reader.Text(RetentionPath);
         bool isDefault = given == "auto";
-        bool isTurnedOn = text == "auto" && reader.CompactionCause is not null;
         TimeSpan retention = DefaultRetention;
-        bool isTimed = mode == CompactionMode.Periodic || isTurnedOn;
-        if (isTimed && SettingValues.IsBareNumber(given)
+        bool isTimed = mode == CompactionMode.Periodic;
+        if (text == "auto" && SettingValues.IsBareNumber(given))
+        {
+            reader.Problems.Add(
+                $"{RetentionPath} is {given} without a unit. Add the unit, as in {given}m or {given}h, or set "
+                + $"{ModePath} = revision.");
+        }
+        else if (isTimed && SettingValues.IsBareNumber(given)
             && SettingValues.ParseTicks(given) < TimeSpan.TicksPerMinute)
         {
             reader.Problems.Add(
@@ -90,26 +82,24 @@ public sealed record CompactionSettings
             retention = reader.Duration(RetentionPath, RetentionMinimum, RetentionMaximum);
         }
 
-        var settings = new CompactionSettings
+        return new CompactionSettings
         {
             Mode = mode,
             Retention = mode == CompactionMode.Periodic ? retention : TimeSpan.Zero,
             RetentionRevisions = mode == CompactionMode.Revision ? revisions : 0,
-            AutoRetention = text == "auto" ? retention : null,
-            HasDefaultRetention = isDefault,
+            IsDefault = text == "auto" && isDefault,
             MayShortenRetention = reader.Text(ShortenPath) == "auto" ? isDefault : reader.Switch(ShortenPath),
         };
-        return reader.CompactionCause is { } cause ? settings.TurnOnForHost(cause) : settings;
     }
 }
 
 /// <summary>How automatic compaction chooses the history to discard.</summary>
 public enum CompactionMode
 {
-    /// <summary>Only on request. It also stands for <c>auto</c>, which compacts once the cache is in use.</summary>
+    /// <summary>Only on request.</summary>
     Off,
 
-    /// <summary>History older than the retention time.</summary>
+    /// <summary>History older than the retention time. It also stands for <c>auto</c>, the default.</summary>
     Periodic,
 
     /// <summary>History beyond the retained number of revisions.</summary>

@@ -49,7 +49,6 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         var reader = new SettingsReader(config)
         {
             ConfigureArchive = ArchiveSetup.Of(system, database),
-            CompactionCause = HostSetup.Of(system)?.CompactionCause(database),
             SslSetup = SslSetupOf(system),
         };
         SettingNames.Check(given, reader.Problems);
@@ -141,7 +140,6 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         var reader = new SettingsReader(derived.WithFallback(config))
         {
             ConfigureArchive = given.ConfigureArchive,
-            CompactionCause = given.CompactionCause,
             SslSetup = given.SslSetup,
         };
         reader.Problems.AddRange(given.Problems);

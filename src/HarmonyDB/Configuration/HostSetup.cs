@@ -15,9 +15,6 @@ internal sealed class HostSetup(Func<ExtendedActorSystem, ILoggerFactory?> prepa
     /// <summary>The phase of the coordinated shutdown in which the databases stop.</summary>
     public string StopPhase => stopPhase;
 
-    /// <summary>The call of the application that turns on a database's compaction; null if there is none.</summary>
-    public Func<string?, string?> CompactionCause { get; init; } = _ => null;
-
     /// <summary>A system's setup; null if it has none.</summary>
     public static HostSetup? Of(ActorSystem system) =>
         system.Settings.Setup.Get<HostSetup>() is { HasValue: true } setup ? setup.Value : null;

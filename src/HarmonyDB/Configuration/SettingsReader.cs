@@ -29,9 +29,6 @@ internal sealed class SettingsReader
     /// <summary>The application's changes to <c>harmony.archive</c>; null if it adds no archive in code.</summary>
     public Func<Archive.ArchiveOptions, Archive.ArchiveOptions>? ConfigureArchive { get; init; }
 
-    /// <summary>The call of the application that turns on <c>compaction.mode = auto</c>, if any.</summary>
-    public string? CompactionCause { get; init; }
-
     /// <summary>The ActorSystem's TLS from code; null if it has none, or if there is no system yet.</summary>
     public Akka.Remote.Transport.DotNetty.DotNettySslSetup? SslSetup { get; init; }
 

@@ -6,8 +6,7 @@ namespace HarmonyDB.Housekeeping;
 
 /// <summary>Decides when the store's size needs an alarm or a warning. Pure.</summary>
 /// <param name="quotaBytes">The quota of the store's file; 0 for none.</param>
-/// <param name="compactsItself">Whether automatic compaction is on.</param>
-internal sealed class SpaceMonitor(long quotaBytes, bool compactsItself = true)
+internal sealed class SpaceMonitor(long quotaBytes)
 {
     private const long LargeHistoryBytes = 1L << 30;
     private const double WarningShare = 0.8;
@@ -18,6 +17,9 @@ internal sealed class SpaceMonitor(long quotaBytes, bool compactsItself = true)
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(10);
 
     private TimeSpan _nextWarning;
+
+    /// <summary>Whether history is compacted once it is older than its retention.</summary>
+    public bool CompactsItself { get; set; } = true;
 
     /// <summary>The NOSPACE alarm to raise for an exceeded quota. As in etcd, it stays until it is disarmed.</summary>
     public AlarmCommand? QuotaAlarm(StoreSpace space, ulong self, AlarmSet alarms) =>
@@ -41,7 +43,7 @@ internal sealed class SpaceMonitor(long quotaBytes, bool compactsItself = true)
 
         // An estimate: it takes a key and a change to be equally large.
         double historyBytes = (double)(space.UsedBytes - streamBytes) * changes / Math.Max(1, changes + keys);
-        bool isLarge = !compactsItself && historyBytes > Math.Max(LargeHistoryBytes, space.UsedBytes / 2);
+        bool isLarge = !CompactsItself && historyBytes > Math.Max(LargeHistoryBytes, space.UsedBytes / 2);
         if (now < _nextWarning || !(isShort || isLarge) || changes <= DominantChangesPerKey * keys)
         {
             return false;

@@ -32,7 +32,7 @@ internal sealed class ClusterConfiguration
     /// </summary>
     /// <param name="clusterId">The new cluster's id.</param>
     /// <param name="members">The founders.</param>
-    /// <param name="createdAt">The time of day in milliseconds of Unix time; 0 if unknown.</param>
+    /// <param name="createdAt">When a new database is created, in milliseconds of Unix time; 0 for a restore.</param>
     public static ClusterConfiguration Initial(ulong clusterId, IReadOnlyList<NodeIdentity> members, long createdAt = 0)
     {
         var message =
@@ -43,6 +43,7 @@ internal sealed class ClusterConfiguration
             message.Lineage = new Lineage(createdAt).ToWire();
         }
 
+        message.CompactsByDefault = createdAt != 0 && message.ClusterVersion >= ClusterVersion.V10;
         for (int i = 0; i < members.Count; i++)
         {
             NodeIdentity member = members[i];
@@ -105,6 +106,9 @@ internal sealed class ClusterConfiguration
     /// <summary>The read leases that the members may hold; null for none.</summary>
     public ReadLeaseTerms? ReadLeases =>
         field ??= _message.ReadLeaseMs > 0 ? new(_message.ReadLeaseMs, _message.ClockDriftPercent) : null;
+
+    /// <summary>Whether the database was created empty at a version that compacts by default.</summary>
+    public bool CompactsByDefault => _message.CompactsByDefault;
 
     /// <summary>Where the database comes from.</summary>
     public Lineage Lineage => Lineage.FromWire(_message.Lineage);

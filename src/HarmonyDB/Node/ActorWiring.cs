@@ -96,10 +96,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         var settings = new HousekeepingSettings(
             Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, node.Clock, _files.BeginRead, Voters)
         {
-            CurrentCompaction = () => node.Settings.Compaction,
-
-            // The cache cannot register itself: any member may lead, also one whose process lacks that package.
-            CompactionTriggers = [new(CacheKeys.Root, "An entry of the cache")],
+            CompactsByDefault = () => node.View.Configuration is { CompactsByDefault: true },
             Health = Health,
             Space = _files.MeasureSpace,
             QuotaBytes = Settings.Store.QuotaBytes,

@@ -62,7 +62,7 @@ internal sealed class LocalNode
     public ActorPaths Paths { get; }
 
     /// <summary>The settings.</summary>
-    public HarmonySettings Settings { get; private set; }
+    public HarmonySettings Settings { get; }
 
     /// <summary>Its log messages.</summary>
     public NodeLog Log { get; }
@@ -328,14 +328,4 @@ internal sealed class LocalNode
 
     /// <summary>The time since the start. Monotonic: a wall clock that jumps must not start elections.</summary>
     public TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
-
-    /// <summary>Turns on <c>compaction.mode = auto</c> for a feature that starts later than the node.</summary>
-    public void TurnOnCompaction(string cause)
-    {
-        if (Settings.Compaction.AutoRetention is not null)
-        {
-            Settings = Settings with { Compaction = Settings.Compaction.TurnOnForHost(cause) };
-            Log.CompactionTurnedOn(cause, Settings.Compaction.Retention);
-        }
-    }
 }

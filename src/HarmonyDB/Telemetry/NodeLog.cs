@@ -168,14 +168,6 @@ internal sealed partial class NodeLog
             + "stalled. If there is a leader, ask that.")]
     public partial void StoreUnconfirmed();
 
-    /// <summary>A feature that rewrites keys all the time is in use, and the compaction mode is auto.</summary>
-    [LoggerMessage(
-        EventId = 78, Level = LogLevel.Information,
-        Message = "{Cause} turned on periodic compaction: the history of all keys is kept for {Retention}. "
-            + "The leader's setting counts, so set up all members alike. "
-            + "To choose otherwise, set the database's compaction.mode.")]
-    public partial void CompactionTurnedOn(string cause, TimeSpan retention);
-
     /// <summary>The leader gives up history that is within the retention.</summary>
     [LoggerMessage(
         EventId = 79, Level = LogLevel.Warning,
@@ -291,7 +283,7 @@ internal sealed partial class NodeLog
         EventId = 70, Level = LogLevel.Warning,
         Message = "History fills the store: it has {UsedMebibytes} MiB, "
             + "and keeps {Changes} changes of {Keys} keys. "
-            + "Run harmony compact, and set harmony.compaction.mode to compact automatically.")]
+            + "Run harmony compact, or set harmony.compaction.mode = periodic, with a retention that fits.")]
     public partial void HistoryFillsStore(long usedMebibytes, long changes, long keys);
 
     /// <summary>The store's file is larger than its quota.</summary>

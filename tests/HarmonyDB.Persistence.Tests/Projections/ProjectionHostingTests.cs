@@ -38,7 +38,6 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
             .WithHarmonyProjection<Latest>().WithHarmonyDb(_nodes.In("local")).WithHarmonyPersistence());
         var projections = _nodes.HostOf(system).Services.GetRequiredService<HarmonyProjections>();
         HarmonyDb database = HarmonyDb.Get(system);
-        Assert.Equal(TimeSpan.FromMinutes(10), database.Settings.Compaction.Retention);
 
         // Each round stands for one period of the compaction. The events are deleted as the manual advises.
         List<long> sizes = [];

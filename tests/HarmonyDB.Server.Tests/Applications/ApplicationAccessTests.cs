@@ -120,16 +120,11 @@ public sealed class ApplicationAccessTests(AuthNode node) : IClassFixture<AuthNo
     }
 
     [Fact]
-    public async Task MissingLogin_AndMissingCompaction_AreLoggedWithTheirRemedies()
+    public async Task MissingLogin_IsLoggedWithItsRemedy()
     {
         await using var anonymous = new ConnectedApplication(node.Url, user: null);
-        await using var app = new ConnectedApplication(node.Url, "root");
-
-        ((DatalessDatabase)app.Database).Servers!.NeedCompaction("WithHarmonyCollections");
 
         await anonymous.LogsAsync("Add Username and Password");
-        await app.LogsAsync("harmony.compaction.mode = periodic");
-        Assert.Single(app.Log.Events, e => e.Id.Name == "DoubtfulSetting");
     }
 
     [Fact]

@@ -101,6 +101,41 @@ public sealed class HousekeepingActorTests : TestKit
     }
 
     [Theory]
+    [InlineData("", true, false, true)]
+    [InlineData("", false, false, false)]
+    [InlineData("", false, true, true)]
+    [InlineData("mode = periodic", false, false, true)]
+    [InlineData("retention = 1h", false, false, true)]
+    [InlineData("mode = off", true, true, false)]
+    public void OldHistory_IsCompacted_ExceptByDefaultInAnOldDatabaseThatNeverWas(
+        string compaction, bool isNew, bool wasCompacted, bool compacts)
+    {
+        _keyspace.Put("a", "1");
+        _keyspace.Put("a", "2");
+        if (wasCompacted)
+        {
+            _keyspace.Compact(2);
+        }
+
+        IActorRef housekeeping = Start(_settings with
+        {
+            Compaction = TestSettings.Read($"harmony.compaction {{ {compaction} }}").Compaction,
+            CompactsByDefault = () => isNew,
+        });
+        housekeeping.Tell(ClockTick.Instance);
+        Settle(housekeeping);
+
+        // A hash check is due, so there is a proposal in any case.
+        _now += TimeSpan.FromHours(1);
+        housekeeping.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(4)));
+        housekeeping.Tell(ClockTick.Instance);
+
+        var proposed = (ProposeInTerm)_client.FishForMessage(message => message is ProposeInTerm);
+        Assert.Equal(compacts, Parse(proposed).Commands.Any(command => command.Compact is { Revision: 3 }));
+    }
+
+    [Theory]
+    [InlineData("", true)]
     [InlineData("mode = periodic", true)]
     [InlineData("mode = periodic, retention = auto", true)]
     [InlineData("mode = periodic, shorten-retention = off", false)]
@@ -115,6 +150,7 @@ public sealed class HousekeepingActorTests : TestKit
         IActorRef full = Start(_settings with
         {
             Compaction = TestSettings.Read($"harmony.compaction {{ {compaction} }}").Compaction,
+            CompactsByDefault = () => false,
             Space = () => new StoreSpace(100 << 20, 100 << 20, 0),
             Health = () => _health with { IsDiskFull = true },
         });
@@ -341,8 +377,6 @@ public sealed class HousekeepingActorTests : TestKit
         _keyspace.DamageRoot(KeyspaceLayout.LatestTree);
         IActorRef housekeeping = Start(_settings with
         {
-            Compaction = _settings.Compaction with { Mode = CompactionMode.Off, AutoRetention = TimeSpan.FromHours(1) },
-            CompactionTriggers = [new("/busy/", "A busy key")],
             Health = () => _health with { IsDiskFull = true },
             ReportDamage = _ => findings++,
         });

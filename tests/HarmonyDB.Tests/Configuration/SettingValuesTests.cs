@@ -60,6 +60,7 @@ public sealed class SettingValuesTests
     [InlineData("raft.pre-vote = 1", "on or off")]
     [InlineData("server.listen = []", "not a section or a list")]
     [InlineData("compaction { mode = periodic, retention = 10080 }", "10080 without a unit")]
+    [InlineData("compaction.retention = 100000", "or set harmony.compaction.mode = revision")]
     [InlineData("data-dir = \"D:\\temp\\node1\"", "\"D:\\temp\\node1\", which has control characters")]
     [InlineData("data-dir = \"~/data\"", "write \"./~/data\"")]
     [InlineData("data-dir = \"$HOME/data\"", "not expanded")]

@@ -221,7 +221,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         string[] names = ["n1", "n2", "n3"];
         foreach (string name in names)
         {
-            await _cluster.StartAsync(name, settings: Quota);
+            await _cluster.StartAsync(name, settings: $"{Quota}\nharmony.compaction.mode = off");
         }
 
         EmbeddedNode leader = await _cluster.LeaderAsync();
@@ -230,7 +230,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         foreach (string name in names)
         {
             await _cluster.StopAsync(name);
-            await _cluster.StartAsync(name, settings: $"{Quota}\nharmony.compaction.mode = periodic");
+            await _cluster.StartAsync(name, settings: Quota);
         }
 
         leader = await _cluster.LeaderAsync();

@@ -28,7 +28,7 @@ public sealed class SpaceMonitorTests
         bool compacts, long usedMebibytes, long streamMebibytes, long changes, bool warns)
     {
         var space = new StoreSpace(usedMebibytes << 20, usedMebibytes << 20, DiskFreeBytes: 1L << 40);
-        var monitor = new SpaceMonitor(0, compacts);
+        var monitor = new SpaceMonitor(0) { CompactsItself = compacts };
         Assert.Equal(warns, monitor.ShouldWarn(TimeSpan.Zero, space, keys: 10, changes, streamMebibytes << 20));
     }
 

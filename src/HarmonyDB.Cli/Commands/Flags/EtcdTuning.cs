@@ -65,6 +65,11 @@ internal static class EtcdTuning
         {
             to.Set("harmony.compaction.mode", "auto-compaction-retention", "off");
         }
+        else if (to.Flags["auto-compaction-mode"] is not null)
+        {
+            // etcd's retention is 0 by default.
+            to.Set("harmony.compaction.mode", "auto-compaction-mode", "off");
+        }
     }
 
     private static void TranslateLogLevel(EtcdTranslation to)

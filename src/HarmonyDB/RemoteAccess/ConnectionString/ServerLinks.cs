@@ -31,8 +31,6 @@ internal sealed class ServerLinks : IMemberTransport
     private string _leaderLink = "";
     private string _separatedFrom = "";
     private volatile string? _problem;
-    private volatile string? _compactionCause;
-    private bool _hasWarnedOfCompaction;
     private bool _hasWarnedOfSizeLimit;
     private bool _hasLoggedConnection;
     private bool _hasOneMember;
@@ -131,10 +129,6 @@ internal sealed class ServerLinks : IMemberTransport
         return _problem;
     }
 
-    /// <summary>Logs a warning once, if the servers turn out not to compact.</summary>
-    /// <param name="cause">The call of the application that rewrites keys all the time.</param>
-    public void NeedCompaction(string cause) => _compactionCause ??= cause;
-
     /// <inheritdoc/>
     /// <remarks>One that has served beside the current one is another database, and not its restore.</remarks>
     public bool Admits(ulong cluster, IEnumerable<MemberChannel> channels)
@@ -225,15 +219,6 @@ internal sealed class ServerLinks : IMemberTransport
         {
             _hasLoggedConnection = true;
             _log.ServersReached($"{state.ClusterId:x16}", _links[route.Address].Endpoint);
-        }
-
-        if (!state.Compacts && !_hasWarnedOfCompaction && _compactionCause is { } user)
-        {
-            _hasWarnedOfCompaction = true;
-            _log.DoubtfulSetting(
-                $"{user} rewrites keys all the time, but the server {_links[route.Address].Endpoint} is not set to "
-                + "compact its history, so its store keeps growing. Set harmony.compaction.mode = periodic on every "
-                + "member.");
         }
     }
 
