@@ -12,7 +12,6 @@ namespace HarmonyDB.Collections.Tests;
 public sealed class FullStoreTests
 {
     private const string Quota = "harmony.store.quota-bytes = 4MiB";
-    private const string Compaction = "harmony.compaction.mode = periodic";
 
     private static readonly QueueDefinition<string> Backlog = new("backlog") { MaxAttempts = 1 };
     private static readonly DictionaryDefinition<string, int> Done = new("done");
@@ -41,7 +40,7 @@ public sealed class FullStoreTests
         using SmallDisk disk = SmallDisk.TryMount(folder.FullPath, mebibytes: 36)
             ?? throw new SkipException(SmallDisk.Requirement);
         await using TestCluster cluster = await TestCluster.StartAsync(
-            new() { Members = 1, Hocon = $"harmony.data-dir = {HoconPath.Quote(folder.File("data"))}\n{Compaction}" });
+            new() { Members = 1, Hocon = $"harmony.data-dir = {HoconPath.Quote(folder.File("data"))}" });
         IHarmonyDb database = cluster.Members[0].Database;
         var collections = new HarmonyCollections(database);
         HarmonyQueue<string> queue = collections.Open(Backlog);
@@ -66,7 +65,7 @@ public sealed class FullStoreTests
     public async Task WithoutCompaction_ClaimsEndAtTheAllowance_JobsStillRun_AndAllNodesAreDegraded()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            new() { Members = 1, NodesWithoutData = 1, Hocon = Quota });
+            new() { Members = 1, NodesWithoutData = 1, Hocon = $"{Quota}\nharmony.compaction.mode = off" });
         IHarmonyDb database = cluster.Members[0].Database;
         var time = new FakeTimeProvider();
         var collections = new HarmonyCollections(database, new CollectionOptions { TimeProvider = time });

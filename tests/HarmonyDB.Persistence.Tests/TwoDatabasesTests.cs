@@ -56,7 +56,7 @@ public sealed class TwoDatabasesTests
     public async Task Split_CopiesTheSelectedIdsWithTheirOffsets_AndAProjectionCompactsItsOwnDatabase()
     {
         await using var nodes = new TestNodes();
-        ActorSystem system = await nodes.StartAsync(akka => Names.Append("idle")
+        ActorSystem system = await nodes.StartAsync(akka => Names
             .Aggregate(akka, (all, name) => all.WithHarmonyDb(nodes.In(name, name: name))
                 .WithHarmonyPersistence(pluginIdentifier: name, database: name))
             .WithHarmonyProjection(_ => new Chain("split") { JournalPluginId = "akka.persistence.journal.billing" }));

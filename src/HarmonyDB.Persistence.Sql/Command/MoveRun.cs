@@ -92,9 +92,12 @@ internal sealed class MoveRun(MovePlan plan, MoveArguments arguments, MoveContex
         AddTransfers();
         foreach (Route route in routes.DistinctBy(route => route.Journal))
         {
-            if (await MoveMark.IsSetAsync(StoreOf(route), Token).ConfigureAwait(false))
+            if (!arguments.Skipped.Contains("unfinished-move")
+                && await MoveMark.IsSetAsync(StoreOf(route), Token).ConfigureAwait(false))
             {
-                Output.Line($"Warning: the move into {route.JournalText} has not finished, so it may lack events.");
+                throw new MoveException(
+                    $"The move into {route.JournalText} has not finished, so it may lack events. Go on with the "
+                    + "original SQL tables, or finish that move. To copy it as it is, add --skip unfinished-move.");
             }
         }
 

@@ -18,6 +18,7 @@ internal sealed class JournalExport(JournalTables tables, DataConnection connect
     public const long MaxCheckedGap = 1 << 24;
 
     private const string PurgedOffsets = "purged-offsets";
+    private const string Manifests = "adapter-manifests";
 
     private readonly JournalQueries _queries = new(connection);
     private readonly Dictionary<string, (long Number, string Writer)> _lastEvents = [];
@@ -208,6 +209,14 @@ internal sealed class JournalExport(JournalTables tables, DataConnection connect
         _splitTag ??= stored.Tags.FirstOrDefault(tag => tag.Contains(';', StringComparison.Ordinal));
         if (payload.Manifest is not "" && payload.Manifest != payload.SerializerManifest)
         {
+            if (!context.Skipped.Contains(Manifests))
+            {
+                throw new MoveException(
+                    $"Event {stored.SequenceNumber} of '{stored.Stream}' has the manifest '{payload.Manifest}' of an "
+                    + "event adapter, which has no column in SQL. If your read adapters do not need their manifests, "
+                    + $"add --skip {Manifests}.");
+            }
+
             _lostManifests++;
         }
 

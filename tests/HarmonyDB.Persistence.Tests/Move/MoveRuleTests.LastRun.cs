@@ -155,7 +155,8 @@ public sealed partial class MoveRuleTests
         await MoveAsync(source, 3);
 
         Assert.Contains("event 2 of 'a' has another payload", await MoveAsync(source, 3, "", "--last-run"));
-        Assert.Contains("has not finished", await MoveAsync(servers.Sqlite(), 0, "", "back"));
+        Assert.Contains("has not finished", await MoveAsync(servers.Sqlite(), 3, "", "back"));
+        await MoveAsync(servers.Sqlite(), 0, "", "back", "--skip", "unfinished-move");
     }
 
     [Theory]

@@ -370,11 +370,17 @@ public sealed class HousekeepingActorTests : TestKit
     }
 
     [Fact]
-    public void Tick_ContinuesPastADamagedLeaf_AndDoesNotReadAnIdleStoreAgain()
+    public void Tick_ContinuesPastADamagedLeaf()
     {
         int findings = 0;
-        _keyspace.Put("a", "1");
-        _keyspace.DamageRoot(KeyspaceLayout.LatestTree);
+        using (WriteTransaction write = _keyspace.Store.BeginWrite())
+        {
+            write.Mark = _keyspace.StateMachine.AppliedIndex;
+            write.OpenTree(StreamLayout.NameOf(StreamTree.Uploads)).Put("upload"u8, "chunks"u8);
+            write.Commit(Durability.Deferred);
+        }
+
+        _keyspace.DamageRoot(StreamLayout.NameOf(StreamTree.Uploads));
         IActorRef housekeeping = Start(_settings with
         {
             Health = () => _health with { IsDiskFull = true },
@@ -382,13 +388,25 @@ public sealed class HousekeepingActorTests : TestKit
         });
         housekeeping.Tell(ClockTick.Instance);
         Settle(housekeeping);
-        Assert.True(_client.HasMessages);
+
         Assert.NotNull(_client.ExpectMsg<SubmitCommand>().Command.Alarm);
+        Assert.NotEqual(0, findings);
+    }
+
+    [Fact]
+    public void Tick_DoesNotReadAnIdleStoreAgain()
+    {
+        int findings = 0;
+        _keyspace.Put("a", "1");
+        IActorRef housekeeping = Start(_settings with { ReportDamage = _ => findings++ });
+        housekeeping.Tell(ClockTick.Instance);
+        Settle(housekeeping);
 
         _keyspace.DamageRoot(KeyspaceLayout.SystemTree);
         housekeeping.Tell(ClockTick.Instance);
         Settle(housekeeping);
-        Assert.Equal(1, findings);
+
+        Assert.Equal(0, findings);
     }
 
     protected override void Dispose(bool disposing)

@@ -30,6 +30,7 @@ public sealed class ReleasedFilesTests : IDisposable
         {
             Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.LastRevision), await KeysAsync(database));
             await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 10);
+            Assert.False(((HarmonyDb)database).View.Configuration!.CompactsByDefault);
         });
 
         Assert.Equal(KeyspaceLayout.NewestFormat, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));

@@ -236,6 +236,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         leader = await _cluster.LeaderAsync();
         await Poll.UntilAsync("writes are accepted again", () => TryPutAsync(leader, "later"));
         Assert.Equal(Value, await leader.GetAsync("status"));
+        Assert.True(leader.Database.View.Configuration!.CompactsByDefault);
     }
 
     private async Task<bool> StartOnSmallDisksAsync()
