@@ -66,15 +66,21 @@ internal static class Rules
         $"it is downed, although the leader needs it for its quorum (rule 3)");
 
     /// <summary>Whether the running nodes that pass a test are a quorum of a member's configuration.</summary>
-    public static bool HasQuorum(SimulatedNode member, Predicate<SimulatedNode> counts)
+    /// <remarks>A node that is down counts as running if <c>mayBeDown</c> accepts it.</remarks>
+    public static bool HasQuorum(
+        SimulatedNode member, Predicate<SimulatedNode> counts, Predicate<SimulatedNode>? mayBeDown = null)
     {
         return member is { Checks: not null, Raft.Configuration: var configuration }
             && IsMajority(configuration.Voters)
             && (!configuration.IsJoint || IsMajority(configuration.VotersOutgoing));
 
         bool IsMajority(ImmutableArray<MemberId> voters) => voters.Length < 2 * voters.Count(
-            id => member.Site.Nodes.Exists(node => node.Raft?.Id == id && counts(node)
-                && node.Files!.Identity.ClusterId == member.Files!.Identity.ClusterId));
+            id => member.Site.Nodes.Exists(node => Is(node, id) && counts(node)));
+
+        bool Is(SimulatedNode node, MemberId id) => node.IsUp
+            ? node.Raft?.Id == id && node.Files!.Identity.ClusterId == member.Files!.Identity.ClusterId
+            : mayBeDown?.Invoke(node) == true
+                && (node.Folder.MemberId, node.Folder.ClusterId) == (id.Value, member.Files!.Identity.ClusterId);
     }
 
     // The leader knows that its removal is committed before any node applies it.

@@ -128,6 +128,9 @@ internal sealed partial class SimulatedNode : IDisposable
     /// <summary>Since when it knows that its store is damaged; null if it knows of no damage.</summary>
     public long? DamagedSince { get; private set; }
 
+    /// <summary>When its last process has ended; null if none has.</summary>
+    public long? EndedAt { get; private set; }
+
     /// <summary>If set, the power fails so many disk operations into its next repair.</summary>
     public int? OperationsUntilCutInRepair { get; set; }
 
@@ -258,6 +261,7 @@ internal sealed partial class SimulatedNode : IDisposable
 
     private void Release()
     {
+        EndedAt = IsUp ? _simulation.Now : EndedAt;
         _simulation.Operators.ProcessEnded(this);
         _snapshots?.Dispose();
         _snapshots = null;

@@ -16,7 +16,10 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
 
     private static readonly string Value = new('v', 100_000);
 
-    private readonly EmbeddedCluster _cluster = new("harmony.store.checkpoint-interval = 1s");
+    // Automatic compaction would free the space that these tests free by hand.
+    private readonly EmbeddedCluster _cluster =
+        new("harmony.store.checkpoint-interval = 1s\nharmony.compaction.mode = off");
+
     private readonly List<SmallDisk> _disks = [];
     private readonly List<Task> _writers = [];
     private volatile bool _isDone;
@@ -221,7 +224,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         string[] names = ["n1", "n2", "n3"];
         foreach (string name in names)
         {
-            await _cluster.StartAsync(name, settings: $"{Quota}\nharmony.compaction.mode = off");
+            await _cluster.StartAsync(name, settings: Quota);
         }
 
         EmbeddedNode leader = await _cluster.LeaderAsync();
@@ -230,7 +233,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         foreach (string name in names)
         {
             await _cluster.StopAsync(name);
-            await _cluster.StartAsync(name, settings: Quota);
+            await _cluster.StartAsync(name, settings: $"{Quota}\nharmony.compaction.mode = auto");
         }
 
         leader = await _cluster.LeaderAsync();

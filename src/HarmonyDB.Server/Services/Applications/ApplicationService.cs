@@ -32,6 +32,7 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
         state.LeaderAddress = "";
         state.Member = node.View.Identity.MemberId;
         state.HasWitnessedReads = node.OffersWitnessedReads();
+        state.Compacts = node.Settings.Compaction.Mode != Configuration.CompactionMode.Off;
         return state;
     }
 
