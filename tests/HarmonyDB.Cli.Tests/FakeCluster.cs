@@ -76,7 +76,9 @@ internal sealed class FakeCluster : HttpMessageHandler
 
     private IEnumerable<Etcd.Member> WireMembers => Members.Select(member => member.ToWire("tcp"));
 
-    public HarmonyDbClient Connect() => new(new EtcdClient(new() { RequestTimeout = TimeSpan.FromMinutes(1) }, this));
+    /// <summary>A client without a session, like those of the commands.</summary>
+    public HarmonyDbClient Connect() =>
+        new(new EtcdClient(new() { RequestTimeout = TimeSpan.FromMinutes(1), UseSession = false }, this));
 
     public string? ValueOf(string key) =>
         _keys.TryGetValue(Encoding.UTF8.GetBytes(key), out var pair) ? Encoding.UTF8.GetString(pair.Value.Span) : null;
