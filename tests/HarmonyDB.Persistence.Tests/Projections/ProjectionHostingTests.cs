@@ -56,9 +56,9 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
         Assert.Equal(1000, await projections.ReadModel(nameof(Latest)).Open(Latest.Offsets).CountAsync());
 
-        // A backup has the pages in use, without the free ones.
+        // A backup has the pages in use, without the free ones. Single rounds vary, so the median of nine counts.
         Assert.True(
-            backups[^1] <= 1.1 * backups[..(backups.Count / 2)].Max(),
+            backups[^9..].Order().ElementAt(4) <= 1.1 * backups[..(backups.Count / 2)].Max(),
             $"The store's content grew: {string.Join(' ', backups)}");
 
         // Replaced pages stay in use for two checkpoints, so a late checkpoint raises single rounds.
