@@ -5,7 +5,6 @@ using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
-using HarmonyDB.Configuration;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,8 +1,6 @@
 using Akka;
 using Akka.Actor;
 using HarmonyDB.Client;
-using HarmonyDB.Configuration;
-using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 

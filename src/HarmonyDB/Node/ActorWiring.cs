@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Akka.Actor;
 using HarmonyDB.Actors;
-using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Housekeeping;

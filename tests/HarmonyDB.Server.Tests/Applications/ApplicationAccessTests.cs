@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
-using HarmonyDB.RemoteAccess;
 using HarmonyDB.Server.Client;
 using Xunit;
 using static HarmonyDB.Server.Tests.AuthNode;
