@@ -43,7 +43,7 @@ public sealed class SeveralDatabasesTests
     }
 
     [Fact]
-    public async Task Start_WarnsOfASharedAndAMissingArchive_AndRefusesTwoDeciders()
+    public async Task Start_WarnsOfAMissingArchive_AndRefusesASharedOneAndTwoDeciders()
     {
         await using var hosts = new TestHosts();
         string archive = Path.Combine(hosts.Root, "archive");
@@ -56,7 +56,7 @@ public sealed class SeveralDatabasesTests
             .WithHarmonyArchive(options => (options.Url, options.Unencrypted) = ($"{archive}/", true), "b")));
 
         Assert.Contains("choose one", refusal.Message, StringComparison.Ordinal);
-        Assert.True(hosts.HasWarned("one archive for the unnamed database and the database \"b\""));
+        Assert.Matches("one archive for the unnamed database and the database \"b\"", refusal.Message);
         Assert.True(hosts.HasWarned("no archive for the database \"c\""));
     }
 
