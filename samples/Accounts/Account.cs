@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using HarmonyDB.Persistence;
 
 namespace HarmonyDB.Samples.Accounts;
 
@@ -31,8 +32,8 @@ public sealed record Renamed(string Name, string? OldName);
 /// <summary>An account's state, and its snapshot.</summary>
 public sealed record AccountState(string? Name, long Balance);
 
-/// <summary>An event-sourced account. Nothing in it is specific to HarmonyDB.</summary>
-public sealed class Account : ReceivePersistentActor
+/// <summary>An event-sourced account, whose events the rules may reject.</summary>
+public sealed class Account : RuledPersistentActor
 {
     /// <summary>How its persistence id begins.</summary>
     public const string Prefix = "account-";
@@ -53,13 +54,17 @@ public sealed class Account : ReceivePersistentActor
         Recover<Renamed>(Apply);
         Command<GetBalance>(_ => Sender.Tell(_state.Balance));
         Command<Rename>(rename => rename.Name == _state.Name, _ => Sender.Tell(true));
-        Command<Rename>(rename => Persist(new Renamed(rename.Name, _state.Name), renamed =>
-        {
-            Apply(renamed);
-            Sender.Tell(true);
-        }));
-        Command<Deposit>(
-            deposit => Persist(new Tagged(new Deposited(id, deposit.Id, deposit.Amount), [Tag]), stored =>
+        Command<Rename>(rename => Persist(
+            new Renamed(rename.Name, _state.Name),
+            renamed =>
+            {
+                Apply(renamed);
+                Sender.Tell(true);
+            },
+            rejected: cause => Sender.Tell(cause is NameTakenException ? false : new Status.Failure(cause))));
+        Command<Deposit>(deposit => Persist(
+            new Tagged(new Deposited(id, deposit.Id, deposit.Amount), [Tag]),
+            stored =>
             {
                 Apply((Deposited)stored.Payload);
                 Sender.Tell(_state.Balance);
@@ -67,7 +72,9 @@ public sealed class Account : ReceivePersistentActor
                 {
                     SaveSnapshot(_state);
                 }
-            }));
+            },
+            rejected: cause =>
+                Sender.Tell(cause is RepeatedDepositException ? _state.Balance : new Status.Failure(cause))));
         Command<SaveSnapshotSuccess>(
             saved => DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1)));
         Command<DeleteSnapshotsSuccess>(_ => { });
@@ -76,15 +83,6 @@ public sealed class Account : ReceivePersistentActor
 
     /// <inheritdoc/>
     public override string PersistenceId { get; }
-
-    /// <summary>Responds to a command whose event a rule has rejected.</summary>
-    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
-        Sender.Tell(cause switch
-        {
-            RepeatedDepositException => _state.Balance,
-            NameTakenException => false,
-            _ => new Status.Failure(cause),
-        });
 
     private void Apply(Deposited deposited) => _state = _state with { Balance = _state.Balance + deposited.Amount };
 

@@ -29,13 +29,15 @@ public static class TransactionStreamsExtensions
 /// strictly serializably. That needs cluster version 9.
 /// </summary>
 /// <remarks>
-/// Thread-safe, and valid until the body ends. Every read is checked at the end, also if the body only reads or throws,
-/// and the body runs again if one is outdated. Until then it can see events that are newer than its collections.
+/// Thread-safe, and valid until the body ends. A body that only reads or throws ends on one state of streams and
+/// collections. One that writes runs again if a read is outdated. A discarded attempt may have seen several states.
 /// A transaction reads at most 1,024 streams and tags, and appends to at most 1,024 streams. Its events and keys must
 /// fit one request. Beyond a limit it fails with <see cref="TransactionTooLargeException"/>.
 /// </remarks>
 public sealed class TransactionStreams
 {
+    private static readonly EventDecoder<StoredEvent> AsStored = new(stored => stored.Data.Length, events => events);
+
     private readonly IHarmonyDb _database;
     private readonly string _journal;
 
@@ -52,36 +54,39 @@ public sealed class TransactionStreams
     internal JournalChanges Changes => Scope.Transaction.In(_database, _journal);
 
     /// <summary>Reads a stream's events into memory, followed by the transaction's own, whose position is 0.</summary>
-    /// <remarks>Any append, delete or repair in the stream is a conflict.</remarks>
+    /// <remarks>For a body that writes, any append, delete or repair in the stream is a conflict.</remarks>
     /// <param name="stream">The stream. It need not exist.</param>
     /// <param name="after">Skips the events through this sequence number, such as those of a stored state.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="EventsDeletedException">Events after that number are deleted.</exception>
     public ValueTask<IReadOnlyList<StoredEvent>> ReadAsync(
-        string stream, long after = 0, CancellationToken cancellationToken = default)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(stream);
-        ArgumentOutOfRangeException.ThrowIfNegative(after);
-        return RunAsync(journal => journal.ReadAsync(stream, after, cancellationToken), cancellationToken);
-    }
+        string stream, long after = 0, CancellationToken cancellationToken = default) =>
+        ReadAsync(stream, after, AsStored, cancellationToken);
+
+    /// <summary>As <see cref="ReadAsync(string, long, CancellationToken)"/>, but accepts a deleted beginning.</summary>
+    /// <param name="stream">The stream. It need not exist.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    public ValueTask<IReadOnlyList<StoredEvent>> ReadRemainingAsync(
+        string stream, CancellationToken cancellationToken = default) =>
+        ReadAsync(stream, after: null, AsStored, cancellationToken);
 
     /// <summary>
     /// Reads the events with any of some tags into memory, in the order of their positions, followed by the
-    /// transaction's own, whose position is 0.
+    /// transaction's own, whose position is 0. A deleted event has no tags.
     /// </summary>
-    /// <remarks>A new event with one of the tags is a conflict, and so is any repair. A delete is not.</remarks>
+    /// <remarks>
+    /// For a body that writes, these are conflicts: a new event with one of the tags, the deletion of an event that was
+    /// read, and any repair.
+    /// </remarks>
     /// <param name="tags">The tags.</param>
     /// <param name="after">Skips the events through this position.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
     public ValueTask<IReadOnlyList<StoredEvent>> ReadTaggedAsync(
-        IEnumerable<string> tags, long after = 0, CancellationToken cancellationToken = default)
-    {
-        ArgumentOutOfRangeException.ThrowIfNegative(after);
-        string[] distinct = Checked(tags ?? throw new ArgumentNullException(nameof(tags)));
-        return RunAsync(journal => journal.ReadTaggedAsync(distinct, after, cancellationToken), cancellationToken);
-    }
+        IEnumerable<string> tags, long after = 0, CancellationToken cancellationToken = default) =>
+        ReadTaggedAsync(tags, after, AsStored, cancellationToken);
 
     /// <summary>The highest sequence number of a stream, with the transaction's own events; 0 if it has none.</summary>
-    /// <remarks>It reads no event, and conflicts as <see cref="ReadAsync"/> does.</remarks>
+    /// <remarks>It reads no event, and conflicts as a read of the stream does.</remarks>
     public ValueTask<long> GetHighestSequenceNumberAsync(string stream, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(stream);
@@ -110,16 +115,47 @@ public sealed class TransactionStreams
     /// <summary>Appends data that nobody changes.</summary>
     internal async ValueTask AppendOwnedAsync(
         string stream, ReadOnlyMemory<byte> data, string[] tags, bool hasPassedRules, CancellationToken token) =>
-        await RunAsync(
-            journal =>
+        await Scope.RunAsync(
+            _ =>
             {
-                journal.Append(stream, data, tags, hasPassedRules);
+                Changes.Append(stream, data, tags, hasPassedRules);
                 return new ValueTask<bool>(true);
             },
             token).ConfigureAwait(false);
 
+    /// <summary>Reads a stream after a sequence number, or what remains of it if that is null.</summary>
+    internal ValueTask<IReadOnlyList<T>> ReadAsync<T>(
+        string stream, long? after, EventDecoder<T> decoder, CancellationToken token)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(stream);
+        ArgumentOutOfRangeException.ThrowIfNegative(after ?? 0, nameof(after));
+        return ReadAsync(journal => journal.ReadAsync(stream, after, token), decoder, token);
+    }
+
+    internal ValueTask<IReadOnlyList<T>> ReadTaggedAsync<T>(
+        IEnumerable<string> tags, long after, EventDecoder<T> decoder, CancellationToken token)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(after);
+        string[] distinct = Checked(tags ?? throw new ArgumentNullException(nameof(tags)));
+        return ReadAsync(journal => journal.ReadTaggedAsync(distinct, after, token), decoder, token);
+    }
+
+    /// <summary>Runs an operation that waits only for the database or for room, and so is never a slow body.</summary>
     internal ValueTask<T> RunAsync<T>(Func<JournalChanges, ValueTask<T>> operation, CancellationToken token) =>
-        Scope.RunAsync(_ => operation(Changes), token);
+        Scope.RunAsync(
+            async tx =>
+            {
+                tx.Admission?.SetBusy(true);
+                try
+                {
+                    return await operation(Changes).ConfigureAwait(false);
+                }
+                finally
+                {
+                    tx.Admission?.SetBusy(false);
+                }
+            },
+            token);
 
     /// <summary>The different tags of a list.</summary>
     /// <exception cref="ArgumentException">One is null or empty.</exception>
@@ -130,4 +166,21 @@ public sealed class TransactionStreams
             ? throw new ArgumentException("A tag must not be null or empty.", nameof(tags))
             : distinct;
     }
+
+    private ValueTask<IReadOnlyList<T>> ReadAsync<T>(
+        Func<JournalChanges, ValueTask<List<StoredEvent>>> read, EventDecoder<T> decoder, CancellationToken token) =>
+        RunAsync(
+            async journal =>
+            {
+                journal.Reader.SizeOf = decoder.SizeOf;
+                return decoder.Decode(await read(journal).ConfigureAwait(false));
+            },
+            token);
 }
+
+/// <summary>The form in which a caller gets the events of a read.</summary>
+/// <typeparam name="T">What each event becomes.</typeparam>
+/// <param name="SizeOf">The bytes of an event's content, without compression.</param>
+/// <param name="Decode">Converts the events. It may change the list.</param>
+internal sealed record EventDecoder<T>(
+    Func<StoredEvent, long> SizeOf, Func<List<StoredEvent>, IReadOnlyList<T>> Decode);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
@@ -12,16 +13,22 @@ namespace HarmonyDB.Persistence;
 public sealed class HarmonyJournal : AsyncWriteJournal
 {
     private readonly PluginStore _store;
-    private readonly UnfinishedMove _move;
+    private readonly IActorRef _self = Context.Self;
+    private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
+    private readonly HeldWrites _held = new();
+    private readonly ConcurrentDictionary<Type, bool> _warnedOfPersists = [];
     private readonly CurrentCaller _caller = new(Context.System);
     private readonly RuleSet _rules = RuleSet.Of(Context.System, Context.Self.Path.Name);
     private readonly RuleRegistrations? _registrations = RuleRegistrations.Of(Context.System);
 
-    // The result of a write that was held back, while the base class handles that write.
-    private readonly AsyncLocal<Task<IImmutableList<Exception?>?>?> _finished = new();
+    // A write that was held back, while the base class handles it.
+    private readonly AsyncLocal<HeldWrite?> _finished = new();
 
     // The base class starts a replay after an await, so its recovery travels with the execution context.
     private readonly AsyncLocal<Recovering?> _recovering = new();
+
+    // The message of the current caller. The base class passes its writes on without their senders.
+    private WriteMessages? _writing;
 
     /// <summary>Creates the journal.</summary>
     /// <param name="config">Its section.</param>
@@ -29,7 +36,6 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     {
         var settings = PluginSettings.From(Context.System, Self.Path.Name, config);
         _store = new PluginStore(Context.System, settings) { WaitsOutOutages = true };
-        _move = new UnfinishedMove(settings);
         ComposedAdapters.Install(this, Context.System, settings.PluginId);
         PluginShutdown.Register(Context, _store);
     }
@@ -44,7 +50,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
 
         async Task<long> ReadAsync(IFencedStreams streams)
         {
-            await _move.CheckAsync(streams.Behind(barrier), cancellationToken).ConfigureAwait(false);
+            await _store.Move.CheckAsync(streams.Behind(barrier), cancellationToken).ConfigureAwait(false);
             (StreamVersion version, StreamOrigin origin) = await streams.Behind(barrier)
                 .GetVersionAndOriginAsync(persistenceId, cancellationToken).ConfigureAwait(false);
             await _store.LearnFormsAsync(cancellationToken).ConfigureAwait(false);
@@ -100,7 +106,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             {
                 recoveryCallback(message);
             }
-            catch (Exception e)
+            catch (Exception e) when (UnreadableEventException.MayBeCause(e))
             {
                 throw UnreadableEventException.Of(stored, _store.JournalName, e);
             }
@@ -120,17 +126,21 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     {
         if (_finished.Value is { } finished)
         {
-            return finished.IsCompletedSuccessfully
-                ? await finished.ConfigureAwait(false)
-                : FailedResults.Of(finished.Exception?.InnerException ?? new TaskCanceledException(finished));
+            return finished.Results.IsCompletedSuccessfully
+                ? ProbeIfRejected(finished.Message.PersistentActor, await finished.Results.ConfigureAwait(false))
+                : FailedResults.Of(
+                    finished.Results.Exception?.InnerException ?? new TaskCanceledException(finished.Results));
         }
 
         try
         {
-            var call = new WriteCall(messages, _store, RecoveredWriter.Of(_caller.Find()));
-            return call.PersistenceId is not { } id ? null : await _store
+            // Akka.Persistence's contract lets the writes of a sender that is no persistent actor stand alone.
+            IActorRef? actor = _caller.Find();
+            var writer = RecoveredWriter.Of(actor);
+            var call = new WriteCall(messages, _store, writer, writer is null ? null : _writing?.Messages);
+            return call.PersistenceId is not { } id ? null : ProbeIfRejected(actor, await _store
                 .CallAsync("write", id, s => call.StoreAsync(s, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
+                .ConfigureAwait(false));
         }
         catch (Exception e) when (e is InvalidRequestException or not (HarmonyException or OperationCanceledException))
         {
@@ -152,19 +162,33 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     /// <inheritdoc/>
     protected override bool AroundReceive(Receive receive, object message)
     {
-        // Akka.Persistence acknowledges writes in the order in which it gets them, so it gets this one when it is done.
-        if (message is WriteMessages waiting && HasRules(waiting))
+        switch (message)
         {
-            _ = HoldBackAsync(waiting, Self, Sender);
-            return true;
-        }
+            // Akka.Persistence acknowledges writes in the order in which it gets them, so it gets this one when it is
+            // done.
+            case WriteMessages write when HasRules(write) || _held.Has(ActorOf(write)):
+                HoldBack(write);
+                return true;
+            case Finished finished:
+                while (_held.TakeFinished(finished.Actor) is { } held)
+                {
+                    _finished.Value = held;
+                    PassOn(receive, held.Message);
+                }
 
-        if (message is Finished finished)
-        {
-            _finished.Value = finished.Results;
-            message = finished.Write;
+                return true;
+            default:
+                return PassOn(receive, message);
         }
+    }
 
+    /// <inheritdoc/>
+    protected override bool ReceivePluginInternal(object message) => PluginShutdown.Receive(Context, _store, message);
+
+    private static IActorRef ActorOf(WriteMessages write) => write.PersistentActor ?? ActorRefs.Nobody;
+
+    private bool PassOn(Receive receive, object message)
+    {
         if (message is ReplayMessages recovery)
         {
             RecoveredWriter.Recover(recovery.PersistentActor, _store, recovery.PersistenceId);
@@ -174,10 +198,11 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         _caller.Enter(message switch
         {
             ReplayMessages replay => replay.PersistentActor ?? ActorRefs.Nobody,
-            WriteMessages write => write.PersistentActor ?? ActorRefs.Nobody,
+            WriteMessages write => ActorOf(write),
             DeleteMessagesTo delete => delete.PersistentActor ?? ActorRefs.Nobody,
             _ => null,
         });
+        _writing = message as WriteMessages;
         _recovering.Value = message is ReplayMessages { PersistentActor: var actor } ? new(actor, new()) : null;
         try
         {
@@ -187,12 +212,10 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         {
             _recovering.Value = null;
             _finished.Value = null;
+            _writing = null;
             _caller.Exit();
         }
     }
-
-    /// <inheritdoc/>
-    protected override bool ReceivePluginInternal(object message) => PluginShutdown.Receive(Context, _store, message);
 
     private static void CheckShardingId(ReplayMessages recovery)
     {
@@ -210,11 +233,17 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     private bool HasRules(WriteMessages write) => _registrations?.TryStart(Context.System) is false
         || (_rules.All.Count > 0 && write.Messages.OfType<AtomicWrite>().Any(w => _rules.Covers(w.PersistenceId)));
 
-    private async Task HoldBackAsync(WriteMessages write, IActorRef self, IActorRef sender)
+    private void HoldBack(WriteMessages write)
     {
-        Task<IImmutableList<Exception?>?> results = WriteWithRulesAsync(write);
-        await ((Task)results).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        self.Tell(new Finished(write, results), sender);
+        var held = new HeldWrite(write, WriteWithRulesAsync(write));
+        _held.Add(ActorOf(write), held);
+        _ = ReportEndAsync(held);
+    }
+
+    private async Task ReportEndAsync(HeldWrite held)
+    {
+        await ((Task)held.Results).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _self.Tell(new Finished(ActorOf(held.Message)), ActorRefs.NoSender);
     }
 
     // It takes its place among the calls of its id before it returns.
@@ -222,15 +251,24 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     {
         _registrations?.Start(Context.System);
         var call = new WriteCall(
-            PreparePersistentBatch(write.Messages), _store, RecoveredWriter.Of(write.PersistentActor));
+            PreparePersistentBatch(write.Messages), _store, RecoveredWriter.Of(write.PersistentActor), write.Messages);
         var ruled = new RuledWriteCall(call, [.. write.Messages.OfType<AtomicWrite>()], _rules, _store);
         return call.PersistenceId is not { } id
             ? null
             : await _store.CallAsync("write", id, ruled.StoreAsync, CancellationToken.None).ConfigureAwait(false);
     }
 
-    private sealed record Finished(WriteMessages Write, Task<IImmutableList<Exception?>?> Results)
-        : INoSerializationVerificationNeeded;
+    private IImmutableList<Exception?>? ProbeIfRejected(IActorRef? actor, IImmutableList<Exception?>? results)
+    {
+        if (results is not null && RecoveredWriter.Of(actor) is not null)
+        {
+            _self.Tell(new RejectionProbe(_system, actor!, _warnedOfPersists).Write, ActorRefs.NoSender);
+        }
+
+        return results;
+    }
+
+    private sealed record Finished(IActorRef Actor) : INoSerializationVerificationNeeded;
 
     /// <summary>A recovery, whose replay shares the barrier of the read of its highest sequence number.</summary>
     private sealed record Recovering(IActorRef Actor, SharedBarrier Barrier);

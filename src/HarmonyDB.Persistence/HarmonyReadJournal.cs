@@ -197,7 +197,7 @@ public sealed class HarmonyReadJournal :
                     new EventEnvelope(offset, stored.Stream, stored.SequenceNumber, e, stored.Timestamp, tags)),
             ];
         }
-        catch (Exception e)
+        catch (Exception e) when (UnreadableEventException.MayBeCause(e))
         {
             throw UnreadableEventException.Of(stored, _store.JournalName, e);
         }

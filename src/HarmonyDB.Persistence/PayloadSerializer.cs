@@ -63,7 +63,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
                 new SnapshotMetadata(persistenceId, stored.SequenceNumber, time),
                 Deserialize(StoredPayload.Decode(stored.Data)));
         }
-        catch (Exception e)
+        catch (Exception e) when (UnreadableEventException.MayBeCause(e))
         {
             throw new UnreadableEventException("Snapshot", persistenceId, stored.SequenceNumber, null, e);
         }
@@ -100,7 +100,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
                 payload.WriterGuid,
                 stored.Timestamp);
         }
-        catch (Exception e)
+        catch (Exception e) when (UnreadableEventException.MayBeCause(e))
         {
             throw UnreadableEventException.Of(stored, Journal, e);
         }

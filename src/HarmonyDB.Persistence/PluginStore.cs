@@ -51,6 +51,7 @@ internal sealed class PluginStore
             Journal = settings.JournalName,
         };
         Telemetry = new PluginTelemetry(settings.PluginId);
+        Move = new UnfinishedMove(settings);
     }
 
     /// <summary>The streams, whose requests wait as long as a call may.</summary>
@@ -67,6 +68,9 @@ internal sealed class PluginStore
 
     /// <summary>Whether writes can name the version that they expect.</summary>
     public VersionFence Fence { get; } = new();
+
+    /// <summary>Checks that no move from SQL has left the journal half filled.</summary>
+    public UnfinishedMove Move { get; }
 
     /// <summary>Converts events and snapshots.</summary>
     public PayloadSerializer Serializer { get; }

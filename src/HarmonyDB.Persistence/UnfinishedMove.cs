@@ -59,11 +59,24 @@ internal sealed class UnfinishedMove(PluginSettings settings)
         {
             throw new ConfigurationException(
                 $"A move from SQL into the journal of {settings.PluginId} is running, was interrupted or has failed, "
-                + "so actors would reuse sequence numbers. Run harmony-move until its exit code is 0. To use the "
-                + $"journal as it is, set {settings.PluginId}.{Override} = on.");
+                + "so events are missing, and writers would reuse their numbers. Run harmony-move until its exit code "
+                + $"is 0. To use the journal as it is, set {settings.PluginId}.{Override} = on.");
         }
 
         _hasPassed = true;
+    }
+
+    /// <summary>The same before an append, whose login need not be allowed to read the journal.</summary>
+    public async ValueTask CheckIfReadableAsync(IEventStreams streams, CancellationToken token)
+    {
+        try
+        {
+            await CheckAsync(streams, token).ConfigureAwait(false);
+        }
+        catch (AuthException e) when (e.Reason == AuthRefusal.PermissionDenied)
+        {
+            // It cannot find out, and the commit checks its right to write.
+        }
     }
 
     private static async Task StopHostAsync(ActorSystem system, Task<ConfigurationException?> check)

@@ -32,6 +32,10 @@ public sealed class UnreadableEventException : SerializationException
     /// </summary>
     public long? Offset { get; }
 
+    /// <summary>Whether an event can be to blame for an exception. A lack of memory says nothing about it.</summary>
+    internal static bool MayBeCause(Exception failure) =>
+        failure is not OutOfMemoryException && (failure.InnerException is not { } inner || MayBeCause(inner));
+
     internal static UnreadableEventException Of(Client.StoredEvent stored, string journal, Exception cause) => new(
         "Event",
         stored.Stream,

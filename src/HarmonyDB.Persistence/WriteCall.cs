@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Akka.Actor;
 using Akka.Persistence;
 using HarmonyDB.Client;
 
@@ -11,6 +12,8 @@ internal sealed class WriteCall
     private readonly PluginTelemetry _telemetry;
     private readonly RecoveredWriter? _writer;
     private readonly List<AppendRequest> _writes = new(1);
+    private readonly IEnumerable<IPersistentEnvelope>? _batch;
+    private IActorRef?[]? _senders;
     private Dictionary<int, Exception>? _rejections;
     private int _stored;
     private bool _isSplit;
@@ -18,8 +21,17 @@ internal sealed class WriteCall
     /// <summary>
     /// Serializes the writes, and rejects those that cannot be. An event adapter's exception comes out.
     /// </summary>
-    public WriteCall(IEnumerable<AtomicWrite> writes, PluginStore store, RecoveredWriter? writer = null)
+    /// <param name="writes">The writes, after their event adapters.</param>
+    /// <param name="store">The journal's store.</param>
+    /// <param name="writer">The actor, if it has recovered.</param>
+    /// <param name="batch">The writes as they were sent, with their senders; null if each stands alone.</param>
+    public WriteCall(
+        IEnumerable<AtomicWrite> writes,
+        PluginStore store,
+        RecoveredWriter? writer = null,
+        IEnumerable<IPersistentEnvelope>? batch = null)
     {
+        _batch = batch;
         _store = store;
         _writer = writer;
         _telemetry = store.Telemetry;
@@ -36,8 +48,10 @@ internal sealed class WriteCall
                 {
                     events[i] = store.Serializer.ToEvent(messages[i], now);
                 }
+
+                RejectIfAfterRejection(_writes.Count - 1);
             }
-            catch (Exception e)
+            catch (Exception e) when (UnreadableEventException.MayBeCause(e))
             {
                 Reject(_writes.Count - 1, e);
             }
@@ -93,6 +107,31 @@ internal sealed class WriteCall
         _telemetry.CountEvents("rejected", write.LastSequenceNumber!.Value - write.FirstSequenceNumber!.Value + 1);
     }
 
+    /// <summary>Why a write is rejected; null if it is not, or if there is no such write.</summary>
+    public Exception? RejectionOf(int index) => _rejections?.GetValueOrDefault(index);
+
+    /// <summary>The rejection that a write inherits from the one before it in its command; null for none.</summary>
+    /// <param name="index">The write.</param>
+    /// <param name="previous">Why the write before it is rejected; null if it is not.</param>
+    public Exception? InheritedRejection(int index, Exception? previous)
+    {
+        if (previous is null || _batch is null)
+        {
+            return null;
+        }
+
+        // Akka.Persistence joins the PersistAsync calls of several commands, and only their senders tell them apart.
+        _senders ??= [.. _batch.OfType<AtomicWrite>().Select(SenderOf)];
+        AppendRequest before = _writes[index - 1];
+        if (!Equals(_senders[index - 1], _senders[index]) || before.Stream != _writes[index].Stream)
+        {
+            return null;
+        }
+
+        return previous as EarlierEventRejectedException
+            ?? new EarlierEventRejectedException(before.Stream, before.FirstSequenceNumber!.Value, previous);
+    }
+
     /// <summary>
     /// Stores the writes: in one append, or one by one to find those that break a limit. After an exception, the next
     /// call continues where this one stopped.
@@ -105,6 +144,7 @@ internal sealed class WriteCall
         await _store.PassGateAsync(cancellationToken).ConfigureAwait(false);
         while (_stored < _writes.Count)
         {
+            RejectIfAfterRejection(_stored);
             int count = _isSplit || _stored > 0 ? 1 : _writes.Count;
             AppendRequest request = count == 1 ? _writes[_stored] : Join(_writes);
             StreamVersion? expected = VersionOf(request.Stream);
@@ -145,6 +185,9 @@ internal sealed class WriteCall
     private static AppendRequest Request(string stream, IReadOnlyList<StreamEvent> events, long? first, long? last) =>
         new(stream, events) { FirstSequenceNumber = first, LastSequenceNumber = last };
 
+    private static IActorRef? SenderOf(AtomicWrite write) =>
+        ((IImmutableList<IPersistentRepresentation>)write.Payload)[0].Sender;
+
     // An append is atomic and an event holds its writer's id, so one event shows whose append was applied.
     private static async Task<StoredEvent?> FindLastEventAsync(
         IEventStreams streams, AppendRequest request, CancellationToken cancellationToken)
@@ -177,6 +220,14 @@ internal sealed class WriteCall
 
         _telemetry.CountConflict();
         throw new WriterConflictException(request.Stream, request.FirstSequenceNumber!.Value, highest);
+    }
+
+    private void RejectIfAfterRejection(int index)
+    {
+        if (RejectionOf(index) is null && InheritedRejection(index, RejectionOf(index - 1)) is { } inherited)
+        {
+            Reject(index, inherited);
+        }
     }
 
     private RecoveredWriter? WriterOf(string stream) => _writer?.Writes(_store, stream) == true ? _writer : null;

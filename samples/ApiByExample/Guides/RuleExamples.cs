@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Akka.Persistence;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
@@ -54,7 +53,7 @@ internal static class RuleExamples
 
     public sealed record Register(string Email);
 
-    public sealed class User : ReceivePersistentActor
+    public sealed class User : RuledPersistentActor
     {
         private string? _email;
 
@@ -63,17 +62,17 @@ internal static class RuleExamples
             PersistenceId = $"user-{id}";
             Recover<Registered>(registered => _email = registered.Email);
             Command<Register>(command => command.Email == _email, _ => Sender.Tell(new Status.Success(_email)));
-            Command<Register>(command => Persist(new Registered(command.Email), registered =>
-            {
-                _email = registered.Email;
-                Sender.Tell(new Status.Success(_email));
-            }));
+            Command<Register>(command => Persist(
+                new Registered(command.Email),
+                stored: registered =>
+                {
+                    _email = registered.Email;
+                    Sender.Tell(new Status.Success(_email));
+                },
+                rejected: cause => Sender.Tell(new Status.Failure(cause))));
         }
 
         public override string PersistenceId { get; }
-
-        protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
-            Sender.Tell(new Status.Failure(cause));
     }
 
     public sealed record Reserved(string Product, int Count);

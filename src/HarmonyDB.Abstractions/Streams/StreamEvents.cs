@@ -133,6 +133,18 @@ public sealed record EventQuery
     /// that position. Only a node calls it, and not for the query of one stream.
     /// </summary>
     internal Action<long>? OnMissed { get; init; }
+
+    /// <summary>Limits <see cref="OnMissed"/> to this rule's prefix, if the journal has noted its deletes.</summary>
+    internal string MissedByRule { get; init; } = "";
+
+    /// <summary>The state in which a stream or a tag is read. A guarded read defaults to its first page's.</summary>
+    internal JournalPoint? AsOf { get; init; }
+
+    /// <summary>Called before the query ends if a delete or a repair may have changed that state's events.</summary>
+    internal Action? OnAltered { get; init; }
+
+    /// <summary>Whether it follows a linearizable read of keys, which may save a member a barrier.</summary>
+    internal bool FollowsReadOfKeys { get; init; }
 }
 
 /// <summary>The state of a stream.</summary>

@@ -34,6 +34,9 @@ public sealed class EtcdException : Exception
     /// <inheritdoc cref="HarmonyDB.Client.HarmonyException.IsTransient"/>
     public bool IsTransient => StatusCode != GrpcStatusCode.Cancelled && EtcdFailures.Of(this).IsTransient;
 
+    /// <inheritdoc cref="GrpcStatus.Rule"/>
+    internal string? Rule { get; init; }
+
     /// <summary>
     /// Whether the node reported that it knows no leader, or is rebuilding its store. Another node may succeed, or the
     /// same one shortly.

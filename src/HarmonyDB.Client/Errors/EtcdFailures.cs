@@ -33,7 +33,7 @@ internal static class EtcdFailures
                 new ClusterVersionException(failure.Detail[EtcdErrors.ClusterVersionPrefix.Length..]),
             GrpcStatusCode.FailedPrecondition
                 when failure.Detail.StartsWith(EtcdErrors.RulePrefix, StringComparison.Ordinal) =>
-                RuleLayout.Parse(failure.Detail[EtcdErrors.RulePrefix.Length..], failure),
+                new JournalRuleException(failure.Rule ?? "", failure.Detail[EtcdErrors.RulePrefix.Length..], failure),
             GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message, failure)
             {
                 IsTooLarge = failure.Detail.Contains("message larger than max", StringComparison.Ordinal),

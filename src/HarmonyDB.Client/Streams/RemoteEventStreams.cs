@@ -42,11 +42,19 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     /// <inheritdoc/>
     public IAsyncEnumerable<GuardedPage> ReadGuardedAsync(
         EventQuery query, ReadConsistency consistency, CancellationToken cancellationToken) =>
-        ReadAsync(new ReadRequest(ToRequest(query)) { WithGuard = true }, cancellationToken).Select(
-            page => new GuardedPage(
+        ReadAsync(new ReadRequest(ToRequest(query)) { WithGuard = true }, cancellationToken).Select(page =>
+        {
+            if (page.IsAltered)
+            {
+                query.OnAltered?.Invoke();
+            }
+
+            return new GuardedPage(
                 [.. page.Events.Select(ToStoredEvent)],
                 page.Guard is { } guard ? CommitConversions.ToGuard(guard) : null,
-                Served: null));
+                Served: null,
+                CommitConversions.ToPoint(page.Point));
+        });
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<JournalRuleStatus>> ListRulesAsync(CancellationToken cancellationToken)
@@ -324,6 +332,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             Limit = query.Limit,
             Follow = query.Follow,
             IncludeSkipped = query.IncludeSkipped,
+            AsOf = CommitConversions.ToMessage(query.AsOf),
         };
         switch (query)
         {
@@ -360,6 +369,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             request.Limit -= page.Events.Count;
             request.ClearLast();
             request.WithGuard = false;
+            request.AsOf ??= page.Point;
             yield return page;
         }
     }

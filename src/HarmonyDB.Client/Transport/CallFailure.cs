@@ -56,7 +56,8 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
                 GrpcStatusCode.ResourceExhausted, "grpc: received message larger than max (MaxResponseBytes)", null),
             (StatusCode.Cancelled, _) when Starts("No grpc-status") || Starts("Bad gRPC response") =>
                 Local(GrpcStatusCode.Unknown, detail, null),
-            _ => FromNode(new GrpcStatus((GrpcStatusCode)code, detail)),
+            _ => FromNode(
+                new((GrpcStatusCode)code, detail) { Rule = exception.Trailers.GetValue(GrpcStatus.RuleHeader) }),
         };
 
         bool Starts(string text) => detail.StartsWith(text, StringComparison.Ordinal);
@@ -106,7 +107,7 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     /// <param name="endpoint">The node that was called.</param>
     /// <param name="isSentWrite">Whether the request is a write that may have reached the node.</param>
     public EtcdException ToException(Uri endpoint, bool isSentWrite = false) =>
-        new(Status.Code, DetailFor(endpoint), endpoint, isSentWrite && !IsRejection, Cause);
+        new(Status.Code, DetailFor(endpoint), endpoint, isSentWrite && !IsRejection, Cause) { Rule = Status.Rule };
 
     /// <summary>An exception and its causes.</summary>
     public static IEnumerable<Exception> Chain(Exception? failure)

@@ -47,18 +47,44 @@ internal static class CommitConversions
             change.NeedsNoStreams),
     };
 
-    public static Guard ToMessage(JournalGuard guard) => new()
+    public static Guard ToMessage(JournalGuard guard)
     {
-        Name = Checked(guard.Name),
-        IsTag = guard.IsTag,
-        Position = guard.Position,
-        HighestSequenceNumber = guard.Highest,
-        DeletedThrough = guard.DeletedThrough,
-        LastRepair = guard.LastRepair,
-    };
+        var message = new Guard
+        {
+            Name = Checked(guard.Name),
+            IsTag = guard.IsTag,
+            Position = guard.Position,
+            HighestSequenceNumber = guard.Highest,
+            DeletedThrough = guard.DeletedThrough,
+            LastRepair = guard.LastRepair,
+            FirstEvents = { guard.FirstEvents },
+        };
+        if (guard.Deletions is { } deletions)
+        {
+            message.Deletions = deletions;
+        }
+
+        return message;
+    }
 
     public static JournalGuard ToGuard(Guard guard) => new(
-        guard.Name, guard.IsTag, guard.Position, guard.HighestSequenceNumber, guard.DeletedThrough, guard.LastRepair);
+        guard.Name, guard.IsTag, guard.Position, guard.HighestSequenceNumber, guard.DeletedThrough, guard.LastRepair)
+    {
+        Deletions = guard.HasDeletions ? guard.Deletions : null,
+        FirstEvents = guard.FirstEvents,
+    };
+
+    public static Point? ToMessage(JournalPoint? point) => point is null ? null : new()
+    {
+        ClusterId = point.ClusterId,
+        Revision = point.Revision,
+        Position = point.Position,
+        Deletions = point.Deletions,
+        LastRepair = point.LastRepair,
+    };
+
+    public static JournalPoint? ToPoint(Point? point) =>
+        point is null ? null : new(point.ClusterId, point.Revision, point.Position, point.Deletions, point.LastRepair);
 
     public static Rule ToMessage(JournalRuleStatus rule) => new()
     {

@@ -189,7 +189,8 @@ internal static class EtcdErrors
         NodeStoppedException => Stopped,
         ClusterChangedException => ClusterChanged,
         ClusterVersionException old => new(GrpcStatusCode.FailedPrecondition, ClusterVersionPrefix + old.Message),
-        JournalRuleException rule => new(GrpcStatusCode.FailedPrecondition, RulePrefix + rule.Message),
+        JournalRuleException rule =>
+            new(GrpcStatusCode.FailedPrecondition, RulePrefix + rule.Message) { Rule = rule.RuleName },
 
         // A type added later: what it says of the outcome is what must not get lost.
         HarmonyException { MayHaveHappened: true } => OutcomeUnknown,

@@ -5,6 +5,7 @@ internal readonly record struct GrpcStatus(GrpcStatusCode Code, string Message)
 {
     public const string CodeHeader = "grpc-status";
     public const string MessageHeader = "grpc-message";
+    public const string RuleHeader = "harmony-rule";
 
     public static GrpcStatus Ok { get; } = new(GrpcStatusCode.Ok, "");
 
@@ -14,4 +15,7 @@ internal readonly record struct GrpcStatus(GrpcStatusCode Code, string Message)
 
     /// <summary>Only for metrics and logs, since the caller is gone.</summary>
     public static GrpcStatus CallerGone { get; } = new(GrpcStatusCode.Cancelled, "the caller is gone");
+
+    /// <summary>The name of the journal's rule that has refused the call; null for another cause.</summary>
+    public string? Rule { get; init; }
 }

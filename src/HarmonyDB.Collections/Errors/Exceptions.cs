@@ -74,6 +74,25 @@ public sealed class TransactionTooLargeException : HarmonyException
     }
 }
 
+/// <summary>A read of a stream in a transaction would have missed events that are deleted.</summary>
+public sealed class EventsDeletedException : HarmonyException
+{
+    internal EventsDeletedException(string stream, long deletedThrough)
+        : base($"The events of \"{stream}\" through {deletedThrough} are deleted, so this read would miss some. Keep "
+            + "the stream's state in a collection, and pass its sequence number as 'after'. If the other events "
+            + "suffice, call ReadRemainingAsync.")
+    {
+        Stream = stream;
+        DeletedThrough = deletedThrough;
+    }
+
+    /// <summary>The stream.</summary>
+    public string Stream { get; }
+
+    /// <summary>Its events through this sequence number are deleted.</summary>
+    public long DeletedThrough { get; }
+}
+
 /// <summary>A transaction conflicted with others until its timeout. Nothing was written.</summary>
 public sealed class TransactionConflictException : HarmonyException
 {

@@ -64,7 +64,7 @@ public sealed class HarmonyQueue<T>
     {
         byte[] key = Encode(id);
         return _scope.RunAsync(
-            tx => tx.LeavesQueuesAlone ? new(false) : _store.RemoveAsync(tx, key, cancellationToken),
+            tx => tx.IsReplay ? new(false) : _store.RemoveAsync(tx, key, cancellationToken),
             cancellationToken);
     }
 
@@ -342,7 +342,7 @@ public sealed class HarmonyQueue<T>
 
         async ValueTask<string> AddAsync(Transaction tx)
         {
-            if (tx.LeavesQueuesAlone)
+            if (tx.IsReplay)
             {
                 return chosen;
             }

@@ -24,7 +24,8 @@ internal sealed class JournalChanges
         _tx = tx;
         Name = name;
         Streams = CommitStreams.Of(database.Streams(name));
-        Reader = new JournalReader(Streams, (SnapshotReader)tx.Reader, isMember: database is IInPlaceDatabase);
+        Reader = new JournalReader(
+            Streams, (SnapshotReader)tx.Reader, isMember: database is IInPlaceDatabase, tx.ReadsNewestEvents);
     }
 
     public string Name { get; }
@@ -56,6 +57,12 @@ internal sealed class JournalChanges
     /// <summary>Prepares another attempt after a rule has rejected the commit, or throws.</summary>
     public Func<JournalRuleException, CancellationToken, Task>? Recover { get; set; }
 
+    /// <summary>Runs once a commit has shown that the attempt's reads were current, also if it has thrown.</summary>
+    public Action? Confirmed { get; set; }
+
+    /// <summary>Whether the attempt has ended without anything to commit: it has only read, or has thrown.</summary>
+    public bool HasEndedAsReader { get; set; }
+
     /// <summary>The journal's position after the commit.</summary>
     public long Position { get; set; }
 
@@ -64,31 +71,40 @@ internal sealed class JournalChanges
     public bool HasWrites => AddsEvents || RuleUpdate is not null;
 
     /// <summary>Reads a stream's events after a sequence number, with the attempt's own.</summary>
-    public async ValueTask<IReadOnlyList<StoredEvent>> ReadAsync(string stream, long after, CancellationToken token)
+    /// <param name="stream">The stream.</param>
+    /// <param name="after">The number; null for all events that are not deleted.</param>
+    /// <param name="token">Cancels the read.</param>
+    /// <exception cref="EventsDeletedException">Events after that number are deleted.</exception>
+    public async ValueTask<List<StoredEvent>> ReadAsync(string stream, long? after, CancellationToken token)
     {
         ThrowIfInRule();
-        List<StoredEvent> events =
-            await Reader.ReadAsync(new EventQuery { Stream = stream, After = after }, token).ConfigureAwait(false);
-        if (_counts.ContainsKey(stream))
+        var query = new EventQuery { Stream = stream, After = after ?? 0 };
+        EventFetch fetch = (await Reader.ReadAsync([query], token).ConfigureAwait(false))[0];
+        if (fetch.Guard!.DeletedThrough > after)
         {
-            events.AddRange(
-                _appended.Where(own => own.Stream == stream).Select(Number).Where(own => own.SequenceNumber > after));
+            throw new EventsDeletedException(stream, fetch.Guard.DeletedThrough);
         }
 
-        return events;
+        if (_counts.ContainsKey(stream))
+        {
+            fetch.Events.AddRange(_appended
+                .Where(own => own.Stream == stream).Select(Number).Where(own => own.SequenceNumber > query.After));
+        }
+
+        return fetch.Events;
     }
 
     /// <summary>Reads the events with any of some tags after a position, with the attempt's own.</summary>
-    public async ValueTask<IReadOnlyList<StoredEvent>> ReadTaggedAsync(
+    public async ValueTask<List<StoredEvent>> ReadTaggedAsync(
         IReadOnlyCollection<string> tags, long after, CancellationToken token)
     {
         ThrowIfInRule();
-        List<StoredEvent>[] found = await Reader
-            .ReadAllAsync([.. tags.Select(tag => new EventQuery { Tag = tag, After = after })], token)
+        List<EventFetch> found = await Reader
+            .ReadAsync([.. tags.Select(tag => new EventQuery { Tag = tag, After = after })], token)
             .ConfigureAwait(false);
         List<StoredEvent> events = found is [var only]
-            ? only
-            : [.. found.SelectMany(some => some).DistinctBy(e => e.Position).OrderBy(e => e.Position)];
+            ? only.Events
+            : [.. found.SelectMany(some => some.Events).DistinctBy(e => e.Position).OrderBy(e => e.Position)];
         foreach (StoredEvent own in _appended.Where(own => own.Tags.Any(tags.Contains)))
         {
             await GetHighestAsync(own.Stream, token).ConfigureAwait(false);
@@ -102,12 +118,12 @@ internal sealed class JournalChanges
     public async ValueTask<long> GetHighestAsync(string stream, CancellationToken token)
     {
         ThrowIfInRule();
-        if (Reader.GuardOf(stream, isTag: false) is null)
+        if (Reader.Guards.Find(stream, isTag: false) is null)
         {
-            await Reader.ReadAsync(new EventQuery { Stream = stream, Limit = 0 }, token).ConfigureAwait(false);
+            await Reader.ReadAsync([new() { Stream = stream, After = long.MaxValue }], token).ConfigureAwait(false);
         }
 
-        return Reader.GuardOf(stream, isTag: false)!.Highest + _counts.GetValueOrDefault(stream);
+        return Reader.Guards.Find(stream, isTag: false)!.Highest + _counts.GetValueOrDefault(stream);
     }
 
     /// <summary>Appends an event. The commit numbers it, so the stream needs no read and no guard.</summary>
@@ -164,7 +180,7 @@ internal sealed class JournalChanges
     /// <exception cref="JournalRuleException">It names a rule that one of its events has not passed.</exception>
     public JournalCommit ToCommit(TxnRequest keys, bool onlyConfirms)
     {
-        var guards = new JournalCommit(keys) { Guards = Reader.Guards, Rules = Rules.Values };
+        var guards = new JournalCommit(keys) { Guards = Reader.Guards.All, Rules = Rules.Values };
         if (onlyConfirms)
         {
             return guards;
@@ -182,11 +198,11 @@ internal sealed class JournalChanges
     }
 
     private StoredEvent Number(StoredEvent own) =>
-        own with { SequenceNumber = Reader.GuardOf(own.Stream, isTag: false)!.Highest + own.SequenceNumber };
+        own with { SequenceNumber = Reader.Guards.Find(own.Stream, isTag: false)!.Highest + own.SequenceNumber };
 
     private void ContendFor(string name, bool isTag)
     {
-        if (Reader.GuardOf(name, isTag) is not null)
+        if (Reader.Guards.Find(name, isTag) is not null)
         {
             _tx.Join(Turn.LineOf(Encoding.UTF8.GetBytes($"{Name}/{isTag}/{name}"), Lines));
         }

@@ -16,6 +16,11 @@ internal static class JournalCommits
         {
             JournalCommitResult result = await journal.Streams.CommitAsync(commit, token).ConfigureAwait(false);
             journal.Position = result.Position;
+            if (result.Outcome == CommitOutcome.Done)
+            {
+                journal.Confirmed?.Invoke();
+            }
+
             return result.Outcome != CommitOutcome.Conflict
                 ? result.Outcome == CommitOutcome.Done
                 : throw new AppendConflictException(result.Highest);
@@ -33,9 +38,16 @@ internal static class JournalCommits
     public static async ValueTask<bool> ConfirmAsync(Transaction tx, SnapshotReader snapshot, CancellationToken token)
     {
         JournalChanges journal = tx.Journal!;
+        journal.HasEndedAsReader = true;
         if (!tx.MayBeStale && journal.Reader.IsOneSnapshot && journal.Rules.Count == 0)
         {
             return true;
+        }
+
+        if (tx.Reads.IsOverLimit && journal.Rules.Count == 0 && journal.Reader.HasPoint)
+        {
+            // The next attempt reads one state, and needs no guards.
+            return false;
         }
 
         if (tx.Reads.IsOverLimit)

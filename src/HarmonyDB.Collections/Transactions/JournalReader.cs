@@ -3,133 +3,150 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// Reads events for one attempt of a transaction, and collects their guards. Streams have no revisions, so a later read
-/// may see a later state than the attempt's keys. A guard also bounds all later reads of its stream or tag.
+/// Reads events for one attempt of a transaction, and collects their guards. The first read fixes a state of the
+/// journal, and later ones ask for that. A guard also bounds all later reads of its stream or tag.
 /// </summary>
 /// <remarks>One call at a time.</remarks>
 /// <param name="streams">The journal.</param>
 /// <param name="keys">Reads the attempt's keys. The first read of either kind fixes their revision.</param>
 /// <param name="isMember">Whether the store is in this process, where only the first read needs a barrier.</param>
-internal sealed class JournalReader(ICommitStreams streams, SnapshotReader keys, bool isMember)
+/// <param name="readsNewest">Whether each read takes the newest state, which shortens the time for conflicts.</param>
+internal sealed class JournalReader(ICommitStreams streams, SnapshotReader keys, bool isMember, bool readsNewest)
 {
     private const int MaxConcurrentReads = 32;
 
-    private readonly Dictionary<(string Name, bool IsTag), JournalGuard> _guards = [];
+    // The objects of a stored event and of its envelope.
+    private const int EventOverheadBytes = 96;
+
+    private readonly Lock _counting = new();
     private ICommitStreams? _behindBarrier;
+    private bool _hasRead;
+    private JournalPoint? _point;
     private StorePoint? _served;
-    private bool _hasSeveralStates;
+    private bool _hasLeftPoint;
 
-    public IReadOnlyCollection<JournalGuard> Guards => _guards.Values;
+    // Of the running call: the pages that it keeps, and those that found no room.
+    private long _keptBytes;
+    private long _wantedBytes;
 
-    /// <summary>Whether all events and keys have come from one state of the store.</summary>
-    public bool IsOneSnapshot => !_hasSeveralStates && (_served is not { } served || served.Revision == keys.Revision);
+    public JournalGuards Guards { get; } = new();
 
-    public JournalGuard? GuardOf(string name, bool isTag) => _guards.GetValueOrDefault((name, isTag));
+    /// <summary>The size of an event's content once its reader has it, which compression can hide.</summary>
+    public Func<StoredEvent, long> SizeOf { get; set; } = static stored => stored.Data.Length;
 
-    /// <summary>Reads the events of a stream, of a tag, or of all streams with a guard against repairs.</summary>
-    public async ValueTask<List<StoredEvent>> ReadAsync(EventQuery query, CancellationToken token) =>
-        (await ReadAllAsync([query], token).ConfigureAwait(false))[0];
+    /// <summary>Whether all events and keys are those of one state of the store.</summary>
+    public bool IsOneSnapshot =>
+        _served?.Revision == keys.Revision || (!_hasLeftPoint && _point?.Revision == keys.Revision);
 
-    /// <summary>The same for different streams or tags. Over a network they share a round trip.</summary>
-    public async ValueTask<List<StoredEvent>[]> ReadAllAsync(EventQuery[] queries, CancellationToken token)
+    /// <summary>Whether the cluster can serve an earlier state of the journal.</summary>
+    public bool HasPoint => _point is not null;
+
+    /// <summary>Fixes the state of the journal and of the keys, before the attempt reads either.</summary>
+    public async Task PinAsync(CancellationToken token)
     {
-        if (_guards.Count + queries.Count(query => !_guards.ContainsKey(KeyOf(query))) > JournalCommit.MaxGuards)
+        var fetch = new EventFetch(new EventQuery { Limit = 0 });
+        await FetchAsync([fetch], token).ConfigureAwait(false);
+        NoteState(fetch);
+    }
+
+    /// <summary>Reads different streams or tags. Over a network they share a round trip.</summary>
+    /// <exception cref="TransactionTooLargeException">They are too many, or do not fit into memory.</exception>
+    public async ValueTask<List<EventFetch>> ReadAsync(EventQuery[] queries, CancellationToken token)
+    {
+        Guards.ThrowIfTooMany(queries);
+        _keptBytes = 0;
+        List<EventFetch> results = new(queries.Length);
+        foreach (EventQuery[] together in queries.Chunk(isMember ? 1 : MaxConcurrentReads))
         {
-            throw new TransactionTooLargeException(
-                $"The transaction reads more than {JournalCommit.MaxGuards} streams and tags.");
+            EventFetch[] fetches = Array.ConvertAll(together, query => new EventFetch(Bounded(query)));
+            await FetchAsync(fetches, token).ConfigureAwait(false);
+            foreach (EventFetch fetch in fetches)
+            {
+                NoteState(fetch);
+                Guards.Add(fetch.Guard!, fetch.Events);
+                results.Add(fetch);
+            }
         }
 
+        return results;
+    }
+
+    private EventQuery Bounded(EventQuery query) => query with
+    {
+        Through = Guards.Find(query) switch
+        {
+            null => query.Through,
+            var known => known.IsTag ? known.Position : known.Highest,
+        },
+        AsOf = readsNewest ? null : _point,
+        FollowsReadOfKeys = keys.Revision != 0,
+    };
+
+    private void NoteState(EventFetch fetch)
+    {
+        if (!_hasRead)
+        {
+            _hasRead = true;
+            _point = fetch.Point;
+            _served = fetch.Served;
+            keys.Revision = keys.Revision != 0 ? keys.Revision : _point?.Revision ?? _served?.Revision ?? 0;
+        }
+
+        _hasLeftPoint |= fetch.IsAltered || fetch.Point != _point;
+        _served = fetch.Served == _served ? _served : null;
+    }
+
+    private async Task FetchAsync(EventFetch[] fetches, CancellationToken token)
+    {
+        ICommitStreams source =
+            isMember ? streams : _behindBarrier ??= (ICommitStreams)new SharedBarrier().Share(streams);
+        ReadConsistency consistency = _hasRead || (keys is { Revision: not 0, Consistency: ReadConsistency.Local })
+            ? ReadConsistency.Serializable
+            : keys.Consistency;
         try
         {
-            List<List<StoredEvent>> results = new(queries.Length);
-            foreach (EventQuery[] together in queries.Chunk(isMember ? 1 : MaxConcurrentReads))
+            while (!await keys.AdmitAsync(isMember && consistency != ReadConsistency.Linearizable, ReadAsync, token)
+                .ConfigureAwait(false))
             {
-                Fetched[]? fetched = await BeginAsync(together, token).ConfigureAwait(false);
-                while (keys.Admission?.Keep(fetched.Sum(one => one.Bytes), token) is { } room)
-                {
-                    // Only the result shows its size. It must not stay in memory during the wait.
-                    fetched = null;
-                    await room.ConfigureAwait(false);
-                    fetched = await BeginAsync(together, token).ConfigureAwait(false);
-                }
-
-                results.AddRange(fetched.Select(Accept));
+                await keys.Admission!.WaitForEventsAsync(_wantedBytes, token).ConfigureAwait(false);
             }
-
-            return [.. results];
         }
         catch (HarmonyException e)
         {
             keys.Failure = e;
             throw;
         }
-    }
 
-    private static (string, bool) KeyOf(EventQuery query) => (query.Stream ?? query.Tag ?? "", query.Stream is null);
-
-    private List<StoredEvent> Accept(Fetched fetched)
-    {
-        JournalGuard guard = fetched.Guard ?? throw CommitStreams.TooOld();
-        _guards.TryAdd((guard.Name, guard.IsTag), guard);
-        _hasSeveralStates |= fetched.HasSeveralStates || (_served ?? fetched.Served) != fetched.Served;
-        _served = fetched.Served;
-        if (keys.Revision == 0 && fetched.Served is { } served)
+        async Task<bool> ReadAsync()
         {
-            keys.Revision = served.Revision;
+            _wantedBytes = 0;
+            await Task.WhenAll(fetches.Where(fetch => !fetch.IsComplete)
+                .Select(fetch => fetch.ContinueAsync(source, consistency, TryKeep, token))).ConfigureAwait(false);
+            return Array.TrueForAll(fetches, fetch => fetch.IsComplete);
         }
-
-        return fetched.Events;
     }
 
-    private Task<Fetched[]> BeginAsync(EventQuery[] queries, CancellationToken token)
+    private bool TryKeep(GuardedPage page)
     {
-        ReadConsistency consistency = keys.Revision == 0 ? keys.Consistency : ReadConsistency.Serializable;
-        ICommitStreams source =
-            isMember ? streams : _behindBarrier ??= (ICommitStreams)new SharedBarrier().Share(streams);
-        return keys.AdmitAsync(
-            isLocal: isMember && consistency != ReadConsistency.Linearizable,
-            () => Task.WhenAll(queries.Select(query => FetchAsync(source, query, consistency, token))),
-            token);
-    }
-
-    private async Task<Fetched> FetchAsync(
-        ICommitStreams source, EventQuery query, ReadConsistency consistency, CancellationToken token)
-    {
-        if (_guards.TryGetValue(KeyOf(query), out JournalGuard? known))
+        long bytes = page.Events.Sum(stored => EventOverheadBytes + SizeOf(stored));
+        long maxBytes = Budgets.Process.MaxBytes / TransactionAdmission.MemoryPerByteRead;
+        lock (_counting)
         {
-            query = query with { Through = known.IsTag ? known.Position : known.Highest };
-        }
+            if (_keptBytes + bytes > maxBytes)
+            {
+                throw new TransactionTooLargeException(
+                    $"One read of the transaction has more than {maxBytes} bytes of events, a third of the runtime "
+                    + $"option {Budgets.Option}. Keep a state in a collection, and read only the events after it.");
+            }
 
-        var fetched = new Fetched();
-        await foreach (GuardedPage page in source.ReadGuardedAsync(query, consistency, token).ConfigureAwait(false))
-        {
-            fetched.Add(page);
-        }
+            if (keys.Admission?.TryKeepEvents(bytes) == false)
+            {
+                _wantedBytes += bytes;
+                return false;
+            }
 
-        return fetched;
-    }
-
-    private sealed class Fetched
-    {
-        private const int EventOverheadBytes = 64;
-
-        public List<StoredEvent> Events { get; } = [];
-
-        public JournalGuard? Guard { get; private set; }
-
-        public StorePoint? Served { get; private set; }
-
-        public bool HasSeveralStates { get; private set; }
-
-        public long Bytes { get; private set; }
-
-        public void Add(GuardedPage page)
-        {
-            Guard ??= page.Guard;
-            Served ??= page.Served;
-            HasSeveralStates |= page.Served is null || page.Served != Served;
-            Events.AddRange(page.Events);
-            Bytes += page.Events.Sum(stored => (long)EventOverheadBytes + stored.Data.Length);
+            _keptBytes += bytes;
+            return true;
         }
     }
 }

@@ -7,6 +7,7 @@ namespace HarmonyDB.Collections;
 /// <remarks>
 /// A slow holder may be waiting for a transaction that waits here. So it gives up its room while little is counted.
 /// Otherwise single waiters pass without room, the newest first, since a holder starts what it awaits after its read.
+/// Holders that wait for more room could wait for each other, so one of them at a time passes without it.
 /// </remarks>
 /// <param name="bytes">Its size.</param>
 /// <param name="heapHasSpace">Whether the process can afford more than that.</param>
@@ -16,7 +17,7 @@ internal sealed class ReadRoom(long bytes, Func<bool> heapHasSpace)
     public static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(1);
 
     private readonly PermitGate _gate = new(bytes, bytes);
-    private readonly LinkedList<CancellationTokenSource> _waiting = [];
+    private readonly LinkedList<Waiter> _waiting = [];
 
     // The attempts that run without room.
     private int _passed;
@@ -29,28 +30,42 @@ internal sealed class ReadRoom(long bytes, Func<bool> heapHasSpace)
     /// <remarks>The heap's size would mislead: a body may allocate what it is counted for only later.</remarks>
     public static bool HeapHasSpace() => Budgets.ReadSets.Bytes < Budgets.Process.MaxBytes / 2;
 
+    /// <summary>Takes room if that needs no wait; otherwise null.</summary>
+    public PermitGate.Pass? TryEnter(long weight, Lane lane) => _gate.TryEnter(lane, weight);
+
     /// <summary>Waits for room; null after a cancellation or the timeout.</summary>
-    public async Task<ReadMemory?> EnterAsync(long weight, TimeSpan timeout, Ticket ticket, CancellationToken token)
+    /// <param name="weight">How much.</param>
+    /// <param name="holder">What the attempt holds here already, which then gets the room; null for nothing.</param>
+    /// <param name="timeout">How long it may wait.</param>
+    /// <param name="ticket">The place of its transaction.</param>
+    /// <param name="token">Cancels the wait.</param>
+    public async Task<ReadMemory?> EnterAsync(
+        long weight, ReadMemory? holder, TimeSpan timeout, Ticket ticket, CancellationToken token)
     {
         long started = Stopwatch.GetTimestamp();
         using var leaves = CancellationTokenSource.CreateLinkedTokenSource(token);
-        Task<PermitGate.Pass?> entering =
-            _gate.EnterAsync(ReadMemory.LaneOf(weight), weight, timeout, ticket, leaves.Token);
-        bool mayPass = !entering.IsCompleted && await WaitAsync(entering, leaves).ConfigureAwait(false);
+        Lane lane = ReadMemory.LaneOf(weight + (holder?.Bytes ?? 0));
+        Task<PermitGate.Pass?> entering = _gate.EnterAsync(lane, weight, timeout, ticket, leaves.Token);
+        bool mayPass = !entering.IsCompleted
+            && await WaitAsync(entering, new Waiter(leaves, IsHolder: holder is not null)).ConfigureAwait(false);
         PermitGate.Pass? pass = await entering.ConfigureAwait(false);
-        if (!mayPass)
+        if (pass is null && !mayPass)
         {
-            return pass is null ? null : new ReadMemory(this, pass, weight);
+            return null;
         }
 
         if (pass is null)
         {
             ticket.Waited += Stopwatch.GetElapsedTime(started);
-            return new ReadMemory(this, null, weight);
+        }
+        else if (mayPass)
+        {
+            EndPassed();
         }
 
-        EndPassed();
-        return new ReadMemory(this, pass, weight);
+        holder ??= new ReadMemory(this);
+        holder.Add(pass, weight);
+        return holder;
     }
 
     /// <summary>Notes that a holder is slow, and returns whether it may give up its room.</summary>
@@ -75,6 +90,7 @@ internal sealed class ReadRoom(long bytes, Func<bool> heapHasSpace)
         lock (_waiting)
         {
             _passed--;
+            LetFirstHolderPass();
             if (Stopwatch.GetElapsedTime(_stuckAt) < 2 * SlowAfter)
             {
                 LetNewestPass();
@@ -83,12 +99,16 @@ internal sealed class ReadRoom(long bytes, Func<bool> heapHasSpace)
     }
 
     // Returns whether the waiter was chosen to pass without room.
-    private async Task<bool> WaitAsync(Task entering, CancellationTokenSource leaves)
+    private async Task<bool> WaitAsync(Task entering, Waiter waiter)
     {
-        LinkedListNode<CancellationTokenSource> place;
+        LinkedListNode<Waiter> place;
         lock (_waiting)
         {
-            place = _waiting.AddLast(leaves);
+            place = _waiting.AddLast(waiter);
+            if (waiter.IsHolder && _passed == 0)
+            {
+                LetPass(place);
+            }
         }
 
         await entering.ConfigureAwait(false);
@@ -110,10 +130,28 @@ internal sealed class ReadRoom(long bytes, Func<bool> heapHasSpace)
         bool isDue = _passed == 0 || Stopwatch.GetElapsedTime(_passedAt) >= SlowAfter * Math.Pow(2, _passed - 1);
         if (isDue && _waiting.Last is { } newest)
         {
-            _waiting.RemoveLast();
-            _passed++;
-            _passedAt = Stopwatch.GetTimestamp();
-            newest.Value.Cancel();
+            LetPass(newest);
         }
     }
+
+    private void LetFirstHolderPass()
+    {
+        for (LinkedListNode<Waiter>? place = _waiting.First; _passed == 0 && place is not null; place = place.Next)
+        {
+            if (place.Value.IsHolder)
+            {
+                LetPass(place);
+            }
+        }
+    }
+
+    private void LetPass(LinkedListNode<Waiter> place)
+    {
+        _waiting.Remove(place);
+        _passed++;
+        _passedAt = Stopwatch.GetTimestamp();
+        place.Value.Leaves.Cancel();
+    }
+
+    private sealed record Waiter(CancellationTokenSource Leaves, bool IsHolder);
 }

@@ -29,6 +29,9 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     private const int KeyOverheadBytes = 128;
     private const int ReadsBeforePage = 16;
 
+    // Later events of a replay must find an entry that had not expired by their time, also after an interruption.
+    private static readonly TimeSpan MinLeaseOfReplay = TimeSpan.FromDays(1);
+
     // What was read lately, guarded or not.
     private readonly Dictionary<byte[], KeyValue?> _fetched = new(ByteOrder.Instance);
     private long _fetchedBytes;
@@ -38,6 +41,10 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     private KeyRange? _fetchedRange;
     private int _singleReads;
     private DateTimeOffset? _now;
+    private DateTimeOffset _latest;
+
+    // The journal whose state was fixed before the body began.
+    private JournalChanges? _pinned;
 
     public ICollectionReader Reader => reader;
 
@@ -66,8 +73,13 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>The bytes of the keys, values and events that it writes.</summary>
     public long WriteBytes => Writes.Bytes + (Journal?.Bytes ?? 0);
 
-    /// <summary>Whether items are neither enqueued nor cancelled, as in the replay of old events.</summary>
-    public bool LeavesQueuesAlone { get; set; }
+    /// <summary>Whether each read of events takes the newest state, and not that of the first.</summary>
+    public bool ReadsNewestEvents { get; init; }
+
+    /// <summary>
+    /// Whether it replays old events. Items are then neither enqueued nor cancelled, and <see cref="Now"/> moves.
+    /// </summary>
+    public bool IsReplay { get; set; }
 
     /// <summary>The number of puts, deletes and appends so far, also of the same key.</summary>
     public int WriteCalls { get; private set; }
@@ -89,8 +101,22 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>One time of day for the whole attempt, so that no entry expires in the middle of it.</summary>
-    public DateTimeOffset Now => _now ??= Time.GetUtcNow();
+    /// <summary>
+    /// One time of day for the whole attempt, so that no entry expires in the middle of it. A replay sets it to each
+    /// event's time.
+    /// </summary>
+    public DateTimeOffset Now
+    {
+        get => _now ??= Time.GetUtcNow();
+        set
+        {
+            _now = value;
+            _latest = value > _latest ? value : _latest;
+        }
+    }
+
+    /// <summary>In a replay from the journal's beginning: the last revision from before that; otherwise 0.</summary>
+    public long RevisionBeforeReplay { get; set; }
 
     /// <summary>Whether unread keys count as missing without a read. Their guards verify it.</summary>
     public bool AssumesMissing { get; set; }
@@ -259,11 +285,31 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Its changes to a journal.</summary>
     /// <exception cref="InvalidOperationException">It has used another one.</exception>
     public JournalChanges In(IHarmonyDb database, string journal) =>
-        (Journal ??= new JournalChanges(this, database, journal)).Name == journal
+        (Journal ??= _pinned?.Name == journal ? _pinned : new JournalChanges(this, database, journal)).Name == journal
             ? Journal
             : throw new InvalidOperationException(
                 $"The transaction has used the journal \"{Journal.Name}\", and cannot use \"{journal}\" too. Keep "
                 + "streams that change together in one journal.");
+
+    /// <summary>Fixes one state of a journal and of the keys. Call it before any read.</summary>
+    public Task PinAsync(IHarmonyDb database, string journal, CancellationToken token) =>
+        (_pinned = new JournalChanges(this, database, journal)).Reader.PinAsync(token);
+
+    /// <summary>The time by which a key expires. One from before a replay stays expired, whatever the event.</summary>
+    public DateTimeOffset NowFor(KeyValue key) =>
+        key.ModRevision > 0 && key.ModRevision <= RevisionBeforeReplay ? Time.GetUtcNow() : Now;
+
+    /// <summary>How long the lease of an entry with a time to live must last from the commit on.</summary>
+    public TimeSpan LeaseTimeFor(TimeSpan timeToLive)
+    {
+        if (!IsReplay)
+        {
+            return timeToLive;
+        }
+
+        TimeSpan left = timeToLive - (Time.GetUtcNow() - _latest);
+        return left > MinLeaseOfReplay ? left : MinLeaseOfReplay;
+    }
 
     /// <summary>Takes turns with the other writers of a key, if the transaction has read it.</summary>
     /// <param name="key">A key that it writes.</param>

@@ -8,14 +8,15 @@ namespace HarmonyDB.Collections;
 /// </summary>
 /// <param name="reads">The permits for reads that take a round trip. The database has those for commits.</param>
 /// <param name="room">Bounds the memory of what attempts have read.</param>
+/// <param name="roomOfLarge">Takes one attempt at a time whose events need more than a quarter of that room.</param>
 /// <param name="patience">How long a request may wait.</param>
-internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, TimeSpan patience)
+internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, ReadRoom roomOfLarge, TimeSpan patience)
 {
+    /// <summary>A value is in memory as it is stored, and decoded, where text takes twice as much.</summary>
+    public const int MemoryPerByteRead = 3;
+
     // A larger commit counts against the node's max-pending-bytes, like a put.
     private const int MaxBacklogBytes = 256 << 10;
-
-    // A value is in memory as it is stored, and decoded, where text takes twice as much.
-    private const int MemoryPerByteRead = 3;
 
     // Room is held for as long as bodies run, which may be far longer than any request.
     private static readonly TimeSpan MinRoomPatience = TimeSpan.FromMinutes(5);
@@ -23,8 +24,11 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Time
     private readonly Ticket _commits = new(Lane.Transactions, patience);
     private Ticket? _reads;
     private Ticket? _room;
+    private Ticket? _roomOfLarge;
     private ReadMemory? _memory;
+    private bool _isLarge;
     private long _bytesRead;
+    private long _eventBytes;
     private TimeSpan? _firstRequestsWaited;
 
     /// <summary>The values that the attempt has been given to write. They count while it waits for room.</summary>
@@ -34,7 +38,11 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Time
     public bool WaitsForRoom { get; private set; }
 
     /// <summary>How long load has held back the first attempt's requests, and any attempt for lack of room.</summary>
-    public TimeSpan Waited => (_firstRequestsWaited ?? RequestsWaited) + (_room?.Waited ?? default);
+    public TimeSpan Waited =>
+        (_firstRequestsWaited ?? RequestsWaited) + (_room?.Waited ?? default) + (_roomOfLarge?.Waited ?? default);
+
+    // One long scan must leave room for others.
+    private long MaxShare => room.Bytes / 4;
 
     private TimeSpan RequestsWaited => _commits.Waited + (_reads?.Waited ?? default);
 
@@ -59,8 +67,7 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Time
     /// <returns>Null if it may be kept. Otherwise drop it, await this, and read again.</returns>
     public Task? Keep(long bytes, CancellationToken token)
     {
-        // One long scan must leave room for others.
-        long weight = Math.Min(MemoryPerByteRead * (_bytesRead + bytes), room.Bytes / 4);
+        long weight = Math.Min(MemoryPerByteRead * (_bytesRead + bytes), MaxShare) + WeightOfEvents(0);
         if (_memory is null && weight > Budgets.CallBytes
             && EnterRoomAsync(weight, token) is { IsCompletedSuccessfully: false } wait)
         {
@@ -72,8 +79,46 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Time
         return null;
     }
 
-    /// <inheritdoc cref="ReadMemory.BodyEnded"/>
-    public void BodyEnded() => _memory?.BodyEnded();
+    /// <summary>Counts a page of events if there is room. Unlike a scan's keys, all pages stay in memory.</summary>
+    /// <returns>If false, drop the page, await <see cref="WaitForEventsAsync"/>, and read it again.</returns>
+    public bool TryKeepEvents(long bytes)
+    {
+        long weight = WeightOfEvents(bytes);
+        if (weight > Budgets.CallBytes && !TryGrowTo(weight))
+        {
+            return false;
+        }
+
+        _eventBytes += bytes;
+        return true;
+    }
+
+    /// <summary>Waits until there is room for so many more bytes of events.</summary>
+    public async Task WaitForEventsAsync(long bytes, CancellationToken token)
+    {
+        long weight = WeightOfEvents(bytes);
+        if (weight > MaxShare)
+        {
+            ReadMemory large =
+                await EnterAsync(roomOfLarge, weight, holder: null, _roomOfLarge ??= NewTicket(), token)
+                    .ConfigureAwait(false);
+            _memory?.Dispose();
+            _memory = large;
+            _isLarge = true;
+        }
+        else
+        {
+            // Twice as much as so far saves waits.
+            long held = _memory?.Bytes ?? 0;
+            await EnterRoomAsync(Math.Max(1, Math.Clamp(2 * held, weight, MaxShare) - held), token)
+                .ConfigureAwait(false);
+        }
+
+        SetBusy(true);
+    }
+
+    /// <inheritdoc cref="ReadMemory.SetBusy"/>
+    public void SetBusy(bool isBusy) => _memory?.SetBusy(isBusy);
 
     /// <summary>Gives back the attempt's room.</summary>
     public void AttemptEnded()
@@ -81,7 +126,9 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Time
         _firstRequestsWaited ??= RequestsWaited;
         _memory?.Dispose();
         _memory = null;
+        _isLarge = false;
         _bytesRead = 0;
+        _eventBytes = 0;
         ValueBytes = 0;
     }
 
@@ -93,16 +140,48 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Time
             + "Write less at once, or raise CollectionOptions.TransactionTimeout.");
     }
 
-    private async Task EnterRoomAsync(long weight, CancellationToken token)
+    private static Ticket NewTicket() => new(Lane.Transactions, default);
+
+    // A body may drop what it has read, so a long series of reads must not use up the process's budget.
+    private long WeightOfEvents(long more) =>
+        Math.Min(MemoryPerByteRead * (_eventBytes + more), Budgets.ReadSets.MaxBytes / 2);
+
+    private bool TryGrowTo(long weight)
+    {
+        if (_isLarge)
+        {
+            _memory!.GrowTo(weight);
+            return true;
+        }
+
+        if (weight > MaxShare)
+        {
+            return false;
+        }
+
+        if (_memory is null && room.TryEnter(weight, ReadMemory.LaneOf(weight)) is { } pass)
+        {
+            _memory = new ReadMemory(room);
+            _memory.Add(pass, weight);
+            SetBusy(true);
+        }
+
+        return _memory?.TryGrowTo(weight) == true;
+    }
+
+    private async Task EnterRoomAsync(long weight, CancellationToken token) =>
+        _memory = await EnterAsync(room, weight, _memory, _room ??= NewTicket(), token).ConfigureAwait(false);
+
+    private async Task<ReadMemory> EnterAsync(
+        ReadRoom wanted, long weight, ReadMemory? holder, Ticket ticket, CancellationToken token)
     {
         long waiting = Budgets.CallBytes + ValueBytes;
         MemoryBudget budget = ValueBytes == 0 ? Budgets.BacklogOrReserve(waiting) : Budgets.Backlog;
         using MemoryBudget.Share memory = budget.Enter(waiting);
-        _room ??= new Ticket(Lane.Transactions, default);
         WaitsForRoom = true;
         TimeSpan limit = patience > MinRoomPatience ? patience : MinRoomPatience;
-        ReadMemory? entered = await room.EnterAsync(weight, limit, _room, token).ConfigureAwait(false);
+        ReadMemory? entered = await wanted.EnterAsync(weight, holder, limit, ticket, token).ConfigureAwait(false);
         WaitsForRoom = false;
-        _memory = entered ?? throw NotStarted(token);
+        return entered ?? throw NotStarted(token);
     }
 }

@@ -11,6 +11,23 @@ internal readonly record struct AttemptPlan(long Started, bool ReadsLocally, int
 {
     /// <summary>Set for the application's transactions. Those of workers and jobs do not wait behind a burst.</summary>
     public TransactionAdmission? Admission { get; init; }
+
+    /// <summary>The journal whose state an attempt fixes before its body reads a key; null for none.</summary>
+    public string? PinnedJournal { get; init; }
+
+    /// <inheritdoc cref="Transaction.ReadsNewestEvents"/>
+    public bool ReadsNewestEvents { get; init; }
+
+    /// <summary>
+    /// The plan after a lost attempt. A reader needs one state, however old. A writer needs the newest events.
+    /// </summary>
+    public AttemptPlan After(Transaction lost) => lost.Journal switch
+    {
+        null => this,
+        { HasEndedAsReader: true, Rules.Count: 0 } read =>
+            this with { PinnedJournal = read.Name, ReadsNewestEvents = false },
+        _ => this with { PinnedJournal = null, ReadsNewestEvents = true },
+    };
 }
 
 /// <summary>How one attempt of a transaction has ended.</summary>
@@ -49,6 +66,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     // A body may await a handle's write, which therefore never waits for the room of bodies.
     private readonly ReadRoom _roomOfBodies = new(options.ReadRoomBytes, options.HeapHasSpace);
     private readonly ReadRoom _roomOfHandles = new(options.ReadRoomBytes, options.HeapHasSpace);
+    private readonly ReadRoom _roomOfLargeBodies = new(1, options.HeapHasSpace);
     private readonly LineEntrances _entrances = new();
     private readonly ExpiryLeases _leases = new(database, slack: 0.01);
     private volatile bool _areLinesDenied;
@@ -83,7 +101,11 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     /// <param name="hasUsersBody">Whether it is for <c>TransactAsync</c>, and not for a handle's operation.</param>
     public TransactionAdmission NewAdmission(bool hasUsersBody) =>
-        new(_reads, hasUsersBody ? _roomOfBodies : _roomOfHandles, Timeout > MinPatience ? Timeout : MinPatience);
+        new(
+            _reads,
+            hasUsersBody ? _roomOfBodies : _roomOfHandles,
+            _roomOfLargeBodies,
+            Timeout > MinPatience ? Timeout : MinPatience);
 
     /// <summary>What remains of the timeout since a timestamp, within what a timer can wait.</summary>
     public TimeSpan TimeLeft(long started) => TimeSpan.FromTicks(
@@ -143,6 +165,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             }
 
             // What the attempt has read no longer counts, so it must not stay in memory.
+            plan = plan.After(tx);
             Task retry = WaitToRetryAsync(tx, plan, attempt, turns, token);
             tx = null;
             result = default;
@@ -195,6 +218,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         return new Transaction(reader, TransactionMode.Guarded)
         {
             IsRetry = attempt > 1,
+            ReadsNewestEvents = plan.ReadsNewestEvents,
             MayBeStale = consistency == ReadConsistency.Local,
             Turn = turn,
             Time = Time,
@@ -210,9 +234,14 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         try
         {
             token.ThrowIfCancellationRequested();
+            if (plan.PinnedJournal is { } journal)
+            {
+                await tx.PinAsync(database, journal, token).ConfigureAwait(false);
+            }
+
             T result = await body(tx).ConfigureAwait(false);
             isInBody = false;
-            snapshot.Admission?.BodyEnded();
+            snapshot.Admission?.SetBusy(true);
             if (!tx.HasWrites)
             {
                 bool isCurrent = await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
@@ -266,11 +295,11 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         ? invalid.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations
         : e is TooManyRequestsException { IsTransient: false };
 
-    // Returns a lease for each time to live in a buffer; null if nothing in it expires.
+    // Returns a lease for each time to live; null if nothing expires.
     private async ValueTask<Dictionary<TimeSpan, long>?> LeasesForAsync(
-        WriteBuffer buffer, CancellationToken cancellationToken)
+        Transaction tx, CancellationToken cancellationToken)
     {
-        if (buffer.MeasureExpiring() is not { } sizes)
+        if (tx.Writes.MeasureExpiring() is not { } sizes)
         {
             return null;
         }
@@ -281,7 +310,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         foreach (TimeSpan[] times in sizes.Keys.Chunk(MaxConcurrentGrants))
         {
             LeaseResult[] granted = await Task
-                .WhenAll(times.Select(time => _leases.GrantAsync(time, sizes[time].Keys, sizes[time].Bytes)))
+                .WhenAll(times.Select(
+                    time => _leases.GrantAsync(tx.LeaseTimeFor(time), sizes[time].Keys, sizes[time].Bytes)))
                 .WaitAsync(cancellationToken).ConfigureAwait(false);
             for (int i = 0; i < times.Length; i++)
             {
@@ -295,7 +325,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     // Whether an attempt without a commit has read current data. A request with only guards is a linearizable read.
     private async ValueTask<bool> ConfirmAsync(Transaction tx, SnapshotReader snapshot, CancellationToken token)
     {
-        if (tx.Journal is { } journal && (journal.Reader.Guards.Count > 0 || journal.Rules.Count > 0))
+        if (tx.Journal is { } journal && (journal.Reader.Guards.All.Count > 0 || journal.Rules.Count > 0))
         {
             return await JournalCommits.ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
         }
@@ -345,7 +375,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         try
         {
             transaction.ThrowIfTooLarge();
-            Dictionary<TimeSpan, long>? leases = await LeasesForAsync(transaction.Writes, token).ConfigureAwait(false);
+            Dictionary<TimeSpan, long>? leases = await LeasesForAsync(transaction, token).ConfigureAwait(false);
             TxnRequest request = ToRequest(transaction, snapshot, leases);
             bool isCommitted = transaction.Journal is { } journal
                 ? await JournalCommits.TryCommitAsync(

@@ -8,6 +8,9 @@ namespace HarmonyDB.Collections;
 /// <param name="Lease">An existing lease to attach the key to.</param>
 internal sealed record BufferedWrite(byte[]? Value, TimeSpan? TimeToLive = null, long Lease = 0)
 {
+    /// <summary>Whether it updates an entry whose deadline stays.</summary>
+    public bool KeepsDeadline { get; init; }
+
     /// <summary>The key as its own transaction reads it: without revisions, and with lease -1 if it expires.</summary>
     public KeyValue? View(byte[] key) =>
         Value is null ? null : new KeyValue(key, Value, 0, 0, 0, TimeToLive is null ? Lease : -1);

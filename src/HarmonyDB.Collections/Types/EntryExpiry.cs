@@ -29,16 +29,17 @@ internal static class EntryExpiry
         IEnumerable<ReadOnlyMemory<byte>> following,
         CancellationToken token)
     {
-        // An entry without a revision is the transaction's own.
-        if (entry.Lease == 0 || entry.ModRevision == 0)
+        // An entry without a revision is the transaction's own, which can expire only in a replay.
+        if (entry.Lease == 0 || (entry.ModRevision == 0 && !tx.IsReplay))
         {
             return false;
         }
 
         byte[] key = keys.Deadline(entry.Key.Span[keys.Entries.Length..]);
         await tx.ReadAheadAsync(key, keys.DeadlinesOf(following), token).ConfigureAwait(false);
-        return await tx.PeekStoredAsync(key, token).ConfigureAwait(false) is { } deadline
-            && HasExpired(entry.Lease, new KeyEntry(deadline, 0), tx.Now);
+        ValueTask<KeyValue?> read = entry.ModRevision == 0 ? tx.PeekAsync(key, token) : tx.PeekStoredAsync(key, token);
+        return await read.ConfigureAwait(false) is { } deadline
+            && HasExpired(entry.Lease, new KeyEntry(deadline, 0), tx.NowFor(deadline));
     }
 
     /// <summary>Whether an entry on a lease has expired, given the key of its deadline, which may be missing.</summary>
@@ -55,7 +56,7 @@ internal static class EntryExpiry
             new RangeCursor(tx, KeyRange.Of(keys.Deadlines), guards: ScanGuards.None, demand: KeyDemand.All);
         while (await deadlines.NextAsync(token).ConfigureAwait(false) is { } deadline)
         {
-            if (HasPassed(deadline.Value.Span, tx.Now))
+            if (HasPassed(deadline.Value.Span, tx.NowFor(deadline)))
             {
                 byte[] key = EntryOf(deadline);
                 await tx.ReadAheadAsync(key, deadlines.Following.Select(EntryOf), token).ConfigureAwait(false);

@@ -49,7 +49,7 @@ internal static class EntryWriter
         {
             tx.Delete(stored.Keys.Deadline(key));
         }
-        else if (write.TimeToLive is { } timeToLive)
+        else if (write is { TimeToLive: { } timeToLive, KeepsDeadline: false })
         {
             stored.Keys.SetDeadline(tx, key, timeToLive);
         }

@@ -374,7 +374,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
                 value = update(value);
                 byte[] updated = await EncodeAsync(encoded, value, token).ConfigureAwait(false);
                 BufferedWrite kept = tx.Writes.Find(old.Key.ToArray()) ?? new(null, Lease: old.Lease);
-                BufferedWrite put = kept with { Value = updated };
+                BufferedWrite put = kept with { Value = updated, KeepsDeadline = true };
                 await _stored.MergeAsync(tx, encoded, put, _codec as IMergingCodec, token).ConfigureAwait(false);
             }
 

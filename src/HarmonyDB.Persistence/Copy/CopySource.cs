@@ -105,7 +105,7 @@ internal sealed class CopySource : IAsyncDisposable
             return await ReadAsync(id, from, to, max, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not (OperationCanceledException or TimeoutException or HarmonyException
-            or UnreadableEventException))
+            or UnreadableEventException) && UnreadableEventException.MayBeCause(e))
         {
             // A source that is down fails here too. Otherwise the shortest range that fails ends at the event.
             long bad = Math.Min(to, (await ReadAsync(id, 1, 0, 0, cancellationToken).ConfigureAwait(false)).Highest);

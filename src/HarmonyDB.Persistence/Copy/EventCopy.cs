@@ -107,7 +107,7 @@ internal sealed class EventCopy(CopySource source, PluginStore target, EventImpo
                 // No query can ask for an empty tag, and HarmonyDB has none.
                 events[index] = serialized with { Tags = [.. tags.Where(tag => !string.IsNullOrEmpty(tag))] };
             }
-            catch (Exception e)
+            catch (Exception e) when (UnreadableEventException.MayBeCause(e))
             {
                 throw new UnreadableEventException(
                     "The source's event", ofId.Key, message.SequenceNr, PositionOf(envelope.Offset), e);

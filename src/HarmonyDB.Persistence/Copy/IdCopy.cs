@@ -155,7 +155,7 @@ internal sealed class IdCopy(
         {
             snapshot = store.Serializer.ToSnapshot(original.Metadata, original.Snapshot);
         }
-        catch (Exception e)
+        catch (Exception e) when (UnreadableEventException.MayBeCause(e))
         {
             throw new UnreadableEventException("The source's snapshot", id, original.Metadata.SequenceNr, null, e);
         }

@@ -96,6 +96,8 @@ public sealed class HarmonyEvents
     /// <param name="cancellationToken">Interrupts the adoption.</param>
     /// <exception cref="ArgumentException">This node has no such rule.</exception>
     /// <exception cref="RuleAdoptionException">An old event breaks the rule, or is deleted.</exception>
+    /// <exception cref="RuleFailedException">The rule has a bug.</exception>
+    /// <exception cref="ConfigurationException">A move from SQL into the journal is unfinished.</exception>
     /// <exception cref="HarmonyException">
     /// The database was unavailable for the journal's <c>request-timeout</c>.
     /// </exception>
@@ -120,6 +122,7 @@ public sealed class HarmonyEvents
     /// <param name="forget">Whether to remove its record too, so that an adoption would replay all events.</param>
     /// <param name="cancellationToken">Cancels the wait; the drop may still happen.</param>
     /// <returns>False if the journal has no such rule.</returns>
+    /// <exception cref="AuthException">The application's login lacks the role <c>journal-repair</c>.</exception>
     public Task<bool> DropAsync(string name, bool forget = false, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);

@@ -52,7 +52,8 @@ public abstract class JournalRule
     /// <summary>Checks an event, and writes what follows from it. An exception rejects the event.</summary>
     /// <remarks>
     /// The writer gets that exception only if all that the rule has read was current. A cancellation, and any
-    /// <see cref="HarmonyException"/> but a <see cref="UniqueIndexException"/>, is a failure and no rejection.
+    /// <see cref="HarmonyException"/> but a <see cref="UniqueIndexException"/>, is a failure and no rejection. So is
+    /// the runtime's exception for a bug, which becomes a <see cref="RuleFailedException"/>.
     /// </remarks>
     /// <param name="e">The event.</param>
     /// <param name="scope">The application's collections, with the writes of the transaction's earlier events.</param>
@@ -72,6 +73,29 @@ public sealed record RuleEvent(string Stream, long SequenceNumber, object Event)
     /// Whether it is an old event in an adoption. It is then as a recovery reads it, and queues are left alone.
     /// </summary>
     public bool IsReplay { get; init; }
+
+    /// <summary>
+    /// The event's time, which is stored with it. Times to live count from it, and entries expire by it, also in a
+    /// replay. Use it in place of a clock.
+    /// </summary>
+    public DateTimeOffset Timestamp { get; init; }
+}
+
+/// <summary>
+/// A rule has a bug, such as a null reference. The event was neither stored nor rejected. The inner exception is the
+/// rule's.
+/// </summary>
+public sealed class RuleFailedException : Exception
+{
+    internal RuleFailedException(string rule, RuleEvent e, Exception cause)
+        : base(
+            $"The rule \"{rule}\" has failed on event {e.SequenceNumber} of \"{e.Stream}\" with "
+            + $"{cause.GetType().Name}: {cause.Message} Fix the rule. To reject an event, throw an exception of "
+            + "your own.",
+            cause) => RuleName = rule;
+
+    /// <summary>The rule's name.</summary>
+    public string RuleName { get; }
 }
 
 /// <summary>How far <see cref="HarmonyEvents.AdoptAsync"/> has come.</summary>

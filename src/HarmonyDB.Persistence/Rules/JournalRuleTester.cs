@@ -41,6 +41,7 @@ public sealed class JournalRuleTester
         RunAsync(body ?? throw new ArgumentNullException(nameof(body)), isReplay: false);
 
     /// <summary>Handles events as one <c>PersistAll</c> would. An id outside the rule's prefix passes.</summary>
+    /// <exception cref="RuleFailedException">The rule has a bug.</exception>
     /// <exception cref="Exception">What the rule has thrown. The writes of all these events are discarded.</exception>
     public Task PersistAsync(string persistenceId, params object[] events) =>
         HandleAsync(persistenceId, events, isReplay: false);
@@ -64,24 +65,35 @@ public sealed class JournalRuleTester
         _sequenceNumbers[persistenceId] = number + events.Length;
         return RunAsync(HandleAllAsync, isReplay);
 
-        async Task HandleAllAsync(ICollectionScope scope)
+        async Task HandleAllAsync(TransactionScope scope)
         {
             foreach (object next in _rule.Covers(persistenceId) ? events : [])
             {
                 object payload = next is Tagged tagged ? tagged.Payload : next;
-                await _rule.HandleAsync(new(persistenceId, ++number, payload) { IsReplay = isReplay }, scope, default)
-                    .ConfigureAwait(false);
+                var e = new RuleEvent(persistenceId, ++number, payload)
+                {
+                    IsReplay = isReplay,
+                    Timestamp = scope.Transaction.Now,
+                };
+                try
+                {
+                    await _rule.HandleAsync(e, scope, default).ConfigureAwait(false);
+                }
+                catch (Exception bug) when (RuleExceptions.IsBug(bug))
+                {
+                    throw new RuleFailedException(_rule.Name, e, bug);
+                }
             }
         }
     }
 
-    private async Task RunAsync(Func<ICollectionScope, Task> body, bool isReplay)
+    private async Task RunAsync(Func<TransactionScope, Task> body, bool isReplay)
     {
         var tx = new Transaction(_store, TransactionMode.Guarded)
         {
             IsRetry = true,
             Time = _runner.Time,
-            LeavesQueuesAlone = isReplay,
+            IsReplay = isReplay,
         };
         var scope = new TransactionScope(_catalog, tx, _runner);
         await body(scope).ConfigureAwait(false);

@@ -11,7 +11,7 @@ namespace HarmonyDB.Persistence;
 internal sealed class LocalRule(HandlerInstances<JournalRule> instances, bool isPending)
 {
     private static readonly Counter<long> Calls = new Meter("HarmonyDB").CreateCounter<long>(
-        "harmonydb.persistence.rule.calls", "{call}", "Runs of a journal's rule, and its conflicts and rejections.");
+        "harmonydb.persistence.rule.calls", "{call}", "Runs, conflicts, rejections and failures of a journal's rule.");
 
     private volatile bool _isEnforced = !isPending;
 
@@ -30,11 +30,15 @@ internal sealed class LocalRule(HandlerInstances<JournalRule> instances, bool is
     public JournalRuleStatus Status { get; } = new(
         instances.First.Name, instances.First.StreamPrefix, instances.First.Version, JournalRuleState.Active, 0);
 
-    /// <summary>Counts a <c>run</c>, a <c>conflict</c> or a <c>rejection</c>.</summary>
+    /// <summary>The last bug that it has shown on current data, and when; null for none.</summary>
+    public RuleFailure? LastFailure { get; set; }
+
+    /// <summary>Counts a <c>run</c>, a <c>conflict</c>, a <c>rejection</c> or a <c>failure</c>.</summary>
     public void Count(string what) => Calls.Add(1, new("rule", Rule.Name), new("event", what));
 
     /// <summary>Runs it for an event.</summary>
     /// <returns>The exception with which it rejects the event; null if it does not.</returns>
+    /// <exception cref="RuleFailedException">The rule has a bug.</exception>
     /// <exception cref="Exception">The database has failed, or the run was cancelled.</exception>
     public async ValueTask<Exception?> JudgeAsync(RuleEvent e, TransactionScope scope, CancellationToken token)
     {
@@ -54,14 +58,22 @@ internal sealed class LocalRule(HandlerInstances<JournalRule> instances, bool is
         }).ConfigureAwait(false);
 
         // The rule may have caught a failed read, and decided without it.
-        if (((scope.Transaction.Reader as SnapshotReader)?.Failure ?? FailureIn(thrown)) is { } failure)
+        if (((scope.Transaction.Reader as SnapshotReader)?.Failure ?? RuleExceptions.FailureIn(thrown)) is { } failure)
         {
             ExceptionDispatchInfo.Throw(failure);
         }
 
         token.ThrowIfCancellationRequested();
-        return thrown;
+        return thrown is not null && RuleExceptions.IsBug(thrown)
+            ? throw new RuleFailedException(Rule.Name, e, thrown)
+            : thrown;
     }
+
+    /// <summary>Whether a journal with this record accepts the node's writes as it makes them now.</summary>
+    public bool Matches(JournalRuleStatus? stored) => IsEnforced
+        ? stored is { State: JournalRuleState.Active } && stored.StreamPrefix == Rule.StreamPrefix
+            && stored.MinVersion <= Rule.Version
+        : stored is null || !RuleLayout.IsEnforced(stored.State);
 
     /// <summary>Rejects a record that is not of this rule, or that needs a later version.</summary>
     public void ThrowIfIncompatible(JournalRuleStatus stored, string journal)
@@ -78,12 +90,9 @@ internal sealed class LocalRule(HandlerInstances<JournalRule> instances, bool is
     }
 
     public ValueTask DisposeAsync() => instances.DisposeAsync();
-
-    private static Exception? FailureIn(Exception? thrown) => thrown switch
-    {
-        null or UniqueIndexException => null,
-        HarmonyException or OperationCanceledException or OutOfMemoryException => thrown,
-        AggregateException several => several.InnerExceptions.Select(FailureIn).FirstOrDefault(e => e is not null),
-        _ => FailureIn(thrown.InnerException),
-    };
 }
+
+/// <summary>A bug in a rule.</summary>
+/// <param name="Message">That of its <see cref="RuleFailedException"/>.</param>
+/// <param name="Timestamp">When it has shown, by the monotonic clock.</param>
+internal sealed record RuleFailure(string Message, long Timestamp);

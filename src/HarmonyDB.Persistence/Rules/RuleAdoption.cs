@@ -8,9 +8,14 @@ internal sealed class RuleAdoption(
 {
     private const int MaxFinishingAttempts = 3;
 
+    private static readonly TimeSpan FollowerPause = TimeSpan.FromMilliseconds(500);
+
     private readonly RuleReplay _replay = new(rules, rule);
     private bool _hasBegun;
     private int _finishingAttempts;
+
+    // While another node takes the steps: the record when this one last looked.
+    private JournalRuleStatus? _followed;
 
     /// <summary>Runs it, and waits out outages as a write does.</summary>
     public async Task RunAsync(CancellationToken token)
@@ -18,7 +23,9 @@ internal sealed class RuleAdoption(
         var retry = new RetryLoop { MaxTime = rules.Store.CallTimeout };
         while (!await retry.IdempotentAsync(() => AdvanceAsync(token), token).ConfigureAwait(false))
         {
-            progress?.Report(_replay.Progress);
+            RuleAdoptionProgress own = _replay.Progress;
+            long position = Math.Max(own.Position, _followed?.Position ?? 0);
+            progress?.Report(new(own.Events, position, Math.Max(own.JournalPosition, position)));
         }
 
         rule.IsEnforced = true;
@@ -27,6 +34,12 @@ internal sealed class RuleAdoption(
     // Returns whether the rule is active.
     private async Task<bool> AdvanceAsync(CancellationToken token)
     {
+        await rules.Store.Move.CheckAsync(rules.Store.Streams, token).ConfigureAwait(false);
+        if (_followed is not null)
+        {
+            await Task.Delay(FollowerPause, token).ConfigureAwait(false);
+        }
+
         JournalRuleStatus? stored = await rules.Streams.FindRuleAsync(rule.Rule.Name, token).ConfigureAwait(false);
         if (stored is not null)
         {
@@ -52,6 +65,10 @@ internal sealed class RuleAdoption(
             case JournalRuleState.Finishing:
                 await _replay.FinishAsync(token).ConfigureAwait(false);
                 return false;
+            case JournalRuleState.Adopting when _followed is not null && _followed != stored:
+                // Two nodes would only spoil each other's steps, so this one waits while the other gets on.
+                _followed = stored;
+                return false;
             default:
                 _hasBegun = true;
                 await ReplayAsync(token).ConfigureAwait(false);
@@ -69,6 +86,7 @@ internal sealed class RuleAdoption(
         }
 
         JournalRuleStatus? next = await _replay.StepAsync(mayFinish: true, token).ConfigureAwait(false);
+        _followed = _replay.WasOvertaken ? next : null;
         _finishingAttempts += next is { State: JournalRuleState.Finishing } ? 1 : 0;
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using HarmonyDB.Client;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -8,6 +9,7 @@ namespace HarmonyDB.Persistence;
 internal static class RuleHealth
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan FailureMemory = TimeSpan.FromMinutes(15);
 
     public static async Task<HealthCheckResult> CheckAsync(ActorSystem system, CancellationToken token)
     {
@@ -15,6 +17,9 @@ internal static class RuleHealth
         List<string> problems = [];
         foreach (RuleSet rules in RuleSet.AllOf(system).Where(rules => rules.All.Count > 0))
         {
+            problems.AddRange(rules.All.Select(rule => rule.LastFailure).OfType<RuleFailure>()
+                .Where(failure => Stopwatch.GetElapsedTime(failure.Timestamp) < FailureMemory)
+                .Select(failure => failure.Message));
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
             limit.CancelAfter(Timeout);
             try

@@ -28,27 +28,67 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
     private int _limit = 64;
     private int _slowStepsAtEnd;
 
+    // How many events the last attempt has taken up.
+    private int _passed;
+
+    // See Transaction.RevisionBeforeReplay. All stored keys are older until one of its own steps has read some.
+    private long _revisionBefore = long.MaxValue;
+
     /// <summary>How far its own steps have come.</summary>
     public RuleAdoptionProgress Progress { get; private set; }
 
-    /// <summary>Takes a step if the rule is being adopted, and returns its record afterwards.</summary>
+    /// <summary>Whether another node has changed the rule's record during the last step.</summary>
+    public bool WasOvertaken { get; private set; }
+
+    /// <summary>Tries a step if the rule is being adopted, and returns its record afterwards.</summary>
     /// <param name="mayFinish">Whether the step may make the writers wait.</param>
     /// <param name="token">Cancels it.</param>
     /// <exception cref="RuleAdoptionException">The rule rejects an event.</exception>
+    /// <exception cref="RuleFailedException">The rule has a bug.</exception>
     public async Task<JournalRuleStatus?> StepAsync(bool mayFinish, CancellationToken token)
     {
+        JournalRuleStatus? stored = await FindRuleAsync(token).ConfigureAwait(false);
+        WasOvertaken = false;
+        if (stored is not { State: JournalRuleState.Adopting or JournalRuleState.Finishing })
+        {
+            return stored;
+        }
+
+        rule.ThrowIfIncompatible(stored, rules.Store.JournalName);
+        if (_revisionBefore == long.MaxValue && stored.Position != Progress.Position)
+        {
+            _revisionBefore = 0;
+        }
+
         try
         {
-            (JournalRuleStatus? next, RuleAdoptionProgress progress) = await rules.Collections
-                .TransactAsync(scope => AttemptAsync(scope, mayFinish, token), token).ConfigureAwait(false);
-            Progress = progress;
-            return next;
+            if (await rules.Collections.TransactAsync(scope => AttemptAsync(scope, stored, mayFinish, token), token)
+                .ConfigureAwait(false) is { } step)
+            {
+                Progress = new RuleAdoptionProgress(Progress.Events + step.Covered, step.Next.Position, step.End);
+                _limit = step.NextLimit;
+                _revisionBefore = step.Revision == 0 ? _revisionBefore : Math.Min(_revisionBefore, step.Revision);
+                return step.Next;
+            }
         }
-        catch (TransactionTooLargeException) when (_limit > 1)
+        catch (HarmonyException e) when (
+            e is TransactionConflictException || (e is TransactionTooLargeException && _passed > 1))
         {
-            _limit = Math.Max(1, _limit / 4);
-            return await StepAsync(mayFinish, token).ConfigureAwait(false);
+            Shrink();
+            return stored;
         }
+        catch (Exception e) when (e is RuleAdoptionException or RuleFailedException)
+        {
+            // After another node's step, the rule would meet the same events in its collections.
+            if (await FindRuleAsync(token).ConfigureAwait(false) == stored)
+            {
+                ReportIfBug(e);
+                throw;
+            }
+        }
+
+        WasOvertaken = true;
+        return await FindRuleAsync(token).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -92,57 +132,105 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
         }
     }
 
+    // Events of a move from SQL or an import may have no time.
+    private static DateTimeOffset TimeOf(StoredEvent stored, TimeProvider time) =>
+        stored.Timestamp > 0 && stored.Timestamp <= DateTimeOffset.MaxValue.UtcTicks
+            ? new DateTimeOffset(stored.Timestamp, TimeSpan.Zero)
+            : time.GetUtcNow();
+
+    private Task<JournalRuleStatus?> FindRuleAsync(CancellationToken token) =>
+        rules.Streams.FindRuleAsync(rule.Rule.Name, token);
+
+    private void Shrink() => _limit = Math.Max(1, Math.Min(_limit, _passed) / 2);
+
+    private void ReportIfBug(Exception failure)
+    {
+        if (failure is RuleFailedException bug)
+        {
+            rules.Report(bug);
+        }
+    }
+
     private async Task ReleaseWritersAsync(CancellationToken token)
     {
-        while (await rules.Streams.FindRuleAsync(rule.Rule.Name, token).ConfigureAwait(false)
-            is { State: JournalRuleState.Finishing } stored)
+        while (await FindRuleAsync(token).ConfigureAwait(false) is { State: JournalRuleState.Finishing } stored)
         {
             var update = new RuleUpdate(stored, stored with { State = JournalRuleState.Adopting });
             await rules.Streams.TryUpdateAsync(update, token).ConfigureAwait(false);
         }
     }
 
-    private async Task<(JournalRuleStatus?, RuleAdoptionProgress)> AttemptAsync(
-        ICollectionScope collections, bool mayFinish, CancellationToken token)
+    // Null if another node has taken the step.
+    private async Task<Step?> AttemptAsync(
+        ICollectionScope collections, JournalRuleStatus stored, bool mayFinish, CancellationToken token)
     {
         long started = Stopwatch.GetTimestamp();
-        JournalRuleStatus? stored = await rules.Streams.FindRuleAsync(rule.Rule.Name, token).ConfigureAwait(false);
-        if (stored is not { State: JournalRuleState.Adopting or JournalRuleState.Finishing })
+        TransactionStreams streams = collections.Streams(rules.Store.JournalName);
+        if (streams.Scope.Transaction.IsRetry)
         {
-            return (stored, Progress);
+            if (await FindRuleAsync(token).ConfigureAwait(false) != stored)
+            {
+                return null;
+            }
+
+            // The application writes the rule's collections too. A shorter step reads less, and for a shorter time.
+            Shrink();
         }
 
         // After the record: once that says Finishing, this read has all events under the prefix.
-        rule.ThrowIfIncompatible(stored, rules.Store.JournalName);
-        TransactionStreams streams = collections.Streams(rules.Store.JournalName);
-        Transaction tx = streams.Scope.Transaction;
-        JournalChanges journal = streams.Changes;
-        tx.LeavesQueuesAlone = true;
-        bool hasMissed = false;
-        var query = new EventQuery { After = stored.Position, Limit = _limit, OnMissed = _ => hasMissed = true };
-        List<StoredEvent> events = await journal.Reader.ReadAsync(query, token).ConfigureAwait(false);
+        (List<StoredEvent> events, JournalGuard guard, bool hasAll) =
+            await ReadAsync(stored.Position, token).ConfigureAwait(false);
+        int covered = await ReplayAsync(events, streams, token).ConfigureAwait(false);
 
-        // The deletes that an import or a move has copied leave no events to miss.
-        if (hasMissed || stored.Position == 0)
-        {
-            await ThrowIfDeletedAsync(stored.Position, token).ConfigureAwait(false);
-        }
-
-        (int passed, int covered) = await ReplayAsync(events, streams.Scope, token).ConfigureAwait(false);
-
-        long end = journal.Reader.GuardOf("", isTag: true)!.Position;
-        bool isAtEnd = passed == events.Count && events.Count < _limit;
+        bool isAtEnd = hasAll && _passed == events.Count;
         JournalRuleStatus next = stored with
         {
-            Position = isAtEnd ? end : events[passed - 1].Position,
+            Position = isAtEnd ? guard.Position : events[_passed - 1].Position,
             State = isAtEnd ? StateAtEnd(stored, mayFinish, Stopwatch.GetElapsedTime(started)) : stored.State,
         };
-        journal.RuleUpdate = new RuleUpdate(stored, next);
-        AdjustLimit(events, passed);
-        return (next, new RuleAdoptionProgress(Progress.Events + covered, next.Position, end));
+        streams.Changes.Reader.Guards.Add(guard, []);
+        streams.Changes.RuleUpdate = new RuleUpdate(stored, next);
+        long revision = ((SnapshotReader)streams.Scope.Transaction.Reader).Revision;
+        return new Step(next, covered, guard.Position, NextLimit(events.Count), revision);
     }
 
-    // A query only says that some stream has lost an event.
+    // Reads the events of a step, with a guard against repairs. HasAll is whether they reach the journal's end.
+    private async Task<(List<StoredEvent> Events, JournalGuard Guard, bool HasAll)> ReadAsync(
+        long position, CancellationToken token)
+    {
+        bool hasMissed = false;
+        var query = new EventQuery
+        {
+            After = position,
+            Limit = _limit,
+            OnMissed = _ => hasMissed = true,
+            MissedByRule = rule.Rule.Name,
+        };
+        List<StoredEvent> events = [];
+        JournalGuard? guard = null;
+        long bytes = 0;
+        await foreach (GuardedPage page in
+            rules.Streams.ReadGuardedAsync(query, ReadConsistency.Linearizable, token).ConfigureAwait(false))
+        {
+            guard ??= page.Guard ?? throw CommitStreams.TooOld();
+            events.AddRange(page.Events);
+            bytes += page.Events.Sum(e => (long)e.Data.Length);
+            if (bytes >= MaxEventBytes)
+            {
+                break;
+            }
+        }
+
+        // The deletes that an import or a move has copied leave no events to miss.
+        if (hasMissed || position == 0)
+        {
+            await ThrowIfDeletedAsync(position, token).ConfigureAwait(false);
+        }
+
+        return (events, guard!, bytes < MaxEventBytes && events.Count < _limit);
+    }
+
+    // A query does not say which stream has lost an event.
     private async Task ThrowIfDeletedAsync(long position, CancellationToken token)
     {
         await foreach (StreamInfo stream in rules.Streams.ListAsync(follow: false, token).ConfigureAwait(false))
@@ -181,52 +269,57 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
             : JournalRuleState.Adopting;
     }
 
-    private void AdjustLimit(List<StoredEvent> events, int passed)
+    private int NextLimit(int read)
     {
-        if (passed < events.Count)
+        if (_passed < read)
         {
-            _limit = passed;
+            return _passed;
         }
-        else if (events.Count == _limit)
-        {
-            long bytes = Math.Max(1, events.Sum(e => (long)e.Data.Length));
-            long fitting = Math.Clamp((long)MaxEventBytes * events.Count / bytes, 1, MaxEvents);
-            _limit = (int)Math.Min(fitting, _limit + 1 + (_limit / 4));
-        }
+
+        return read == _limit ? Math.Min(MaxEvents, _limit + 1 + (_limit / 4)) : _limit;
     }
 
-    // Returns how many events it has passed, and how many of those are under the prefix.
-    private async Task<(int Passed, int Covered)> ReplayAsync(
-        List<StoredEvent> events, TransactionScope scope, CancellationToken token)
+    // Passes events until the step is full, and returns how many of them are under the prefix.
+    private async Task<int> ReplayAsync(List<StoredEvent> events, TransactionStreams streams, CancellationToken token)
     {
+        TransactionScope scope = streams.Scope;
         Transaction tx = scope.Transaction;
+        tx.IsReplay = true;
+        tx.RevisionBeforeReplay = _revisionBefore;
+
+        // From here on the transaction has a journal, which refuses the rule's reads of events.
+        _ = streams.Changes;
         List<RuleViolation> violations = [];
-        int passed = 0;
         int covered = 0;
-        for (; passed < events.Count && tx is { Writes: { Count: < MaxKeys, Bytes: < MaxWriteBytes } }
-            && tx.Reads.Count < MaxKeys; passed++)
+        for (_passed = 0; _passed < events.Count && tx is { Writes: { Count: < MaxKeys, Bytes: < MaxWriteBytes } }
+            && tx.Reads.Count < MaxKeys;)
         {
-            StoredEvent stored = events[passed];
+            StoredEvent stored = events[_passed++];
             if (!rule.Rule.Covers(stored.Stream))
             {
                 continue;
             }
 
             covered++;
+            tx.Now = TimeOf(stored, tx.Time);
             if (await scope.TryAsync(() => JudgeAsync(stored, scope, token)).ConfigureAwait(false) is { } cause)
             {
                 violations.Add(new RuleViolation(stored.Stream, stored.SequenceNumber, cause));
             }
         }
 
-        return violations is [] ? (passed, covered) : throw Violated(violations);
+        return violations is [] ? covered : throw Violated(violations);
     }
 
     private async ValueTask<Exception?> JudgeAsync(StoredEvent stored, TransactionScope scope, CancellationToken token)
     {
         foreach (EventEnvelope envelope in rules.Reader.Envelopes(stored))
         {
-            var old = new RuleEvent(stored.Stream, stored.SequenceNumber, envelope.Event) { IsReplay = true };
+            var old = new RuleEvent(stored.Stream, stored.SequenceNumber, envelope.Event)
+            {
+                IsReplay = true,
+                Timestamp = scope.Transaction.Now,
+            };
             if (await rule.JudgeAsync(old, scope, token).ConfigureAwait(false) is { } cause)
             {
                 return cause;
@@ -249,4 +342,12 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
             + "Then adopt it again.",
             violations);
     }
+
+    /// <summary>A step that an attempt has prepared.</summary>
+    /// <param name="Next">The rule's record afterwards.</param>
+    /// <param name="Covered">How many of its events are under the prefix.</param>
+    /// <param name="End">The journal's position.</param>
+    /// <param name="NextLimit">How many events the next step may take, if this one commits.</param>
+    /// <param name="Revision">That of the keys that it has read; 0 if it has read none.</param>
+    private sealed record Step(JournalRuleStatus Next, int Covered, long End, int NextLimit, long Revision);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
@@ -99,11 +100,20 @@ internal sealed class RuleSet
         }
     }
 
+    /// <summary>Logs a bug that a rule has shown on current data, and keeps it for the health check.</summary>
+    public void Report(RuleFailedException failure)
+    {
+        LocalRule? rule = Find(failure.RuleName);
+        rule?.Count("failure");
+        rule?.LastFailure = new RuleFailure(failure.Message, Stopwatch.GetTimestamp());
+        Reader.Log.Error(failure, "{0}", failure.Message);
+    }
+
     /// <summary>Prepares another attempt of a rejected write, or throws why there can be none.</summary>
     public async Task RecoverAsync(JournalRuleException rejection, CancellationToken token)
     {
-        LocalRule? rule = Find(rejection.RuleName);
-        if (rule is null)
+        LocalRule[] named = await RulesNamedByAsync(rejection, token).ConfigureAwait(false);
+        if (named is [])
         {
             ExceptionDispatchInfo.Throw(rejection);
         }
@@ -115,7 +125,11 @@ internal sealed class RuleSet
             // Many writers are rejected at once, and one look serves them all.
             if (_refreshes == before)
             {
-                await RefreshAsync(rule, token).ConfigureAwait(false);
+                foreach (LocalRule rule in named)
+                {
+                    await RefreshAsync(rule, token).ConfigureAwait(false);
+                }
+
                 Interlocked.Increment(ref _refreshes);
             }
         }
@@ -155,6 +169,18 @@ internal sealed class RuleSet
                     return;
             }
         }
+    }
+
+    // A server of release 0.10.0 names no rule to a network client. The records then show which are in question.
+    private async Task<LocalRule[]> RulesNamedByAsync(JournalRuleException rejection, CancellationToken token)
+    {
+        if (rejection.RuleName.Length > 0)
+        {
+            return Find(rejection.RuleName) is { } rule ? [rule] : [];
+        }
+
+        IReadOnlyList<JournalRuleStatus> stored = await Streams.ListRulesAsync(token).ConfigureAwait(false);
+        return Array.FindAll(_rules, rule => !rule.Matches(stored.FirstOrDefault(s => s.Name == rule.Rule.Name)));
     }
 
     // Without this first look, an import could pass a new rule until the first actor writes.

@@ -92,6 +92,11 @@ internal sealed class RuledWriteCall(
         {
             await ResolveConflictAsync(streams, e.Highest, token).ConfigureAwait(false);
         }
+        catch (RuleFailedException e)
+        {
+            rules.Report(e);
+            throw;
+        }
         catch (TransactionTooLargeException) when (_maxWrites > 1 && call.Writes.Count - call.Stored > 1)
         {
             _maxWrites = Math.Max(1, (last?.Writes.Count ?? Math.Min(_maxWrites, call.Writes.Count)) / 2);
@@ -117,6 +122,7 @@ internal sealed class RuledWriteCall(
         journal.Streams = CommitStreams.Of(streams);
         List<AppendRequest> writes = [];
         long bytes = 0;
+        Exception? previous = call.RejectionOf(call.Stored - 1);
         for (int i = call.Stored; i < call.Writes.Count && call.Writes[i].Stream == stream; i++)
         {
             AppendRequest write = call.Writes[i];
@@ -128,13 +134,18 @@ internal sealed class RuledWriteCall(
             }
 
             AtomicWrite original = originals[i];
-            if (write.Events.Count > 0 && await running.Scope
-                .TryAsync(() => JudgeAsync(original, enforced, running.Scope, token)).ConfigureAwait(false) is { } no)
+            Exception? inherited = call.InheritedRejection(i, previous);
+            Rejection? rejection = write.Events.Count == 0 ? null : await running.Scope
+                .TryAsync(() => JudgeAsync(original, inherited, enforced, running.Scope, token)).ConfigureAwait(false);
+            previous = rejection?.Cause ?? call.RejectionOf(i);
+            if (rejection is not null)
             {
-                _rejections[i] = no;
-                write = write with { Events = [] };
+                _rejections[i] = rejection;
             }
 
+            // An adoption shows a rule each event at its timestamp, so that is the time at which the rule has run.
+            IReadOnlyList<StreamEvent> events = rejection is null ? write.Events : [];
+            write = write with { Events = [.. events.Select(e => e with { Timestamp = tx.Now.UtcTicks })] };
             bytes += BytesOf(write);
             writes.Add(write);
         }
@@ -143,13 +154,32 @@ internal sealed class RuledWriteCall(
         return new Attempt(writes, journal);
     }
 
+    // A write after a rejected one is judged too, so that its sender learns whether it could pass alone.
     private async ValueTask<Rejection?> JudgeAsync(
+        AtomicWrite write, Exception? inherited, LocalRule[] enforced, TransactionScope scope, CancellationToken token)
+    {
+        try
+        {
+            return await RunRulesAsync(write, enforced, scope, token).ConfigureAwait(false)
+                ?? (inherited is null ? null : new Rejection(null, inherited));
+        }
+        catch (RuleFailedException) when (inherited is not null)
+        {
+            // The rule may rightly expect what the rejected write would have stored.
+            return new Rejection(null, inherited);
+        }
+    }
+
+    private async ValueTask<Rejection?> RunRulesAsync(
         AtomicWrite write, LocalRule[] enforced, TransactionScope scope, CancellationToken token)
     {
         foreach (IPersistentRepresentation message in (IImmutableList<IPersistentRepresentation>)write.Payload)
         {
             object payload = message.Payload is Tagged tagged ? tagged.Payload : message.Payload;
-            var e = new RuleEvent(message.PersistenceId, message.SequenceNr, payload);
+            var e = new RuleEvent(message.PersistenceId, message.SequenceNr, payload)
+            {
+                Timestamp = scope.Transaction.Now,
+            };
             foreach (LocalRule rule in enforced)
             {
                 if (await RunInTimeAsync(rule, e, scope, token).ConfigureAwait(false) is { } cause)
@@ -187,7 +217,7 @@ internal sealed class RuledWriteCall(
         {
             if (stored[i - call.Stored].Events.Count < call.Writes[i].Events.Count)
             {
-                _rejections[i].Rule.Count("rejection");
+                _rejections[i].Rule?.Count("rejection");
                 call.Reject(i, _rejections[i].Cause);
             }
         }
@@ -195,8 +225,7 @@ internal sealed class RuledWriteCall(
         call.Advance(stored.Count, WriteCall.Join(stored), position);
     }
 
-    // After an unknown outcome the rules may have rejected the earlier attempt's own writes. So only the stored events
-    // say what has happened: each holds its writer's id.
+    // After an unknown outcome, the conflict may be with the call's own earlier attempt.
     private async Task ResolveConflictAsync(IEventStreams streams, long highest, CancellationToken token)
     {
         AppendRequest first = call.Writes[call.Stored];
@@ -215,13 +244,10 @@ internal sealed class RuledWriteCall(
             };
             Dictionary<long, StoredEvent> found = await streams.ReadAsync(query, token).SelectMany(page => page)
                 .ToDictionaryAsync(stored => stored.SequenceNumber, cancellationToken: token).ConfigureAwait(false);
-            List<AppendRequest> stored =
-                [.. spent.Select(write => IsIn(found, write) ? write : write with { Events = [] })];
-            bool isOwn = found.Count > 0 && found.Count == stored.Sum(write => write.Events.Count)
-                && stored.Index().All(write => write.Item.Events.Count == spent[write.Index].Events.Count
-                    || _rejections.ContainsKey(call.Stored + write.Index));
-            if (isOwn)
+            if (EarlierAttempt.Judge(spent, found, i => _rejections.ContainsKey(call.Stored + i)) == SpentBy.OwnAttempt)
             {
+                List<AppendRequest> stored = spent.ConvertAll(
+                    write => EarlierAttempt.IsStored(write, found) ? write : write with { Events = [] });
                 Advance(stored, found.Values.Max(e => e.Position));
                 return;
             }
@@ -229,13 +255,10 @@ internal sealed class RuledWriteCall(
 
         store.Telemetry.CountConflict();
         throw new WriterConflictException(first.Stream, first.FirstSequenceNumber!.Value, highest);
-
-        static bool IsIn(Dictionary<long, StoredEvent> found, AppendRequest write) => write.Events.All(
-            e => found.TryGetValue(e.SequenceNumber, out StoredEvent? stored)
-                && stored.Data.Span.SequenceEqual(e.Data.Span));
     }
 
-    private sealed record Rejection(LocalRule Rule, Exception Cause);
+    // It has no rule if it is inherited from an earlier write.
+    private sealed record Rejection(LocalRule? Rule, Exception Cause);
 
     private sealed record Attempt(List<AppendRequest> Writes, JournalChanges Journal);
 }

@@ -26,35 +26,59 @@ public sealed class TransactionEvents
         _rules = rules;
     }
 
+    private EventDecoder<EventEnvelope> Decoder => field ??= new(SizeOf, Decode);
+
     /// <summary>Reads a stream's events into memory, followed by the transaction's own, whose offset is 0.</summary>
-    /// <remarks>Any append, delete or repair in the stream is a conflict.</remarks>
+    /// <remarks>For a body that writes, any append, delete or repair in the stream is a conflict.</remarks>
     /// <param name="stream">The persistence id. It need not exist.</param>
     /// <param name="after">Skips the events through this sequence number, such as those of a stored state.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="EventsDeletedException">Events after that number are deleted.</exception>
     /// <exception cref="UnreadableEventException">An event cannot be deserialized.</exception>
     public async ValueTask<IReadOnlyList<EventEnvelope>> ReadAsync(
-        string stream, long after = 0, CancellationToken cancellationToken = default) =>
-        Decode(await _streams.ReadAsync(stream, after, cancellationToken).ConfigureAwait(false));
+        string stream, long after = 0, CancellationToken cancellationToken = default)
+    {
+        await CheckMoveAsync(cancellationToken).ConfigureAwait(false);
+        return await _streams.ReadAsync(stream, after, Decoder, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>As <see cref="ReadAsync"/>, but accepts that the stream's first events are deleted.</summary>
+    /// <param name="stream">The persistence id. It need not exist.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="UnreadableEventException">An event cannot be deserialized.</exception>
+    public async ValueTask<IReadOnlyList<EventEnvelope>> ReadRemainingAsync(
+        string stream, CancellationToken cancellationToken = default)
+    {
+        await CheckMoveAsync(cancellationToken).ConfigureAwait(false);
+        return await _streams.ReadAsync(stream, after: null, Decoder, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Reads the events with any of some tags into memory, in the order of their offsets, followed by the transaction's
-    /// own, whose offset is 0.
+    /// own, whose offset is 0. A deleted event has no tags.
     /// </summary>
     /// <remarks>
-    /// A new event with one of the tags is a conflict, also one of an actor. So is any repair. A delete is not.
+    /// For a body that writes, these are conflicts: a new event with one of the tags, also one of an actor, the
+    /// deletion of an event that was read, and any repair.
     /// </remarks>
     /// <param name="tags">The tags.</param>
     /// <param name="after">Skips the events through this offset.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <exception cref="UnreadableEventException">An event cannot be deserialized.</exception>
     public async ValueTask<IReadOnlyList<EventEnvelope>> ReadTaggedAsync(
-        IEnumerable<string> tags, long after = 0, CancellationToken cancellationToken = default) =>
-        Decode(await _streams.ReadTaggedAsync(tags, after, cancellationToken).ConfigureAwait(false));
+        IEnumerable<string> tags, long after = 0, CancellationToken cancellationToken = default)
+    {
+        await CheckMoveAsync(cancellationToken).ConfigureAwait(false);
+        return await _streams.ReadTaggedAsync(tags, after, Decoder, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <inheritdoc cref="TransactionStreams.GetHighestSequenceNumberAsync"/>
-    public ValueTask<long> GetHighestSequenceNumberAsync(
-        string stream, CancellationToken cancellationToken = default) =>
-        _streams.GetHighestSequenceNumberAsync(stream, cancellationToken);
+    public async ValueTask<long> GetHighestSequenceNumberAsync(
+        string stream, CancellationToken cancellationToken = default)
+    {
+        await CheckMoveAsync(cancellationToken).ConfigureAwait(false);
+        return await _streams.GetHighestSequenceNumberAsync(stream, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Appends an event at the commit, with the stream's next sequence number.</summary>
     /// <remarks>
@@ -65,6 +89,7 @@ public sealed class TransactionEvents
     /// <param name="e">The event. Wrap it in a <see cref="Tagged"/> to add tags to those of its adapter.</param>
     /// <param name="cancellationToken">Cancels the reads of rules.</param>
     /// <exception cref="NotSupportedException">The event would not read back equal.</exception>
+    /// <exception cref="RuleFailedException">A rule has a bug.</exception>
     public async ValueTask AppendAsync(string stream, object e, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(stream);
@@ -75,6 +100,7 @@ public sealed class TransactionEvents
         (object adapted, IEnumerable<string> added) = Unwrap(adapter.ToJournal(payload));
         string[] tags = TransactionStreams.Checked(given.Concat(added));
         var message = new Persistent(adapted, 1, stream, adapter.Manifest(payload), writerGuid: writer.Id);
+        await _rules.Store.Move.CheckIfReadableAsync(_rules.Store.Streams, cancellationToken).ConfigureAwait(false);
         await _rules.Store.LearnFormsAsync(cancellationToken).ConfigureAwait(false);
         ReadOnlyMemory<byte> data = _rules.Store.Serializer.ToEvent(message, now: 0).Data;
         await _rules.Store.PassGateAsync(cancellationToken).ConfigureAwait(false);
@@ -105,6 +131,15 @@ public sealed class TransactionEvents
     private static (object Payload, IEnumerable<string> Tags) Unwrap(object e) =>
         e is Tagged tagged ? (tagged.Payload, tagged.Tags) : (e, []);
 
+    private static long SizeOf(StoredEvent stored)
+    {
+        ReadOnlySpan<byte> data = stored.Data.Span;
+        return PayloadHeader.IsCompressed(data) && PayloadHeader.TryRead(data) is { } header
+            && PayloadCompression.LengthOf(data[header.Length..]) is uint length and <= PayloadCompression.MaxBytes
+            ? header.Length + length
+            : data.Length;
+    }
+
     private async Task RunRulesAsync(LocalRule[] enforced, string stream, object payload, CancellationToken token)
     {
         TransactionScope scope = _streams.Scope;
@@ -116,25 +151,46 @@ public sealed class TransactionEvents
             },
             token).ConfigureAwait(false);
 
-        // The body may catch a rejection and go on. That is safe only if no rule has written by then.
-        await scope.NestAsync(async _ =>
+        var e = new RuleEvent(stream, highest + 1, payload) { Timestamp = scope.Transaction.Now };
+        try
         {
-            foreach (LocalRule rule in enforced)
+            // The body may catch a rejection and go on. That is safe only if no rule has written by then.
+            await scope.NestAsync(async _ =>
             {
-                if (await rule.JudgeAsync(
-                    new(stream, highest + 1, payload), scope, token).ConfigureAwait(false) is { } no)
+                foreach (LocalRule rule in enforced)
                 {
-                    rule.Count("rejection");
-                    ExceptionDispatchInfo.Throw(no);
+                    if (await rule.JudgeAsync(e, scope, token).ConfigureAwait(false) is { } rejection)
+                    {
+                        rule.Count("rejection");
+                        ExceptionDispatchInfo.Throw(rejection);
+                    }
                 }
-            }
 
-            return true;
-        }).ConfigureAwait(false);
+                return true;
+            }).ConfigureAwait(false);
+        }
+        catch (RuleFailedException failure)
+        {
+            scope.Transaction.Journal!.Confirmed += () => _rules.Report(failure);
+            throw;
+        }
     }
 
-    private List<EventEnvelope> Decode(IReadOnlyList<StoredEvent> events) =>
-        [.. events.SelectMany(_rules.Reader.Envelopes)];
+    private ValueTask CheckMoveAsync(CancellationToken token) =>
+        _rules.Store.Move.CheckAsync(_rules.Store.Streams, token);
+
+    // It lets go of each event's bytes at once, so that a long stream is not in memory twice.
+    private List<EventEnvelope> Decode(List<StoredEvent> events)
+    {
+        List<EventEnvelope> decoded = new(events.Count);
+        for (int i = 0; i < events.Count; i++)
+        {
+            decoded.AddRange(_rules.Reader.Envelopes(events[i]));
+            events[i] = null!;
+        }
+
+        return decoded;
+    }
 
     /// <summary>What the appends of one attempt share.</summary>
     private sealed class Writer

@@ -100,6 +100,11 @@ internal sealed class GrpcCall : RpcCall
             fields[GrpcStatus.MessageHeader] = PercentEncoding.Encode(status.Message);
         }
 
+        if (status.Rule is { } rule)
+        {
+            fields[GrpcStatus.RuleHeader] = rule;
+        }
+
         return ValueTask.CompletedTask;
     }
 

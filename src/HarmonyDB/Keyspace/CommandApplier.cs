@@ -287,7 +287,7 @@ internal sealed class CommandApplier(
     private CommandResult ApplyCommand(Command command, ulong index)
     {
         if (command.Caller is { } caller && auth.State.IsEnabled
-            && auth.State.RightsOf(caller).Check(command, writer.LeaseKeys) is { } denial)
+            && auth.State.RightsOf(caller).Check(command, writer.LeaseKeys, writer.ClusterVersion) is { } denial)
         {
             return Refused(denial);
         }

@@ -33,7 +33,7 @@ internal static class ClusterVersion
     /// <summary>Release 0.10.0: commits of keys and events, rules, and repairs that reach projections.</summary>
     public const int V9 = 9;
 
-    /// <summary>Release 0.11.0: events in HarmonyDB's JSON, enums by name, and deeper values.</summary>
+    /// <summary>Release 0.11.0: events in HarmonyDB's JSON, enums by name, deeper values, counted deletes.</summary>
     public const int V10 = 10;
 
     /// <summary>The newest version that this build supports.</summary>
@@ -59,6 +59,7 @@ internal static class ClusterVersion
     // What later versions added to operations of earlier ones.
     private static int RequiredByFields(Command command) => command switch
     {
+        { Commit: { } commit } when commit.Guards.Any(static guard => guard.HasDeletions) => V10,
         { Stream: { Repair.Finishes: true } or { Expected.HasSnapshotDrops: true } } => V9,
         { Stream.ImportRepair: { KeptSnapshots: true } or { IgnoredRules: true } } => V9,
         { Stream: { Repair.IgnoresRules: true } or { IsRelative: true } } => V9,

@@ -1,7 +1,18 @@
+using HarmonyDB.Client;
+
 namespace HarmonyDB.Messages;
 
 internal sealed partial class CommitCommand
 {
     /// <summary>Whether it can change its journal.</summary>
     public bool WritesJournal => Appends.Count > 0 || RuleChange is not null;
+
+    /// <summary>Whether it drops a rule, or otherwise changes its record as no adoption does.</summary>
+    public bool WeakensRule => RuleChange switch
+    {
+        null or { Expected: null } => false,
+        { Next: null or { State: (int)JournalRuleState.Dropped } } => true,
+        { Expected.State: (int)JournalRuleState.Active, Next.State: not (int)JournalRuleState.Active } => true,
+        { Expected: var before, Next: var next } => next.Prefix != before.Prefix || next.Version < before.Version,
+    };
 }

@@ -14,10 +14,8 @@ internal static class Denials
     /// <summary>The exception for a command. It needs no <see cref="Command.Caller"/>.</summary>
     public static AuthException Of(AuthRefusal reason, Command command) => command switch
     {
-        { Stream.NeedsRepairRole: true } => Denial(
-            reason,
-            $"repair events, which needs the role {EventRepairRules.Role} and permission to write the journal",
-            $"harmony role add {EventRepairRules.Role}; harmony user grant-role USER {EventRepairRules.Role}"),
+        { Stream.NeedsRepairRole: true } => OfOperator(reason, "repair events"),
+        { Commit.WeakensRule: true } => OfOperator(reason, "drop a rule"),
         { Stream: { HasAbandon: false, HasSweep: false } stream } =>
             OfJournal(reason, stream.Journal.Span, writes: true),
         { Put: { Lease: not 0 } put } =>
@@ -72,6 +70,11 @@ internal static class Denials
     /// <summary>The exception for a lease. Its keys are not the caller's to see.</summary>
     public static AuthException OfLease(AuthRefusal reason, long lease) =>
         Denial(reason, $"use all keys of the lease {lease:x}", GrantPrefix);
+
+    private static AuthException OfOperator(AuthRefusal reason, string action) => Denial(
+        reason,
+        $"{action}, which needs the role {EventRepairRules.Role} and permission to write the journal",
+        $"harmony role add {EventRepairRules.Role}; harmony user grant-role USER {EventRepairRules.Role}");
 
     private static AuthException Denial(AuthRefusal reason, string action, string grant, bool writes = true) =>
         reason switch

@@ -51,7 +51,22 @@ internal static class CommitEncoding
     };
 
     public static JournalGuard ToGuard(EventGuard guard) => new(
-        guard.Name.ToStringUtf8(), guard.IsTag, guard.Position, guard.Highest, guard.DeletedThrough, guard.LastRepair);
+        guard.Name.ToStringUtf8(), guard.IsTag, guard.Position, guard.Highest, guard.DeletedThrough, guard.LastRepair)
+    {
+        Deletions = guard.HasDeletions ? guard.Deletions : null,
+    };
+
+    public static JournalPoint? ToPoint(ReadPoint? point) =>
+        point is null ? null : new(point.ClusterId, point.Revision, point.Position, point.Deletions, point.LastRepair);
+
+    public static ReadPoint? ToWire(JournalPoint? point) => point is null ? null : new()
+    {
+        ClusterId = point.ClusterId,
+        Revision = point.Revision,
+        Position = point.Position,
+        Deletions = point.Deletions,
+        LastRepair = point.LastRepair,
+    };
 
     public static JournalRuleStatus ToStatus(RuleEntry rule) =>
         new(rule.Name, rule.Prefix, rule.Version, (JournalRuleState)rule.State, rule.Position);
@@ -65,15 +80,25 @@ internal static class CommitEncoding
         Position = rule.Position,
     };
 
-    private static EventGuard ToWire(JournalGuard guard) => new()
+    private static EventGuard ToWire(JournalGuard guard)
     {
-        Name = guard is { IsTag: true, Name: "" } ? ByteString.Empty : StreamEncoding.Name(guard.Name),
-        IsTag = guard.IsTag,
-        Position = guard.Position,
-        Highest = guard.Highest,
-        DeletedThrough = guard.DeletedThrough,
-        LastRepair = guard.LastRepair,
-    };
+        var wire = new EventGuard
+        {
+            Name = guard is { IsTag: true, Name: "" } ? ByteString.Empty : StreamEncoding.Name(guard.Name),
+            IsTag = guard.IsTag,
+            Position = guard.Position,
+            Highest = guard.Highest,
+            DeletedThrough = guard.DeletedThrough,
+            LastRepair = guard.LastRepair,
+        };
+        if (guard.Deletions is { } deletions)
+        {
+            wire.Deletions = deletions;
+            wire.FirstEvents.Add(guard.FirstEvents);
+        }
+
+        return wire;
+    }
 
     private static StreamCommand ToWire(AppendRequest request, ByteString journal)
     {

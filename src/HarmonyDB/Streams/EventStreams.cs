@@ -50,10 +50,12 @@ internal sealed class EventStreams(
         StreamQuery wire = ToWire(query);
         wire.WithGuard = true;
         wire.Consistency = consistency;
+        wire.FollowsReadOfKeys = query.FollowsReadOfKeys;
         return transport.Read(wire, cancellationToken).Select(page => new GuardedPage(
             Decode(page, query),
             page.Guard is { } guard ? CommitEncoding.ToGuard(guard) : null,
-            new StorePoint(page.ClusterId, page.AppliedIndex, page.Revision)));
+            new StorePoint(page.ClusterId, page.AppliedIndex, page.Revision),
+            CommitEncoding.ToPoint(page.Point)));
     }
 
     /// <inheritdoc/>
@@ -325,6 +327,11 @@ internal sealed class EventStreams(
             query.OnMissed?.Invoke(page.MissedPosition);
         }
 
+        if (page.IsAltered)
+        {
+            query.OnAltered?.Invoke();
+        }
+
         return StreamEncoding.Decode(page.Data.Memory);
     }
 
@@ -349,6 +356,8 @@ internal sealed class EventStreams(
 
         wire.IncludesSkipped = query.IncludeSkipped;
         wire.ReportsMissed = query is { OnMissed: not null, Stream: null };
+        wire.MissedByRule = query.MissedByRule;
+        wire.AsOf = CommitEncoding.ToWire(query.AsOf);
         return wire;
     }
 

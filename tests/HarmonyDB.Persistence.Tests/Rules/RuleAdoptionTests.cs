@@ -7,6 +7,7 @@ using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.Plugins;
 
@@ -185,6 +186,139 @@ public sealed class RuleAdoptionTests(SharedNodes nodes)
         Exception? failure = await Record.ExceptionAsync(() => shop.Events.AdoptAsync("unique", true, deletes));
 
         Assert.Equal(succeeds ? null : typeof(RuleAdoptionException), failure?.GetType());
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public async Task SecondAdoption_StopsOnlyForDeletedEventsThatTheRuleHasNotSeen(int deletedThrough, bool succeeds)
+    {
+        var shop = new Shop(Add(nodes.Local));
+        shop.AddRule(pending: true);
+        await shop.Events.AdoptAsync("unique");
+        await shop.Plugins.WriteAsync("user-1", 1, "@a", "@b");
+        await shop.Plugins.DeleteAsync("user-1", 1);
+        await shop.Events.DropAsync("unique");
+        await shop.Plugins.WriteAsync("user-1", 3, "@c", "@d");
+        await shop.Plugins.DeleteAsync("user-1", deletedThrough);
+        await shop.Plugins.WriteAsync("log", 1, "gone");
+        await shop.Plugins.DeleteAsync("log", 1);
+
+        Exception? failure = await Record.ExceptionAsync(() => shop.Events.AdoptAsync("unique"));
+
+        Assert.Equal(succeeds ? null : typeof(RuleAdoptionException), failure?.GetType());
+        Assert.Equal(succeeds ? 4 : 2, (await shop.CountAsync()).Owners);
+    }
+
+    [Fact]
+    public async Task Steps_AreBoundedInBytes_AlsoByEventsOutsideThePrefix()
+    {
+        var shop = new Shop(Add(nodes.Local, "compress = off"));
+        shop.AddRule(pending: true);
+        await shop.Plugins.WriteAsync("documents", 1, Enumerable.Repeat(new byte[1 << 20], 10));
+        await shop.Plugins.WriteAsync("user-1", 1, "@a");
+        List<long> positions = [];
+
+        await shop.Events.AdoptAsync("unique", progress: new Immediately(step => positions.Add(step.Position)));
+
+        Assert.Equal([0, 4, 8, 11], positions.Distinct());
+        Assert.Equal(1, (await shop.CountAsync()).Owners);
+    }
+
+    [Fact]
+    public async Task Step_ThatKeepsLosingToTheApplication_Shrinks()
+    {
+        var shop = new Shop(Add(nodes.Local));
+        await shop.Plugins.WriteAsync("user-1", 1, Enumerable.Range(0, 40).Select(i => $"@{i}"));
+        Dictionary<ICollectionScope, int> eventsOfAttempts = [];
+        shop.AddRule(pending: true).Before = async (e, scope) =>
+        {
+            // The application changes an entry that the attempt has read, once that is longer than three events.
+            await scope.Open(shop.Counts).TryGetAsync("delivered");
+            if ((eventsOfAttempts[scope] = eventsOfAttempts.GetValueOrDefault(scope) + 1) == 4)
+            {
+                await HarmonyCollections.OutsideTransactionAsync(
+                    () => shop.Collections.Open(shop.Counts).SetAsync("delivered", eventsOfAttempts.Count).AsTask());
+            }
+        };
+
+        await shop.Events.AdoptAsync("unique").WaitAsync(Plugins.Timeout);
+
+        Assert.Equal(40, (await shop.CountAsync()).Owners);
+    }
+
+    [Fact]
+    public async Task Node_WhoseStepAnotherHasTaken_ReportsNoViolation()
+    {
+        Shop[] shops = Shop.On([.. nodes.Cluster.Take(2)]);
+        await shops[0].Plugins.WriteAsync("user-1", 1, "@a", "@b");
+        shops[1].AddRule(pending: true);
+        shops[0].AddRule(pending: true).Before = (_, _) => shops[1].Events.AdoptAsync("unique");
+
+        await shops[0].Events.AdoptAsync("unique");
+
+        Assert.Equal((2, 2, 0), await shops[0].CountAsync());
+    }
+
+    // A large first part puts the later events into another step.
+    [Theory]
+    [InlineData(0, 8, true)]
+    [InlineData(100, 8, true)]
+    [InlineData(0, 6, false)]
+    [InlineData(100, 6, false)]
+    public async Task Replay_RunsAtEachEventsTime_SoEntriesExpireAsTheyDid(int gap, int days, bool succeeds)
+    {
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow.AddYears(-1));
+        DateTimeOffset first = clock.GetUtcNow();
+        var options = new CollectionOptions { TimeProvider = clock };
+        var shop = new Shop(Add(nodes.Local), new HarmonyCollections(HarmonyDb.Connect(nodes.Local), options));
+        List<DateTimeOffset> times = [];
+        shop.AddRule(pending: true).Before = async (e, scope) =>
+        {
+            times.Add(e.Timestamp);
+            HarmonyDictionary<string, int> ids = scope.Open(shop.Counts);
+            if (e.Event is "update")
+            {
+                await ids.AddOrUpdateAsync("id", 0, (_, n) => n + 1);
+            }
+            else if (!await ids.TryAddAsync("id", 1, TimeSpan.FromDays(7)))
+            {
+                throw new TakenException("id");
+            }
+        };
+        await AppendAsync("user-1", "paid", 1, after: 0);
+        await AppendAsync("user-1", "update", 1, after: 3);
+        await AppendAsync("log", "other", gap, after: 0);
+        await AppendAsync("user-2", "paid", 1, after: days - 3);
+
+        // An earlier run of the rule has left an entry, which has expired and is not deleted yet.
+        await shop.Collections.Open(shop.Counts).SetAsync("id", 1, TimeSpan.FromDays(7));
+        clock.Advance(TimeSpan.FromDays(300));
+
+        Exception? failure = await Record.ExceptionAsync(() => shop.Events.AdoptAsync("unique"));
+
+        Assert.Equal(succeeds ? null : typeof(RuleAdoptionException), failure?.GetType());
+        Assert.Equal([first, first.AddDays(3), first.AddDays(days)], times.Distinct());
+        Assert.False(await shop.Collections.Open(shop.Counts).ContainsKeyAsync("id"));
+
+        Task AppendAsync(string stream, string e, int count, int after)
+        {
+            clock.Advance(TimeSpan.FromDays(after));
+            return shop.TransactAsync((journal, _) =>
+                Task.WhenAll(Enumerable.Range(0, count).Select(_ => journal.AppendAsync(stream, e).AsTask())));
+        }
+    }
+
+    [Fact]
+    public async Task ActorsEvent_IsStoredWithTheTimeThatItsRuleSaw()
+    {
+        var shop = new Shop(Add(nodes.Local));
+        DateTimeOffset seen = default;
+        shop.AddRule().Before = (e, _) => Task.FromResult(seen = e.Timestamp);
+
+        await shop.Plugins.WriteAsync("user-1", 1, "@a");
+
+        Assert.Equal(seen.UtcTicks, (await shop.Plugins.ReplayAsync("user-1")).Events[0].Timestamp);
     }
 
     [Theory]

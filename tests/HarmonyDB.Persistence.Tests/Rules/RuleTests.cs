@@ -43,7 +43,7 @@ public sealed class RuleTests(SharedNodes nodes)
         string[] log = await actor.Ask<string[]>("go", Plugins.Timeout);
 
         Assert.Equal(
-            ["@a", "rejected @b 2", "rejected @a 3", "@b", "rejected @b 5", "deferred", "@c", "@d", "rejected @d 8"],
+            ["@a", "@b", "deferred", "@c", "@d", "rejected @e 5", "rejected @a 6", "rejected @b 7", "rejected @d 8"],
             log);
         Assert.Equal(["@a", "@b", "@c", "@d"], await shop.Plugins.PayloadsAsync("user-1"));
         Assert.Equal((4, 4, 4), await shop.CountAsync());
@@ -57,7 +57,7 @@ public sealed class RuleTests(SharedNodes nodes)
         shop.AddRule().Before = async (_, scope) => await shop.Events.In(scope).ReadTaggedAsync(["course"]);
 
         var misuse =
-            await Assert.ThrowsAsync<InvalidOperationException>(() => shop.Plugins.Start("user-1").PersistAsync("a"));
+            await Assert.ThrowsAsync<RuleFailedException>(() => shop.Plugins.Start("user-1").PersistAsync("a"));
 
         Assert.Contains("in a collection", misuse.Message, StringComparison.Ordinal);
     }
@@ -224,7 +224,7 @@ public sealed class RuleTests(SharedNodes nodes)
         }
 
         rule.Before = (_, scope) => shop.Events.In(scope).AppendAsync("user-5", "from a rule").AsTask();
-        await Assert.ThrowsAsync<InvalidOperationException>(() => shop.Plugins.Start("user-6").PersistAsync("x"));
+        await Assert.ThrowsAsync<RuleFailedException>(() => shop.Plugins.Start("user-6").PersistAsync("x"));
         Assert.Equal((3, 3, 3), await shop.CountAsync());
     }
 
@@ -300,11 +300,11 @@ public sealed class RuleTests(SharedNodes nodes)
             }
 
             Persist("@a", _log.Add);
-            PersistAll(["@b", "@a"], _log.Add);
-            PersistAsync("@b", _log.Add);
             PersistAsync("@b", _log.Add);
             DeferAsync("deferred", _log.Add);
             PersistAllAsync(["@c", "@d"], _log.Add);
+            PersistAll(["@e", "@a"], _log.Add);
+            PersistAsync("@b", _log.Add);
             Persist("@d", _log.Add);
             Self.Forward("report");
         }

@@ -13,7 +13,8 @@ namespace HarmonyDB.Simulation;
 /// </summary>
 internal sealed class StreamLoad(SimulatedRandom random)
 {
-    // A deleted event fails the guard of its tag only until it is swept. So the guarded tag is on a stream that stays.
+    // An event that was added and deleted since a read fails the guard of its tag only until it is swept. So the
+    // guarded tag is on a stream that stays.
     private const string KeptStream = "e";
     private const string GuardedTag = "blue";
 
@@ -92,11 +93,15 @@ internal sealed class StreamLoad(SimulatedRandom random)
             Name = ByteString.CopyFromUtf8(isTag ? GuardedTag : random.Pick(Names)),
             WithGuard = true,
         };
+        EventGuard guard = StreamPageReader.Read(read, query, node.Files.Keyspace.DeferredIndex).Guard;
+
+        // It has read no event, so no delete concerns it.
+        guard.ClearDeletions();
         ByteString key = random.Pick(Keys);
         long version = KeyspaceReader.TryGet(read, key.Span, out KeyRecord record) ? record.Version : 0;
         var commit = new CommitCommand
         {
-            Guards = { StreamPageReader.Read(read, query, node.Files.Keyspace.DeferredIndex).Guard },
+            Guards = { guard },
             Txn = new() { Compares = { new CompareCommand { Key = key, Number = version } } },
         };
 

@@ -93,6 +93,41 @@ public sealed class JournalPermissionTests : IAsyncLifetime
         Assert.Equal([("app", "both")], await repairs.ListAsync().Select(r => (r.User, r.Reason)).ToListAsync());
     }
 
+    [Fact]
+    public async Task Writer_AdoptsARule_ButOnlyAnOperatorDropsOrWeakensIt()
+    {
+        var journal = new AuthCommand { Action = AuthAction.RoleGrantJournal, Role = "app" };
+        journal.Permission = new() { Key = ByteString.CopyFromUtf8("own"), Kind = KeyPermission.Types.Kind.ReadWrite };
+        await Member.Auth.WriteAsync(journal, null, default);
+        ICommitStreams streams = CommitStreams.Of(Member.OnBehalfOf(User).Streams("own"));
+        var adopting = new JournalRuleStatus("r", "a-", 2, JournalRuleState.Adopting, 0);
+        JournalRuleStatus finishing = adopting with { State = JournalRuleState.Finishing };
+        JournalRuleStatus active = adopting with { State = JournalRuleState.Active };
+        JournalRuleStatus?[] steps = [null, adopting, finishing, adopting, active, active with { MinVersion = 3 }];
+        foreach ((JournalRuleStatus? before, JournalRuleStatus? next) in steps.Zip(steps[1..]))
+        {
+            Assert.True(await streams.TryUpdateAsync(new(before, next), default));
+        }
+
+        JournalRuleStatus last = steps[^1]!;
+        JournalRuleStatus?[] weaker =
+        [
+            null, active, last with { StreamPrefix = "b-" }, last with { State = JournalRuleState.Dropped },
+            last with { State = JournalRuleState.Adopting }, last with { State = JournalRuleState.Finishing },
+        ];
+        foreach (JournalRuleStatus? next in weaker)
+        {
+            var denial =
+                await Assert.ThrowsAsync<AuthException>(() => streams.TryUpdateAsync(new(last, next), default));
+            Assert.Contains("drop a rule, which needs the role", denial.Message, StringComparison.Ordinal);
+        }
+
+        await ManageAsync(AuthAction.RoleAdd, "journal-repair");
+        await Member.Auth.WriteAsync(
+            new() { Action = AuthAction.UserGrantRole, User = "app", Role = "journal-repair" }, null, default);
+        Assert.True(await streams.DropRuleAsync("r", forgets: true, default));
+    }
+
     private static Caller User() => new() { User = "app" };
 
     private async Task ManageAsync(AuthAction action, string name, string key = "", string end = "")

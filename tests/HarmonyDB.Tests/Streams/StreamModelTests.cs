@@ -43,11 +43,12 @@ public sealed partial class StreamModelTests
             if (step == upgradesAtStep)
             {
                 CatchUp();
-                fixture.Keyspace.RaiseClusterVersion();
-                fixture.Keyspace.Repack();
 
-                // Version 4 applies the same commands, and splits no value.
-                replica.Keyspace.RaiseClusterVersion(seed is 2 or 4 or 6 ? ClusterVersion.V4 : ClusterVersion.Newest);
+                // Version 4 applies the same commands as version 9, and splits no value.
+                bool comparesVersions = seed is 2 or 4 or 6;
+                fixture.Keyspace.RaiseClusterVersion(comparesVersions ? ClusterVersion.V9 : ClusterVersion.Newest);
+                fixture.Keyspace.Repack();
+                replica.Keyspace.RaiseClusterVersion(comparesVersions ? ClusterVersion.V4 : ClusterVersion.Newest);
                 Array.ForEach(journals, journal => journal.Repairs = seed > 6);
             }
 

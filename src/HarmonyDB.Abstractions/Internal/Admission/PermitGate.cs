@@ -39,6 +39,22 @@ internal sealed class PermitGate(long minWindow, long maxWindow)
         return waiter.Result.Task;
     }
 
+    /// <summary>A permit if nothing waits and the smallest window has room; otherwise null.</summary>
+    public Pass? TryEnter(Lane lane, long weight)
+    {
+        lock (_permits)
+        {
+            if (_permits.Count > 0 || _permits.InFlight >= minWindow)
+            {
+                return null;
+            }
+
+            var permit = new Permit(0, _permits.InFlight, Now);
+            _permits.Grow(permit, lane, weight);
+            return new Pass(this, permit, TimeSpan.MaxValue);
+        }
+    }
+
     private void Grant()
     {
         while (_permits.Count > 0 && _permits.TryBegin(Now) is { } permit && _permits.Peek(permit) is { } waiter)

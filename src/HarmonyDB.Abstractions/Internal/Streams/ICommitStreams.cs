@@ -22,7 +22,17 @@ internal interface ICommitStreams : IEventStreams
 /// <param name="Events">Its events.</param>
 /// <param name="Guard">Only in the first page, and not from a member before release 0.10.0.</param>
 /// <param name="Served">The state that it was read from; null if that is unknown.</param>
-internal sealed record GuardedPage(IReadOnlyList<StoredEvent> Events, JournalGuard? Guard, StorePoint? Served);
+/// <param name="Point">The journal's state then. Only beside a guard, and from cluster version 10 on.</param>
+internal sealed record GuardedPage(
+    IReadOnlyList<StoredEvent> Events, JournalGuard? Guard, StorePoint? Served, JournalPoint? Point);
+
+/// <summary>A state of a journal and of the keys, which later reads can ask for.</summary>
+/// <param name="ClusterId">The cluster.</param>
+/// <param name="Revision">The revision of the keys.</param>
+/// <param name="Position">The journal's position.</param>
+/// <param name="Deletions">Its count of deletes and purges.</param>
+/// <param name="LastRepair">The number of its newest repair.</param>
+internal sealed record JournalPoint(ulong ClusterId, long Revision, long Position, long Deletions, long LastRepair);
 
 /// <summary>What a read of a stream or a tag has depended on.</summary>
 /// <param name="Name">The stream or the tag. A read of all events has the empty tag.</param>
@@ -32,7 +42,17 @@ internal sealed record GuardedPage(IReadOnlyList<StoredEvent> Events, JournalGua
 /// <param name="DeletedThrough">The stream's events up to this number are deleted.</param>
 /// <param name="LastRepair">For a tag, the number of the journal's newest repair.</param>
 internal sealed record JournalGuard(
-    string Name, bool IsTag, long Position, long Highest, long DeletedThrough, long LastRepair);
+    string Name, bool IsTag, long Position, long Highest, long DeletedThrough, long LastRepair)
+{
+    /// <summary>For a tag, the journal's count of deletes and purges; null if they are no conflict.</summary>
+    public long? Deletions { get; init; }
+
+    /// <summary>
+    /// For each stream, the position of the first event that the read has returned. Only their deletion is then a
+    /// conflict. If it is empty, any deletion is one.
+    /// </summary>
+    public IReadOnlyCollection<long> FirstEvents { get; init; } = [];
+}
 
 /// <summary>Changes to keys and to one journal.</summary>
 /// <param name="Keys">Comparisons, puts and deletes, which may be nested. All comparisons must hold.</param>
@@ -40,6 +60,9 @@ internal sealed record JournalCommit(TxnRequest Keys)
 {
     /// <summary>The most streams and tags that it guards.</summary>
     public const int MaxGuards = 1024;
+
+    /// <summary>The most <see cref="JournalGuard.FirstEvents"/> of all its guards.</summary>
+    public const int MaxFirstEvents = 4096;
 
     /// <summary>The most streams that it appends to.</summary>
     public const int MaxStreams = 1024;

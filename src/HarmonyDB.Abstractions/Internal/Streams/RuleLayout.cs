@@ -42,7 +42,7 @@ internal static class RuleLayout
         return version < 1 ? "A rule's version is 1 or more." : null;
     }
 
-    /// <summary>The exception for a problem. Its message has the rule's name in its first quotes.</summary>
+    /// <summary>The exception for a problem.</summary>
     public static JournalRuleException Error(RuleProblem problem, string rule, string journal)
     {
         string option = journal.Length == 0 ? "" : $" --journal {EventRepairAdvice.Word(journal, "JOURNAL")}";
@@ -66,8 +66,4 @@ internal static class RuleLayout
         };
         return new JournalRuleException(rule, $"The rule \"{rule}\" {text} This write had no effect.");
     }
-
-    /// <summary>The exception with the message of an <see cref="Error"/>.</summary>
-    public static JournalRuleException Parse(string message, Exception cause) =>
-        new(message.Split('"').ElementAtOrDefault(1) ?? "", message, cause);
 }

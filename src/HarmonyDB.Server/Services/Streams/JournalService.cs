@@ -79,7 +79,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     }
 
     // If the events change between this and their pages, the guard no longer holds.
-    private static async Task<JournalGuard> ReadGuardAsync(
+    private static async Task<(JournalGuard, JournalPoint?)> ReadGuardAsync(
         IEventStreams streams, EventQuery query, CancellationToken cancellationToken)
     {
         if (query is { Last: not null } or { Follow: true })
@@ -90,7 +90,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         GuardedPage page = await CommitStreams.Of(streams)
             .ReadGuardedAsync(query with { Limit = 0 }, ReadConsistency.Linearizable, cancellationToken)
             .FirstAsync(cancellationToken);
-        return page.Guard ?? throw CommitStreams.TooOld();
+        return (page.Guard ?? throw CommitStreams.TooOld(), page.Point);
     }
 
     // A page that waits for its reader is in memory twice. A large event counts as a transfer instead.
@@ -247,6 +247,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             throw Invalid("give a stream or a tag");
         }
 
+        bool isAltered = false;
         var query = new EventQuery
         {
             Stream = request.HasStream ? request.Stream : null,
@@ -257,12 +258,16 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             Limit = request.HasLimit ? request.Limit : long.MaxValue,
             Follow = request.Follow,
             IncludeSkipped = request.IncludeSkipped,
+            AsOf = CommitConversions.ToPoint(request.AsOf),
+            OnAltered = () => isAltered = true,
         };
         JournalGuard? guard = null;
+        JournalPoint? point = null;
         if (request.WithGuard)
         {
             streams = new SharedBarrier().Share(streams);
-            guard = await ReadGuardAsync(streams, query, call.Cancellation);
+            (guard, point) = await ReadGuardAsync(streams, query, call.Cancellation);
+            query = query with { AsOf = query.AsOf ?? point };
         }
 
         query = guard is null
@@ -278,6 +283,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             Through = query.Through,
             ClusterId = clusterId,
             Guard = guard is null ? null : CommitConversions.ToMessage(guard),
+            Point = CommitConversions.ToMessage(point),
+            IsAltered = isAltered,
         });
         await using var caller = new StreamCaller(call.Abort);
         while (await SendPagesAsync(query, hasRoom: false) is (long through, int largest))
@@ -285,6 +292,11 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             // The page has left memory for its wait, and is read again.
             using IDisposable room = await Transfers.BeginDownloadAsync(largest, call.Cancellation);
             await SendPagesAsync(query with { Through = through, Follow = false }, hasRoom: true);
+        }
+
+        if (isAltered)
+        {
+            await call.WriteAsync(new ReadResponse { After = query.After, Through = query.Through, IsAltered = true });
         }
 
         // Advances the query. Returns the end and the largest event of a page that has found no room.
@@ -310,6 +322,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                     Events = { request.WithHashes ? page.Select(WithHash) : page.Select(ToMessage) },
                     After = last,
                     Through = query.Through,
+                    IsAltered = isAltered,
                 });
                 query = query with { After = last, Limit = query.Limit - page.Count };
             }

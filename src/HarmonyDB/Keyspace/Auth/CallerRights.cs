@@ -92,11 +92,14 @@ internal readonly struct CallerRights
         IsUnrestricted ? null : Verdict(Allows(txn, leaseKeys));
 
     /// <summary>What a command of the log needs. One that is not named here needs the role root.</summary>
-    public AuthRefusal? Check(Command command, TreeView leaseKeys) => IsUnrestricted ? null : command switch
+    public AuthRefusal? Check(Command command, TreeView leaseKeys, int clusterVersion) => command switch
     {
+        _ when IsUnrestricted => null,
         { Put: { } put } => Verdict(Allows(put, leaseKeys)),
         { DeleteRange: { } delete } => Verdict(Allows(delete)),
         { Txn: { } txn } => CheckTxn(txn, leaseKeys),
+        { Commit: { WeakensRule: true } commit } when clusterVersion >= ClusterVersion.V10 =>
+            CheckRole(EventRepairRules.Role) ?? CheckCommit(commit, leaseKeys),
         { Commit: { } commit } => CheckCommit(commit, leaseKeys),
         { LeaseGrant: not null } or { SessionRegister: not null } => CheckLogin,
         { LeaseRevoke: { } revoke } => CheckLease(revoke.Id, leaseKeys, writes: true),

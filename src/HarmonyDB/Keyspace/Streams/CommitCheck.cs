@@ -98,7 +98,40 @@ internal readonly struct CommitCheck(
         return guard.Position <= counters.Position
             && restores.FindLoss(journal, counters, guard.Position) is null
             && EventRepairRecords.LastNumber(trees.IfExists(StreamTree.Repairs), journal) == guard.LastRepair
-            && !trees.TryFirst(StreamTree.Tags, tag, guard.Position + 1, out _, out _);
+            && !trees.TryFirst(StreamTree.Tags, tag, guard.Position + 1, out _, out _)
+            && HasLostNoEvent(guard, journal, counters);
+    }
+
+    // A delete takes the first events of a stream, so one event of each stream stands for all that the reader has got.
+    private bool HasLostNoEvent(EventGuard guard, in StreamKey journal, JournalRecord counters)
+    {
+        if (!guard.HasDeletions || guard.Deletions == counters.Deletions)
+        {
+            return true;
+        }
+
+        foreach (long position in guard.FirstEvents)
+        {
+            if (IsDeleted(journal, position))
+            {
+                return false;
+            }
+        }
+
+        return guard.FirstEvents.Count > 0;
+    }
+
+    private bool IsDeleted(in StreamKey journal, long position)
+    {
+        using var scope = new JoinScope();
+        StreamKey key = journal.With(Math.Max(0, position));
+        if (!trees.IfExists(StreamTree.Events).TryGet(key.Span, out ReadOnlySpan<byte> stored))
+        {
+            return true;
+        }
+
+        var stream = StreamRecord.Find(trees[StreamTree.Streams], journal, (long)Varint.Read(ref stored), out _);
+        return stream.Number == 0 || new EventCodec(ref stored).Sequence <= stream.DeletedThrough;
     }
 
     private StreamRecord Find(ByteString stream) =>

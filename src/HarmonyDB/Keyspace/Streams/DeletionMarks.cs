@@ -18,8 +18,8 @@ internal sealed class DeletionMarks(TreeWriter system)
     /// <summary>Whether the cluster version allows them.</summary>
     public bool IsEnabled { get; set; }
 
-    /// <summary>The mark of a tag, or of the whole journal if the tag is empty; 0 if there is none.</summary>
-    public static long Read(TreeView system, in StreamKey journal, ReadOnlySpan<byte> tag) =>
+    /// <summary>The mark of a tag, or of the whole journal if the tag is empty; zeros if there is none.</summary>
+    public static DeletionMark Read(TreeView system, in StreamKey journal, ReadOnlySpan<byte> tag) =>
         ReadKey(system, KeyOf(journal, tag.IsEmpty ? MarkForAll : MarkOf(StreamLayout.HashOfTag(tag))));
 
     /// <summary>Notes a swept event, until <see cref="Write"/>. Positions must ascend.</summary>
@@ -36,15 +36,21 @@ internal sealed class DeletionMarks(TreeWriter system)
     }
 
     /// <summary>Raises the marks of a journal to what was noted.</summary>
-    public void Write(in StreamKey journal)
+    /// <param name="journal">The journal.</param>
+    /// <param name="deletion">The <see cref="JournalRecord.Deletions"/> at which the noted events were deleted.</param>
+    public void Write(in StreamKey journal, long deletion)
     {
-        Span<byte> value = stackalloc byte[Varint.BytesMax];
+        Span<byte> value = stackalloc byte[2 * Varint.BytesMax];
         foreach ((long mark, long position) in _noted)
         {
             byte[] key = KeyOf(journal, mark);
-            if (position > ReadKey(new TreeView(system), key))
+            DeletionMark old = ReadKey(new TreeView(system), key);
+            var raised = new DeletionMark(Math.Max(old.Position, position), Math.Max(old.Deletion, deletion));
+            if (raised != old)
             {
-                system.Put(key, value[..Varint.Write(value, (ulong)position)]);
+                int length = Varint.Write(value, (ulong)raised.Position);
+                length += raised.Deletion == 0 ? 0 : Varint.Write(value[length..], (ulong)raised.Deletion);
+                system.Put(key, value[..length]);
             }
         }
 
@@ -55,6 +61,13 @@ internal sealed class DeletionMarks(TreeWriter system)
 
     private static byte[] KeyOf(in StreamKey journal, long mark) => [.. "deleted"u8, .. journal.With(mark).Span];
 
-    private static long ReadKey(TreeView system, byte[] key) =>
-        system.TryGet(key, out ReadOnlySpan<byte> stored) ? (long)Varint.Read(ref stored) : 0;
+    private static DeletionMark ReadKey(TreeView system, byte[] key) =>
+        system.TryGet(key, out ReadOnlySpan<byte> stored)
+            ? new((long)Varint.Read(ref stored), stored.IsEmpty ? 0 : (long)Varint.Read(ref stored))
+            : default;
 }
+
+/// <summary>What was swept from a journal or a tag.</summary>
+/// <param name="Position">That of the newest such event.</param>
+/// <param name="Deletion">None was deleted at a higher <see cref="JournalRecord.Deletions"/>.</param>
+internal readonly record struct DeletionMark(long Position, long Deletion);

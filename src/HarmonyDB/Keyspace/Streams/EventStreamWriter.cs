@@ -29,6 +29,7 @@ internal sealed class EventStreamWriter
     private ByteString _lastJournal = ByteString.Empty;
     private long _floor;
     private bool _isVersion3;
+    private bool _countsDeletions;
     private long _sweepUnits;
 
     /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
@@ -116,9 +117,9 @@ internal sealed class EventStreamWriter
         new CommitCheck(_trees, _index, _rules, new RestoreMarks(new TreeView(_system)), commit).Run();
 
     /// <summary>Writes the journal's part of a commit that has passed all checks, and returns its position.</summary>
-    public long Write(CommitCommand commit)
+    public long Write(CommitCommand commit, int clusterVersion)
     {
-        BeginCommand(ClusterVersion.V9);
+        BeginCommand(clusterVersion);
         JournalRecord counters = _trees.Journal(commit.Journal.Span, creates: true)!;
         counters.Number = Math.Max(counters.Number, _floor);
         foreach (StreamCommand command in commit.Appends)
@@ -136,7 +137,7 @@ internal sealed class EventStreamWriter
 
         if (commit.RuleChange is { } change)
         {
-            _rules.Apply(commit.Journal.Span, change, counters.Position);
+            _rules.Apply(commit.Journal.Span, change, counters.Position, _countsDeletions);
         }
 
         return counters.Position;
@@ -221,6 +222,7 @@ internal sealed class EventStreamWriter
     private void BeginCommand(int clusterVersion)
     {
         _isVersion3 = clusterVersion >= ClusterVersion.V3;
+        _countsDeletions = clusterVersion >= ClusterVersion.V10;
         _deletions.IsEnabled = _isVersion3;
         _sweepUnits = Math.Max(_sweepUnits, SweptPerEntry);
     }
@@ -543,7 +545,9 @@ internal sealed class EventStreamWriter
                 return Outcome.Conflict;
             case Action.DeleteThrough when through > stream.DeletedThrough:
                 _index.WriteDeleted(command.Journal, counters, stream, through);
-                Write(journal, counters, stream with { DeletedThrough = through }, command.Stream.Span);
+                _rules.NoteDelete(command.Journal.Span, command.Stream.Span, stream, through);
+                stream = stream with { DeletedThrough = through, LastDeletion = CountDeletion(counters) };
+                Write(journal, counters, stream, command.Stream.Span);
                 _sweeper.Add(journal, stream.Number);
                 break;
             case Action.Purge when stream.Number != 0:
@@ -551,6 +555,7 @@ internal sealed class EventStreamWriter
                 _trees.Delete(StreamTree.Names, journal.With(command.Stream.Span, new byte[StreamKey.MaxNameKeyBytes]));
                 _trees.Delete(StreamTree.Streams, journal.With(stream.Number).Span);
                 counters.Streams--;
+                counters.LastPurge = CountDeletion(counters);
                 _sweeper.Add(journal, stream.Number);
                 break;
             case Action.DeleteSnapshots when stream.Number != 0:
@@ -561,6 +566,8 @@ internal sealed class EventStreamWriter
 
         return Outcome.Done;
     }
+
+    private long CountDeletion(JournalRecord counters) => _countsDeletions ? ++counters.Deletions : 0;
 
     // Stores a stream's record, and gives a new stream its number.
     private StreamRecord Write(

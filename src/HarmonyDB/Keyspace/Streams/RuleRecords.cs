@@ -104,7 +104,7 @@ internal sealed class RuleRecords(StreamTrees trees)
     public StreamResult? CheckChange(ReadOnlySpan<byte> journal, RuleChange change)
     {
         RuleEntry named = change.Next ?? change.Expected;
-        if (!Equals(Find(journal, named.Name), change.Expected))
+        if (!Equals(AsWritersSeeIt(Find(journal, named.Name)), change.Expected))
         {
             return new StreamResult { Outcome = Outcome.GuardFailed };
         }
@@ -120,23 +120,56 @@ internal sealed class RuleRecords(StreamTrees trees)
     }
 
     /// <summary>Applies a change. A rule that has been active has seen all events through the journal's end.</summary>
-    public void Apply(ReadOnlySpan<byte> journal, RuleChange change, long journalPosition)
+    /// <param name="journal">The journal.</param>
+    /// <param name="change">A change that has passed its check.</param>
+    /// <param name="journalPosition">The journal's position.</param>
+    /// <param name="notesDeletes">Whether the cluster version has <see cref="RuleEntry.DeletedPosition"/>.</param>
+    public void Apply(ReadOnlySpan<byte> journal, RuleChange change, long journalPosition, bool notesDeletes)
     {
-        byte[] key = [.. new StreamKey(journal).Span, .. Encoding.UTF8.GetBytes((change.Next ?? change.Expected).Name)];
-        _known = null;
-        _hasAny = null;
-        if (change.Next is not { } next)
+        if (change.Next is null)
         {
-            trees.Delete(StreamTree.Rules, key);
+            Store(journal, change.Expected.Name, null);
             return;
         }
 
-        if (change.Expected is { State: (int)JournalRuleState.Active } && next.State != change.Expected.State)
+        var next = new RuleEntry(change.Next);
+        RuleEntry? stored = Find(journal, next.Name);
+        if (!IsActive(next))
         {
-            next = new RuleEntry(next) { Position = journalPosition };
+            next.Position = stored is not null && IsActive(stored) ? journalPosition : next.Position;
+            if (stored is null || IsActive(stored) ? notesDeletes : stored.HasDeletedPosition)
+            {
+                next.DeletedPosition = stored?.DeletedPosition ?? 0;
+            }
         }
 
-        trees.Put(StreamTree.Rules, key, [], next.ToByteArray());
+        Store(journal, next.Name, next);
+    }
+
+    /// <summary>Records a delete in the rules that do not see new events now, so that an adoption finds it.</summary>
+    /// <param name="journal">The journal.</param>
+    /// <param name="name">The stream's name.</param>
+    /// <param name="stream">The stream before the delete. The index must have the events that it loses.</param>
+    /// <param name="through">The last sequence number that is deleted.</param>
+    public void NoteDelete(ReadOnlySpan<byte> journal, ReadOnlySpan<byte> name, StreamRecord stream, long through)
+    {
+        foreach ((RuleEntry rule, byte[] prefix) in Of(journal))
+        {
+            if (rule.HasDeletedPosition && name.StartsWith(prefix)
+                && LastPosition(new StreamKey(journal), stream, through) is var last && last > rule.DeletedPosition)
+            {
+                Store(journal, rule.Name, new RuleEntry(rule) { DeletedPosition = last });
+            }
+        }
+    }
+
+    private static bool IsActive(RuleEntry rule) => rule.State == (int)JournalRuleState.Active;
+
+    private static RuleEntry? AsWritersSeeIt(RuleEntry? stored)
+    {
+        RuleEntry? seen = stored?.Clone();
+        seen?.ClearDeletedPosition();
+        return seen;
     }
 
     private static bool IsEnforced(RuleEntry rule) => RuleLayout.IsEnforced((JournalRuleState)rule.State);
@@ -182,6 +215,36 @@ internal sealed class RuleRecords(StreamTrees trees)
         ];
         _known.Add((journal.ToArray(), rules));
         return rules;
+    }
+
+    private void Store(ReadOnlySpan<byte> journal, string name, RuleEntry? rule)
+    {
+        byte[] key = [.. new StreamKey(journal).Span, .. Encoding.UTF8.GetBytes(name)];
+        _known = null;
+        _hasAny = null;
+        if (rule is null)
+        {
+            trees.Delete(StreamTree.Rules, key);
+        }
+        else
+        {
+            trees.Put(StreamTree.Rules, key, [], rule.ToByteArray());
+        }
+    }
+
+    // The position of a stream's last event up to a sequence number; 0 if it has none that is not deleted.
+    private long LastPosition(in StreamKey journal, StreamRecord stream, long through)
+    {
+        StreamKey prefix = journal.With(stream.Number);
+        using Cursor cursor = trees[StreamTree.Index].OpenCursor();
+        if (!cursor.SeekFloor(prefix.With(through).Span) || !prefix.TryReadNext(cursor.Key, out long sequence)
+            || sequence <= stream.DeletedThrough)
+        {
+            return 0;
+        }
+
+        ReadOnlySpan<byte> position = cursor.Value;
+        return (long)Varint.Read(ref position);
     }
 
     private bool HasStream(in StreamKey journal, string prefix)

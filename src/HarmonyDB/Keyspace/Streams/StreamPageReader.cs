@@ -30,6 +30,7 @@ internal sealed class StreamPageReader
     private readonly TreeView _events;
     private readonly StreamPage _page;
     private readonly EventBuffer _data = new();
+    private readonly JournalRecord _counters;
     private DeferredView _deferred;
     private StreamRecord _stream;
     private long _namedStream;
@@ -37,6 +38,7 @@ internal sealed class StreamPageReader
     private int _bytes;
     private int _examined;
     private bool _isSkipped;
+    private bool _reportsMissed;
 
     private StreamPageReader(ReadTransaction snapshot, StreamQuery query)
     {
@@ -45,6 +47,9 @@ internal sealed class StreamPageReader
         _journal = new StreamKey(query.Journal.Span);
         _streams = Tree(StreamTree.Streams);
         _events = Tree(StreamTree.Events);
+        _counters = Tree(StreamTree.Journals).TryGet(_journal.Span, out ReadOnlySpan<byte> stored)
+            ? JournalRecord.Read(stored)
+            : new JournalRecord();
         _page = new StreamPage { After = Math.Max(-1, query.After), Through = query.Through, Limit = query.Limit };
     }
 
@@ -57,12 +62,9 @@ internal sealed class StreamPageReader
 
     private StreamPage Read(DeferredIndex? deferred)
     {
-        JournalRecord counters = Tree(StreamTree.Journals).TryGet(_journal.Span, out ReadOnlySpan<byte> stored)
-            ? JournalRecord.Read(stored)
-            : new JournalRecord();
         if (_query.Of is Kind.EventsOfStream or Kind.Stream or Kind.Streams)
         {
-            _deferred = DeferredIndex.View(deferred, _snapshot, _query.Journal, counters);
+            _deferred = DeferredIndex.View(deferred, _snapshot, _query.Journal, _counters);
         }
 
         if (_query is { Of: Kind.EventsOfStream or Kind.Stream or Kind.Snapshots }
@@ -75,11 +77,19 @@ internal sealed class StreamPageReader
 
         if (_query.ReportsMissed)
         {
-            var system = new TreeView(_snapshot, KeyspaceLayout.SystemTree);
-            NoteDeleted(DeletionMarks.Read(system, _journal, _query.Name.Span));
+            ReportMissed();
         }
 
-        _page.Guard = _query.WithGuard ? GuardOf(counters) : null;
+        if (_query.WithGuard)
+        {
+            AddGuard();
+        }
+
+        if (_query.AsOf is { } point)
+        {
+            GoBackTo(point);
+        }
+
         switch (_query.Of)
         {
             case Kind.EventsOfStream:
@@ -88,13 +98,13 @@ internal sealed class StreamPageReader
                 Scan(StreamTree.Index, _journal.With(_stream.Number), newest.Advance(_stream).Highest, newest);
                 break;
             case Kind.EventsWithTag:
-                Scan(StreamTree.Tags, _journal.With(StreamLayout.HashOfTag(_query.Name.Span)), counters.Position);
+                Scan(StreamTree.Tags, _journal.With(StreamLayout.HashOfTag(_query.Name.Span)), _counters.Position);
                 break;
             case Kind.AllEvents:
-                Scan(StreamTree.Events, _journal, counters.Position);
+                Scan(StreamTree.Events, _journal, _counters.Position);
                 break;
             case Kind.Streams:
-                Scan(StreamTree.Streams, _journal, counters.Number);
+                Scan(StreamTree.Streams, _journal, _counters.Number);
                 break;
             case Kind.Chunks:
                 Scan(StreamTree.Chunks, _journal.With(_query.Upload), long.MaxValue);
@@ -110,10 +120,10 @@ internal sealed class StreamPageReader
                 _page.Limit = 0;
                 break;
             default:
-                _page.Journal = Describe(counters);
+                _page.Journal = Describe();
                 _page.Limit = 0;
                 _page.Loss = new RestoreMarks(new TreeView(_snapshot, KeyspaceLayout.SystemTree))
-                    .FindLoss(_journal, counters, Math.Max(0, _query.After));
+                    .FindLoss(_journal, _counters, Math.Max(0, _query.After));
                 break;
         }
 
@@ -121,15 +131,67 @@ internal sealed class StreamPageReader
         return _page;
     }
 
-    private EventGuard GuardOf(JournalRecord counters) => _query.Of == Kind.EventsOfStream
-        ? CommitCheck.GuardOf(_query.Name, _deferred.Of(_stream.Number).Advance(_stream))
-        : new()
+    private long LastRepair() => EventRepairRecords.LastNumber(Tree(StreamTree.Repairs), _journal);
+
+    private DeletionMark ReadMark() =>
+        DeletionMarks.Read(new TreeView(_snapshot, KeyspaceLayout.SystemTree), _journal, _query.Name.Span);
+
+    private void ReportMissed()
+    {
+        RuleEntry? rule = _query.MissedByRule.Length == 0
+            ? null
+            : RuleRecords.Read(Tree(StreamTree.Rules), _journal).Find(rule => rule.Name == _query.MissedByRule);
+        _reportsMissed = rule is not { HasDeletedPosition: true };
+        NoteDeleted(_reportsMissed ? ReadMark().Position : rule!.DeletedPosition);
+    }
+
+    private void AddGuard()
+    {
+        long lastRepair = LastRepair();
+        _page.Guard = _query.Of == Kind.EventsOfStream
+            ? CommitCheck.GuardOf(_query.Name, _deferred.Of(_stream.Number).Advance(_stream))
+            : new() { Name = _query.Name, IsTag = true, Position = _counters.Position, LastRepair = lastRepair };
+        KeyspaceState keys = KeyspaceReader.State(_snapshot);
+        if (keys.ClusterVersion < ClusterVersion.V10)
         {
-            Name = _query.Name,
-            IsTag = true,
-            Position = counters.Position,
-            LastRepair = EventRepairRecords.LastNumber(Tree(StreamTree.Repairs), _journal),
+            return;
+        }
+
+        if (_query.Of == Kind.EventsWithTag)
+        {
+            _page.Guard.Deletions = _counters.Deletions;
+        }
+
+        _page.Point = new ReadPoint
+        {
+            Revision = keys.Revision,
+            Position = _counters.Position,
+            Deletions = _counters.Deletions,
+            LastRepair = lastRepair,
         };
+    }
+
+    // The guard then describes the earlier state, and fails if the query has left out an event.
+    private void GoBackTo(ReadPoint point)
+    {
+        if (_query.Of == Kind.EventsOfStream)
+        {
+            DeferredEntries newest = _deferred.Of(_stream.Number);
+            var past = new StreamPast(Tree(StreamTree.Index), _journal, newest.Advance(_stream), newest, point);
+            long highest = past.FindHighest();
+            _page.Through = Math.Min(_page.Through, highest);
+            _page.Guard?.Highest = highest;
+            _page.IsAltered = past.IsAltered(_counters, _query.After);
+        }
+        else if (_query.Of is Kind.EventsWithTag or Kind.AllEvents)
+        {
+            DeletionMark swept = _counters.Deletions == point.Deletions ? default : ReadMark();
+            _page.Through = Math.Min(_page.Through, point.Position);
+            _page.Guard?.Position = Math.Min(_counters.Position, point.Position);
+            _page.IsAltered =
+                LastRepair() != point.LastRepair || (swept.Deletion > point.Deletions && swept.Position > _query.After);
+        }
+    }
 
     // Reads the keys under a prefix in ascending order, and then a stream's deferred entries.
     // The numbers that follow the prefix are at most `end`.
@@ -336,9 +398,10 @@ internal sealed class StreamPageReader
         bool isSelected = (!_isSkipped || _query.IncludesSkipped)
             && (_query.Of != Kind.EventsWithTag || found.HasTag(_query.Name.Span));
         bool isDeleted = _stream.Number == 0 || found.Sequence <= _stream.DeletedThrough;
-        if (isSelected && isDeleted && _query.ReportsMissed && !IsInternal(stream))
+        if (isSelected && isDeleted)
         {
-            NoteDeleted(position);
+            _page.IsAltered |= _stream.LastLossIn(_counters) > _query.AsOf?.Deletions;
+            NoteDeleted(_reportsMissed && !IsInternal(stream) ? position : 0);
         }
 
         return isSelected && !isDeleted;
@@ -418,17 +481,17 @@ internal sealed class StreamPageReader
         }
     }
 
-    private JournalState Describe(JournalRecord counters)
+    private JournalState Describe()
     {
         StreamKey end = _journal.With(long.MaxValue).With(0);
         return new JournalState
         {
-            Position = counters.Position,
-            Streams = counters.Streams,
-            Events = counters.Events,
-            EventBytes = counters.EventBytes,
-            Snapshots = counters.Snapshots,
-            SnapshotBytes = counters.SnapshotBytes,
+            Position = _counters.Position,
+            Streams = _counters.Streams,
+            Events = _counters.Events,
+            EventBytes = _counters.EventBytes,
+            Snapshots = _counters.Snapshots,
+            SnapshotBytes = _counters.SnapshotBytes,
             Pending = Tree(StreamTree.Uploads).CountRange(_journal.Span, end.Span)
                 + Tree(StreamTree.Garbage).CountRange(_journal.Span, end.Span),
             Journals = { _query.WithData ? StreamTotals.JournalNames(_snapshot) : [] },

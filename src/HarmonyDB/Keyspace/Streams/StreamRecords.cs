@@ -3,6 +3,10 @@ namespace HarmonyDB.Keyspace;
 /// <summary>A journal's counters. Events and snapshots count until their space is free.</summary>
 internal sealed class JournalRecord
 {
+    private const int MinNumbers = 7;
+    private const int NumbersThroughDeferral = 13;
+    private const int MaxNumbers = 15;
+
     /// <summary>The position of the last event.</summary>
     public long Position { get; set; }
 
@@ -28,33 +32,57 @@ internal sealed class JournalRecord
     /// <summary>How far its index is in the trees; null while all of it is, as before cluster version 3.</summary>
     public Deferral? Deferral { get; set; }
 
-    /// <summary>The stored form: these as varints. Those that cluster version 3 added are left out if unused.</summary>
-    public long[] Numbers => Deferral is { } part
+    /// <summary>How many deletes of events and purges it has had since cluster version 10.</summary>
+    public long Deletions { get; set; }
+
+    /// <summary>That count after its last purge.</summary>
+    public long LastPurge { get; set; }
+
+    /// <summary>The stored form: these as varints. Those that later versions added are left out if unused.</summary>
+    public long[] Numbers => Deletions == 0
+        ? NumbersOfVersion3(hasReserved: Reserved != 0)
+        : [.. NumbersOfVersion3(hasReserved: true), Deletions, LastPurge];
+
+    public static JournalRecord Read(ReadOnlySpan<byte> stored)
+    {
+        Span<long> numbers = stackalloc long[MaxNumbers];
+        int count = 0;
+        while (count < MaxNumbers && (count < MinNumbers || !stored.IsEmpty))
+        {
+            numbers[count++] = (long)Varint.Read(ref stored);
+        }
+
+        bool hasDeferral = count >= NumbersThroughDeferral;
+        ReadOnlySpan<long> deletions = numbers[(hasDeferral ? NumbersThroughDeferral : MinNumbers + 1)..];
+        return new()
+        {
+            Position = numbers[0],
+            Number = numbers[1],
+            Streams = numbers[2],
+            Events = numbers[3],
+            EventBytes = numbers[4],
+            Snapshots = numbers[5],
+            SnapshotBytes = numbers[6],
+            Reserved = numbers[7],
+            Deferral = !hasDeferral ? null : new Deferral
+            {
+                IndexedThrough = numbers[8],
+                MergingThrough = numbers[9],
+                MergedStream = numbers[10],
+                MergedSequence = numbers[11],
+                OpenWeight = numbers[12],
+            },
+            Deletions = deletions[0],
+            LastPurge = deletions[1],
+        };
+    }
+
+    private long[] NumbersOfVersion3(bool hasReserved) => Deferral is { } part
         ? [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes, Reserved,
             part.IndexedThrough, part.MergingThrough, part.MergedStream, part.MergedSequence, part.OpenWeight]
-        : Reserved == 0
-            ? [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes]
-            : [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes, Reserved];
-
-    public static JournalRecord Read(ReadOnlySpan<byte> stored) => new()
-    {
-        Position = (long)Varint.Read(ref stored),
-        Number = (long)Varint.Read(ref stored),
-        Streams = (long)Varint.Read(ref stored),
-        Events = (long)Varint.Read(ref stored),
-        EventBytes = (long)Varint.Read(ref stored),
-        Snapshots = (long)Varint.Read(ref stored),
-        SnapshotBytes = (long)Varint.Read(ref stored),
-        Reserved = stored.IsEmpty ? 0 : (long)Varint.Read(ref stored),
-        Deferral = stored.IsEmpty ? null : new Deferral
-        {
-            IndexedThrough = (long)Varint.Read(ref stored),
-            MergingThrough = (long)Varint.Read(ref stored),
-            MergedStream = (long)Varint.Read(ref stored),
-            MergedSequence = (long)Varint.Read(ref stored),
-            OpenWeight = (long)Varint.Read(ref stored),
-        },
-    };
+        : hasReserved
+            ? [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes, Reserved]
+            : [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes];
 }
 
 /// <summary>How far the records and the index of a journal's streams lag behind its events.</summary>
@@ -81,7 +109,8 @@ internal sealed class Deferral
 /// <summary>
 /// A stream. Its record has the two sequence numbers as varints, then <see cref="PositionMark"/> and the position if it
 /// has one, then <see cref="RepairMark"/> and its fence if it has one, then <see cref="DropMark"/> and two numbers if
-/// it has lost a snapshot, and then its name. A later mark needs the earlier ones.
+/// it has lost a snapshot, then <see cref="DeletionMark"/> and <see cref="LastDeletion"/> if it has that, and then its
+/// name. A later mark needs the earlier ones.
 /// </summary>
 /// <param name="Number">
 /// Stands for it in keys; 0 for a stream that does not exist. Never used again after a purge.
@@ -99,8 +128,11 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
     /// <summary>As a varint it begins with the byte 0xFD, which no name in UTF-8 does.</summary>
     public const long DropMark = 0xFD;
 
+    /// <summary>As a varint it begins with the byte 0xFC, which no name in UTF-8 does.</summary>
+    public const long DeletionMark = 0xFC;
+
     /// <summary>The most numbers in a record.</summary>
-    public const int MaxNumbers = 9;
+    public const int MaxNumbers = 11;
 
     /// <summary>The position of its newest event or fence; 0 if it has had none since cluster version 3.</summary>
     public long Position { get; init; }
@@ -113,6 +145,9 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
 
     /// <summary>The highest sequence number among those snapshots.</summary>
     public long DroppedSnapshot { get; init; }
+
+    /// <summary><see cref="JournalRecord.Deletions"/> after the last delete of its events; 0 for none.</summary>
+    public long LastDeletion { get; init; }
 
     /// <summary>Finds a stream by its name.</summary>
     public static StreamRecord Find(TreeView names, TreeView streams, in StreamKey journal, ReadOnlySpan<byte> name) =>
@@ -151,21 +186,29 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
         }
 
         Varint.Read(ref name);
-        return stream with
+        stream = stream with
         {
             SnapshotDrops = (long)Varint.Read(ref name),
             DroppedSnapshot = (long)Varint.Read(ref name),
         };
+        if (name is not [(byte)DeletionMark, ..])
+        {
+            return stream;
+        }
+
+        Varint.Read(ref name);
+        return stream with { LastDeletion = (long)Varint.Read(ref name) };
     }
 
     /// <summary>The numbers of its record, in a buffer of <see cref="MaxNumbers"/>.</summary>
     public ReadOnlySpan<long> Numbers(Span<long> buffer)
     {
         ((ReadOnlySpan<long>)[Highest, DeletedThrough, PositionMark, Position, RepairMark, RepairedAt]).CopyTo(buffer);
-        if (SnapshotDrops != 0)
+        if (SnapshotDrops != 0 || LastDeletion != 0)
         {
-            ((ReadOnlySpan<long>)[DropMark, SnapshotDrops, DroppedSnapshot]).CopyTo(buffer[6..]);
-            return buffer;
+            ((ReadOnlySpan<long>)[DropMark, SnapshotDrops, DroppedSnapshot, DeletionMark, LastDeletion])
+                .CopyTo(buffer[6..]);
+            return LastDeletion == 0 ? buffer[..9] : buffer;
         }
 
         if (Position == 0)
@@ -175,6 +218,9 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
 
         return RepairedAt == 0 ? buffer[..4] : buffer[..6];
     }
+
+    /// <summary>The count of deletions at which it last lost events; for one that is gone, an upper bound.</summary>
+    public long LastLossIn(JournalRecord journal) => Number == 0 ? journal.LastPurge : LastDeletion;
 
     /// <summary>Whether it has the history that a writer has seen. No position is given out twice.</summary>
     public bool IsAt(Messages.ExpectedVersion expected) =>

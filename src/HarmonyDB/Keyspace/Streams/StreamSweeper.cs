@@ -44,7 +44,7 @@ internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks, Read
             bool isGone = stream.Number == 0;
             bool isMarked = isGone || !InternalStreams.Contains(name);
             SweepEvents(journal, counters, number, isGone ? long.MaxValue : stream.DeletedThrough, isMarked);
-            marks.Write(journal);
+            marks.Write(journal, stream.LastLossIn(counters));
             if (isGone)
             {
                 SweepSnapshotsAndChunks(journal, counters, number);

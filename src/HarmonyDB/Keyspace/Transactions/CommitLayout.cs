@@ -43,6 +43,12 @@ internal static class CommitLayout
             return $"{commit.Guards.Count} guards of streams and tags, where {JournalCommit.MaxGuards} are the most";
         }
 
+        if (commit.Guards.Sum(static guard => guard.HasDeletions ? guard.FirstEvents.Count : 0)
+            > JournalCommit.MaxFirstEvents)
+        {
+            return $"guards that name more than {JournalCommit.MaxFirstEvents} events";
+        }
+
         foreach (EventGuard guard in commit.Guards)
         {
             if (StreamLayout.Problem(0, guard.Name.Length, needsName: !guard.IsTag) is { } problem)
@@ -99,5 +105,5 @@ internal static class CommitLayout
 
     private static bool IsValid(RuleEntry? rule) => rule is null
         || (RuleLayout.Problem(rule.Name, rule.Prefix, rule.Version) is null
-            && Enum.IsDefined((JournalRuleState)rule.State) && rule.Position >= 0);
+            && Enum.IsDefined((JournalRuleState)rule.State) && rule.Position >= 0 && !rule.HasDeletedPosition);
 }

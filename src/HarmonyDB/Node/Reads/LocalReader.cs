@@ -53,6 +53,8 @@ internal sealed class LocalReader(LocalNode node, ReadGuard? guard)
             page.ClusterId = node.View.Identity.ClusterId;
             page.AppliedIndex = snapshot.Mark;
             page.Revision = KeyspaceReader.Revision(snapshot);
+            page.Point?.ClusterId = page.ClusterId;
+            page.IsAltered |= query.AsOf is { } point && point.ClusterId != page.ClusterId;
             return page;
         });
     }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
+using HarmonyDB.Configuration;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Requests;
@@ -63,7 +64,7 @@ internal static class RoutedQuery
         {
             // The application may have seen more than the other member has, so the shared barrier does not count there.
             IAsyncEnumerable<StreamPage> pages = router.BeforeLocalAsync(
-                query.Consistency,
+                ConsistencyOf(node, query),
                 (remote, end) => remote.ReadAsync(new StreamQuery(query) { SeenIndex = 0 }, end),
                 token);
             await foreach (StreamPage page in pages.ConfigureAwait(false))
@@ -94,6 +95,12 @@ internal static class RoutedQuery
             }
         }
     }
+
+    // A read lease lets a read of keys pass unapplied entries that hold only events. Without one it is a full barrier.
+    private static ReadConsistency ConsistencyOf(LocalNode node, StreamQuery query) =>
+        query.FollowsReadOfKeys && node.Settings.Raft.LeaseReads != LeaseReadMode.Everywhere
+            ? ReadConsistency.Serializable
+            : query.Consistency;
 
     private static bool HasAllThatWasSeen(
         LocalNode node, NodeIncarnation incarnation, ReadRouter router, StreamQuery query) =>

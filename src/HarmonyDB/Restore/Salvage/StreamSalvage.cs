@@ -262,7 +262,14 @@ internal sealed class StreamSalvage(DraftStore draft, Doubts doubts, int cluster
         if (!_tallies.TryGetValue(key, out Tally? tally))
         {
             JournalRecord old = _journals.Get(journal.Span) is { } stored ? JournalRecord.Read(stored) : new();
-            var counters = new JournalRecord { Position = old.Position, Number = old.Number, Reserved = old.Reserved };
+            var counters = new JournalRecord
+            {
+                Position = old.Position,
+                Number = old.Number,
+                Reserved = old.Reserved,
+                Deletions = old.Deletions,
+                LastPurge = old.LastPurge,
+            };
             _tallies[key] = tally = new Tally(counters) { Untraced = old.Events };
         }
 

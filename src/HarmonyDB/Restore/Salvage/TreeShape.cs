@@ -24,7 +24,8 @@ internal sealed record TreeShape(
         {
             Hint = (key, value) => key.SequenceEqual(KeyspaceLayout.StateKey)
                 || key.SequenceEqual(KeyspaceLayout.ConfigurationKey) || key.SequenceEqual("archive"u8)
-                || ((key.StartsWith("restore-"u8) || key.StartsWith("deleted"u8)) && Varints(value) == 1),
+                || (key.StartsWith("restore-"u8) && Varints(value) == 1)
+                || (key.StartsWith("deleted"u8) && Varints(value) is 1 or 2),
         },
         new(draft.Auth, Traced, _ => true, (key, value) => AuthState.Parse(key, value) is not null),
         new(draft.History, Traced, key => key.Length == HistoryKey.Bytes, (key, value) =>
@@ -38,7 +39,8 @@ internal sealed record TreeShape(
         {
             Hint = (key, _) => key[0] == 0 && key.AsSpan(8) is [0, 0, 0, ..],
         },
-        new(draft[StreamTree.Journals], Positions, Numbers(0), (_, value) => Varints(value) is 7 or 8 or 13),
+        new(draft[StreamTree.Journals], Positions, Numbers(0), (_, value) =>
+            Varints(value) is 7 or 8 or 10 or 13 or 15),
         new(draft[StreamTree.Garbage], Derived, Numbers(1), (_, value) => value is []),
         new(draft[StreamTree.Tags], Derived, Numbers(2), (_, value) => value is []),
         new(draft[StreamTree.Index], Derived, Numbers(2), (_, value) => Varints(value) == 1),
