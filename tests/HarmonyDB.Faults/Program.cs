@@ -3,6 +3,7 @@ using HarmonyDB.Faults.Applications;
 using HarmonyDB.Faults.BitFlips;
 using HarmonyDB.Faults.ClockSteps;
 using HarmonyDB.Faults.Collections;
+using HarmonyDB.Faults.Commits;
 using HarmonyDB.Faults.Connected;
 using HarmonyDB.Faults.CrashImages;
 using HarmonyDB.Faults.Databases;
@@ -86,6 +87,9 @@ const string Usage = """
       collections   random transactions over all types, and a queue whose consumers' clocks are an hour apart, under
                     kills, pauses and partitions; then without each kind of guard, which its checker must notice
                     --rounds N (20)  --seed N (random)
+      commits       transactions that mix reads of entries, streams and tags on embedded and connected nodes, under
+                    crashes and partitions; they must be strictly serializable
+                    --rounds N (12)  --read-leases on|off (by the seed)  --seed N (random)
       lifecycle     restarts, moves, wipes, scales and restores the nodes of a sharded application, waiting only for
                     readiness; one database may serve, and no event may be lost
                     --rounds N (35)  --seed N (random)
@@ -221,6 +225,9 @@ try
                 seed);
         case "collections":
             return await CollectionsRun.RunAsync(arguments.Number("--rounds", 20, 1, 1_000), seed, stopping.Token);
+        case "commits":
+            return await CommitsRun.RunAsync(
+                arguments.Number("--rounds", 12, 0, 1_000), hasReadLeases, seed, stopping.Token);
         case QueueWorker.Verb:
             return await QueueWorker.RunAsync(
                 arguments.Text("--members", "").Split(','),
