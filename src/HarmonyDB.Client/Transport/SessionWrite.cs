@@ -77,7 +77,10 @@ internal sealed class SessionWrite(WriteSession session, string path, IMessage r
         bool isResult = EtcdFailures.Of(last) is Db.LeaseException or Db.CompactedRevisionException
             or Db.JournalRuleException or Db.FutureRevisionException
             or Db.InvalidRequestException { Reason: Db.InvalidRequestReason.KeyNotFound };
-        return new(last.StatusCode, last.Detail, last.Endpoint, _mayHaveHappened && !isResult, last.InnerException);
+        return new(last.StatusCode, last.Detail, last.Endpoint, _mayHaveHappened && !isResult, last.InnerException)
+        {
+            Rule = last.Rule,
+        };
     }
 
     public void Dispose() => session.End(_number.Sequence);
