@@ -92,7 +92,9 @@ public class DictionaryTests
             await scope.Open(_users).SetAsync(1, new User("a"));
             var error = await Assert.ThrowsAsync<UniqueIndexException>(
                 () => scope.Open(_users).SetAsync(2, new User("a", "Oslo")).AsTask());
-            Assert.Contains("key 2: the unique index \"email\" already has \"a\", for key 1", error.Message);
+            Assert.EndsWith(
+                "key 2: the unique index \"email\" already has this entry's value, for another key.", error.Message);
+            Assert.Equal(("\"a\"", "1"), (error.Value, error.OwnerKey));
         });
 
         Assert.Equal(3, (await _shared.KeysAsync(_users.Name)).Count);

@@ -196,6 +196,7 @@ public class IndexTests(SharedCluster shared)
         await users.SetAsync(1, new User("a", "Oslo"));
 
         Assert.Contains("key 2: the selector of the index \"by\"", error.Message);
+        Assert.DoesNotContain(error.InnerException!.Message, error.Message);
         Assert.Single(await shared.KeysAsync(_users.Name, "i/"));
     }
 

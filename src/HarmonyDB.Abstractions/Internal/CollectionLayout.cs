@@ -17,7 +17,8 @@ internal enum WorkClass
 /// <summary>The part of the collections' key layout that gives a transaction its <see cref="WorkClass"/>.</summary>
 internal static class CollectionLayout
 {
-    private static ReadOnlySpan<byte> Root => "/harmony/collections/"u8;
+    /// <summary>The prefix of all collections outside of read models.</summary>
+    public static ReadOnlySpan<byte> Root => "/harmony/collections/"u8;
 
     private static ReadOnlySpan<byte> Jobs => "/harmony/collections/harmony.jobs"u8;
 

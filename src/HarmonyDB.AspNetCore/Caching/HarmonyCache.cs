@@ -136,9 +136,10 @@ internal sealed class HarmonyCache(
             catch (HarmonyException e) when (e is TooManyRequestsException { IsTooLarge: true }
                 or InvalidRequestException { Reason: InvalidRequestReason.RequestTooLarge })
             {
+                // Without its key, which may identify a session.
                 throw new InvalidRequestException(
                     InvalidRequestReason.RequestTooLarge,
-                    $"The cache entry {StrictUtf8.GetString(key)} has {value.Length} bytes, and was not stored. "
+                    $"A cache entry has {value.Length} bytes, and was not stored. "
                     + $"Cache a smaller value, or raise harmony.limits.max-request-bytes. {e.Message}");
             }
         }

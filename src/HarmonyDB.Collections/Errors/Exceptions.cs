@@ -38,16 +38,25 @@ public sealed class CollectionDecodeException : CollectionException
 }
 
 /// <summary>Two entries would have the same value in a unique index.</summary>
+/// <remarks>The message has neither the value nor its owner, since logs, traces and dead letters keep it.</remarks>
 public sealed class UniqueIndexException : CollectionException
 {
     internal UniqueIndexException(string collection, string key, string index, string value, string owner)
-        : base(collection, key, $"the unique index \"{index}\" already has {value}, for key {owner}.")
+        : base(collection, key, $"the unique index \"{index}\" already has this entry's value, for another key.")
     {
         Index = index;
+        Value = value;
+        OwnerKey = owner;
     }
 
     /// <summary>The name of the index.</summary>
     public string Index { get; }
+
+    /// <summary>The indexed value, as JSON.</summary>
+    public string Value { get; }
+
+    /// <summary>The key of the entry that has the value, as JSON.</summary>
+    public string OwnerKey { get; }
 }
 
 /// <summary>

@@ -120,9 +120,10 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
+            // Without its message: that of a failed parse quotes the value.
             throw stored.Mismatch(
                 key.ToArray(),
-                $"the selector of the index \"{Name}\" failed with {e.GetType().Name}: {e.Message} Let it return null "
+                $"the selector of the index \"{Name}\" failed with {e.GetType().Name}. Let it return null "
                 + "for an entry that does not belong in the index.",
                 e);
         }

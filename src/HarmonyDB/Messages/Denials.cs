@@ -9,6 +9,7 @@ internal static class Denials
 {
     private const int MaxShownBytes = 100;
     private const int MaxShownKeys = 4;
+    private const string CacheRoot = "/harmony/cache/";
     private const string GrantPrefix = "harmony role grant-permission ROLE readwrite PREFIX --prefix";
 
     /// <summary>The exception for a command. It needs no <see cref="Command.Caller"/>.</summary>
@@ -19,7 +20,7 @@ internal static class Denials
         { Stream: { HasAbandon: false, HasSweep: false } stream } =>
             OfJournal(reason, stream.Journal.Span, writes: true),
         { Put: { Lease: not 0 } put } =>
-            Denial(reason, $"write the key {Quote(put.Key.Span)}, or another key of its lease", GrantPrefix),
+            Denial(reason, $"write the key {QuoteKey(put.Key.Span)}, or another key of its lease", GrantPrefix),
         { Put: { } put } => OfKeys(reason, put.Key.Span, [], writes: true),
         { DeleteRange: { } delete } => OfKeys(reason, delete.Key.Span, delete.RangeEnd.Span, writes: true),
         { Txn: { } txn } => Of(reason, txn),
@@ -32,7 +33,7 @@ internal static class Denials
     /// <summary>The exception for a transaction. Its result does not say which key was denied.</summary>
     public static AuthException Of(AuthRefusal reason, TxnCommand txn)
     {
-        string[] keys = [.. KeysOf(txn).Distinct().Take(MaxShownKeys + 1).Select(key => Quote(key.Span))];
+        string[] keys = [.. KeysOf(txn).Select(key => QuoteKey(key.Span)).Distinct().Take(MaxShownKeys + 1)];
         string shown = string.Join(", ", keys.Take(MaxShownKeys)) + (keys.Length > MaxShownKeys ? " and more" : "");
         return Denial(reason, $"use all keys of the transaction ({shown})", GrantPrefix);
     }
@@ -56,6 +57,12 @@ internal static class Denials
     /// <summary>The exception for a key or a range.</summary>
     public static AuthException OfKeys(AuthRefusal reason, ReadOnlySpan<byte> key, ReadOnlySpan<byte> end, bool writes)
     {
+        if (PublicPart(key) is var prefix && prefix.Length < key.Length)
+        {
+            key = prefix;
+            end = RangeEnd.OfPrefix(prefix).Span;
+        }
+
         (string keys, string range) = end switch
         {
             [] => ($"the key {Quote(key)}", ""),
@@ -89,6 +96,31 @@ internal static class Denials
                 + "To add one, run as root: harmony user add COMMON-NAME --no-password --application"),
             _ => new(reason),
         };
+
+    // Beyond these prefixes, keys hold indexed values and the ids of sessions.
+    private static ReadOnlySpan<byte> PublicPart(ReadOnlySpan<byte> key)
+    {
+        ReadOnlySpan<byte> collections = CollectionLayout.Root;
+        if (key.StartsWith(collections))
+        {
+            return key[collections.Length..].IndexOf((byte)'/') is >= 0 and int name
+                ? key[..(collections.Length + name + 1)]
+                : key;
+        }
+
+        foreach (string root in (string[])[ProjectionKeys.Root, CacheRoot])
+        {
+            if (key.StartsWith(Encoding.UTF8.GetBytes(root)))
+            {
+                return key[..root.Length];
+            }
+        }
+
+        return key;
+    }
+
+    private static string QuoteKey(ReadOnlySpan<byte> key) =>
+        PublicPart(key) is var part && part.Length < key.Length ? $"{Quote(part)}..." : Quote(key);
 
     private static string Verb(bool writes) => writes ? "write" : "read";
 

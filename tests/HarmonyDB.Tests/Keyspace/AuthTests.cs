@@ -260,6 +260,28 @@ public sealed class AuthTests : IDisposable
         Assert.Matches(@"\(""k""\)", Text(new() { Txn = TxnCommand.FromEncoded(txn.ToByteArray()) }));
     }
 
+    [Theory]
+    [InlineData("/harmony/collections/users/", "i/email/ada@example.org")]
+    [InlineData("/harmony/projections/", "data/sales/1/users/i/email/ada@example.org")]
+    [InlineData("/harmony/cache/", "session-of-ada")]
+    public void Denial_QuotesNoIndexedValueOrSession(string prefix, string rest)
+    {
+        var put = new PutCommand { Key = Bytes(prefix + rest) };
+        Command[] commands =
+        [
+            new() { Put = put },
+            new() { Put = new() { Key = put.Key, Lease = 1 } },
+            new() { DeleteRange = new() { Key = put.Key, RangeEnd = Bytes($"{prefix}{rest}0") } },
+            new() { Txn = new() { Success = { new OperationCommand { Put = put } } } },
+        ];
+
+        string[] texts = [.. commands.Select(command => Denials.Of(AuthRefusal.PermissionDenied, command).Message)];
+
+        Assert.All(texts, text => Assert.DoesNotContain("ada", text, StringComparison.Ordinal));
+        Assert.All(texts, text => Assert.Contains($"\"{prefix}\"", text, StringComparison.Ordinal));
+        Assert.EndsWith($"readwrite {prefix} --prefix", texts[0], StringComparison.Ordinal);
+    }
+
     [Fact]
     public void LoginTable_RenewsOnUse_IsBounded_AndRevivesNoExpiredToken()
     {
