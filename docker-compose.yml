@@ -1,7 +1,9 @@
 # Three nodes on one machine, each with a volume of its own:
 #
+#   (umask 077; echo "HARMONY_CLUSTER_KEY=$(openssl rand -base64 32)" >.env)
+#   echo "HARMONY_ROOT_PASSWORD=$(openssl rand -hex 16)" >>.env
 #   docker compose up --build --detach
-#   docker compose exec n1 harmony status --cluster
+#   docker compose exec n1 harmony status --cluster --user root
 #
 # From the host, a client finds them at 127.0.0.1:2379, 127.0.0.1:2389 and 127.0.0.1:2399.
 
@@ -16,9 +18,11 @@ x-node: &node
 x-environment: &environment
   # Every address of the container, so that both the other containers and the health check inside reach it.
   HARMONY_LISTEN: "0.0.0.0:2379"
-  # There is no TLS here. The nodes talk in clear text over the private network of this file, and the ports below are published
-  # on loopback only; whoever reaches one of them reads and writes everything. Do not publish them more widely.
-  HARMONY_INSECURE: "on"
+  # The nodes use mutual TLS, and clients need a login.
+  HARMONY_CLUSTER_KEY: "${HARMONY_CLUSTER_KEY:?put it into .env, as the top of docker-compose.yml shows}"
+  HARMONY_ROOT_PASSWORD: "${HARMONY_ROOT_PASSWORD:?put it into .env, as the top of docker-compose.yml shows}"
+  # Clients have no TLS. They use the private network of this file, or the ports below, which are on loopback.
+  HARMONY_INSECURE_TRANSPORT: "on"
 
 services:
   n1:

@@ -44,7 +44,10 @@ check_compose() {
     need docker-compose
     compose=(docker-compose)
   fi
-  "${compose[@]}" -f ../docker-compose.yml config >"$work/compose" || fail "docker-compose.yml is invalid"
+  compose+=(--env-file /dev/null -f ../docker-compose.yml config)
+  HARMONY_CLUSTER_KEY=k HARMONY_ROOT_PASSWORD=p "${compose[@]}" >"$work/compose" || fail "docker-compose.yml is invalid"
+  ! HARMONY_CLUSTER_KEY=k HARMONY_ROOT_PASSWORD='' "${compose[@]}" >/dev/null 2>&1 || fail "it needs no password"
+  ! grep -q 'HARMONY_INSECURE:' "$work/compose" || fail "its nodes are open to anyone"
   [ "$(grep -c '^ *build:' "$work/compose")" -eq 1 ] || fail "exactly one service must build the image"
 }
 
@@ -56,7 +59,10 @@ check_entrypoint() {
   chmod +x "$work/image/harmony"
   local run=(env -i "PATH=$work/image:$PATH" HARMONY_DATA_DIR=data CONFIG_FILE=../hocon/node.conf)
   local entrypoint=(sh "$work/image/entrypoint.sh")
-  [[ $("${run[@]}" "${entrypoint[@]}") == "start --insecure "* ]] || fail "without settings it must start a node to try"
+  local single='start --set harmony.server.insecure-transport=on --data-dir data'
+  single+=' --listen-client-urls http://0.0.0.0:2379'
+  [[ $("${run[@]}" "${entrypoint[@]}" 2>/dev/null) == "$single" ]] || fail "no settings must start a closed node"
+  [[ $("${run[@]}" HARMONY_ROOT_PASSWORD=p "${entrypoint[@]}") == "$single" ]] || fail "a password must keep one node"
   [[ $("${run[@]}" HARMONY_NAME=n2 "${entrypoint[@]}") == "start --config "* ]] || fail "a variable must select node.conf"
   [[ $("${run[@]}" CONFIG_FILE=check.sh "${entrypoint[@]}") == "start --config check.sh" ]] || fail "another file must be used"
   [[ $("${run[@]}" "${entrypoint[@]}" status) == status ]] || fail "arguments must go to harmony"
@@ -148,23 +154,15 @@ chart_restore_values() {
 }
 
 chart_unknown_values() {
-  local misspelt=replica=5,storage.sise=1Gi warning='WARNING: .* values: "replica", "storage.sise"\.'
-  render --set "$misspelt" >"$work/chart" || fail "the chart refuses unknown values"
-  grep -q "^# $warning" "$work/chart" || fail "the manifest does not name the unknown values"
-  [ "$(grep -v '^# WARNING' "$work/chart")" = "$(render)" ] || fail "unknown values change the manifest"
+  chart_rejects replica=5,storage.sise=1Gi 'unknown values: "replica", "storage.sise".'
   render --values helm/test-values.yaml --set={resources.limits,nodeSelector,podMonitor.labels}.a=b >"$work/chart" ||
-    fail "helm template with free-form values"
-  ! grep WARNING "$work/chart" || fail "templates/_unknown.tpl lacks a value"
+    fail "templates/_unknown.tpl lacks a value"
 
-  # The parent renders the notes, which Helm 3 prints only with a cluster.
-  mkdir -p "$work"/parent/{charts,templates}
+  mkdir -p "$work/parent/charts"
   cp -r helm/harmonydb "$work/parent/charts"
   echo '{ apiVersion: v2, name: parent, version: 1.0.0 }' >"$work/parent/Chart.yaml"
-  echo 'notes: {{ include "parent/charts/harmonydb/templates/NOTES.txt" .Subcharts.harmonydb | toYaml }}' \
-    >"$work/parent/templates/notes.yaml"
-  helm template db "$work/parent" --show-only templates/notes.yaml --set own=1,global.a=b \
-    --set=harmonydb.{enabled=true,tls.enabled=false,replica=5,storage.sise=1Gi} >"$work/notes"
-  grep -q "$warning" "$work/notes" || fail "a subchart's notes do not name exactly its unknown values"
+  helm template db "$work/parent" --set own=1,global.a=b --set=harmonydb.{enabled=true,tls.enabled=false} \
+    >"$work/chart" || fail "a subchart refuses its parent's values"
 }
 
 # chart_archive HARMONY: a node accepts the archive's values. With these variables the SDK looks up no credentials.

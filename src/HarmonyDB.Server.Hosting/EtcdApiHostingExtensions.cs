@@ -14,8 +14,9 @@ public static class EtcdApiHostingExtensions
 
     /// <summary>
     /// Serves a database of <c>WithHarmonyDb</c> to <c>etcdctl</c>, <c>harmony</c> and all other etcd v3 clients, on a
-    /// node with or without data. Its settings under <c>server</c> apply: an address other than loopback needs TLS, or
-    /// <c>server.insecure = on</c>. If the port is taken, the host's start fails with a <see cref="ListenException"/>.
+    /// node with or without data. Its settings under <c>server</c> apply: callers beyond loopback need TLS, and a
+    /// login or a client certificate. If the port is taken, the host's start fails with a
+    /// <see cref="ListenException"/>.
     /// </summary>
     /// <remarks>A database with a connection string fails the start: its servers have this API.</remarks>
     /// <param name="builder">The ActorSystem's builder.</param>

@@ -79,8 +79,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     /// A file of <see cref="HarmonyServerOptions.Tls"/> cannot be used.
     /// </exception>
     /// <exception cref="ListenException">
-    /// The address is taken, not of this machine, not allowed, or not loopback with neither TLS nor
-    /// <see cref="HarmonyServerOptions.Insecure"/>.
+    /// The address is taken, not of this machine, not allowed, or clear text beyond loopback without
+    /// <see cref="HarmonyServerOptions.InsecureTransport"/> or <see cref="HarmonyServerOptions.Insecure"/>.
     /// </exception>
     public static Task<HarmonyServer> StartAsync(
         IHarmonyDb database, HarmonyServerOptions options, CancellationToken cancellationToken = default)
@@ -101,28 +101,18 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         options.ThrowIfOutOfRange();
         var listeners = await ResolveListenersAsync(options, cancellationToken).ConfigureAwait(false);
-        var open = Array.FindAll(listeners, l =>
-            !options.Insecure && !(l.IsForMetrics && options.InsecureMetrics)
-            && !IPAddress.IsLoopback(l.Endpoint.Address));
-        if (Array.Find(open, listener => !listener.UsesTls) is { Endpoint: var endpoint })
+        if (Array.Find(listeners, listener => IsOpenClearText(listener, options)) is { Endpoint: var endpoint })
         {
             // S19: nothing insecure starts silently.
             throw new ListenException(
-                $"{endpoint} can be reached from other machines, and there is neither TLS nor login. "
-                + $"Listen on 127.0.0.1, set harmony.server.tls.cert-file and key-file, "
-                + "or set harmony.server.insecure = on if everyone who can reach the port may read and "
-                + "write everything.");
+                $"{endpoint} can be reached from other machines, and has no TLS. Listen on 127.0.0.1, or set "
+                + $"harmony.server.tls.cert-file and key-file. {ServerSettings.ClearTextRemedy}");
         }
 
         var loggers = new QuietLoggerFactory(options.LoggerFactory ?? NullLoggerFactory.Instance);
         var certificates = options.Tls is { } tls
             ? new ServerCertificates(tls, options.Time, loggers.CreateLogger<HarmonyServer>())
             : null;
-        if (options.Tls is { TrustedCaFile: null } && Array.Find(open, l => !l.IsForMetrics) is { } exposed)
-        {
-            LogOpen(loggers.CreateLogger<HarmonyServer>(), exposed.Endpoint);
-        }
-
         options = WithinOpenFileLimit(options, listeners, loggers.CreateLogger<HarmonyServer>());
         var pacer = new RequestPacer(
             options.MaxUnpacedCalls, TimeProvider.System, () => ThreadPool.PendingWorkItemCount);
@@ -294,11 +284,31 @@ public sealed partial class HarmonyServer : IAsyncDisposable
             loggers.CreateLogger<HarmonyServer>())
         {
             Startup = startup,
+            Gate = CreateGate(database, methods.Gate, options, loggers.CreateLogger<HarmonyServer>(), stopping),
         };
         var browsers = new BrowserPolicy(options.ServesConsole, [options.Host, .. options.ConsoleHosts]);
-        var endpoints = new HttpEndpoints(database, options.HealthTimeout, invoker.Metrics, methods.Gate);
+        var endpoints = new HttpEndpoints(database, options.HealthTimeout, invoker.Metrics, invoker.Gate);
         return new RequestApplication(invoker, endpoints, browsers);
     }
+
+    private static CallGate? CreateGate(
+        IHarmonyDb database, CallGate? gate, HarmonyServerOptions options, ILogger logger, CancellationToken stopping)
+    {
+        var node = database as HarmonyDb;
+        gate = options.Insecure ? gate : new LoopbackGate(gate, node?.Auth, options.IsLocal, logger);
+        if (node is null || gate is null || options.Auth.RootPassword is not { } password)
+        {
+            return gate;
+        }
+
+        var first = new RootLoginGate(gate, node.Auth, node.Settings.Limits.RequestTimeout, options.MaxPendingRequests);
+        _ = first.EnableAsync(password, options.Auth.BcryptCost, stopping);
+        return first;
+    }
+
+    private static bool IsOpenClearText(Listener listener, HarmonyServerOptions options) =>
+        !listener.UsesTls && !IPAddress.IsLoopback(listener.Endpoint.Address)
+        && !options.Insecure && !options.InsecureTransport && !(listener.IsForMetrics && options.InsecureMetrics);
 
     // The authority would lack a port that is the scheme's own.
     private static IEnumerable<IPEndPoint> BoundEndpoints(IServer kestrel) =>
@@ -331,12 +341,6 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         };
         return reason is null ? null : new ListenException($"Cannot listen at {endpoint}: {reason}", exception);
     }
-
-    [LoggerMessage(
-        EventId = 5, Level = LogLevel.Warning,
-        Message = "Everyone who can reach {Endpoint} may read and write everything. Set "
-            + "harmony.server.tls.trusted-ca-file to require client certificates")]
-    private static partial void LogOpen(ILogger logger, IPEndPoint endpoint);
 
     [LoggerMessage(
         EventId = 7, Level = LogLevel.Warning,

@@ -35,10 +35,16 @@ public sealed record HarmonyServerOptions
     public IReadOnlyList<Uri> MetricsUrls { get; init; } = [];
 
     /// <summary>
-    /// Allows an address other than loopback without TLS. Danger: anyone who reaches the port reads and writes
-    /// everything.
+    /// Serves callers beyond loopback without TLS, and without a login or a client certificate. Danger: while
+    /// authentication is off, anyone who reaches the port reads and writes everything.
     /// </summary>
     public bool Insecure { get; init; }
+
+    /// <summary>
+    /// Allows clear text beyond loopback, as behind a proxy that has TLS. Callers there still need a login. Default:
+    /// false.
+    /// </summary>
+    public bool InsecureTransport { get; init; }
 
     /// <summary>
     /// Allows clear text beyond loopback for <see cref="MetricsUrls"/> alone. Anyone who reaches them reads metrics and
@@ -160,6 +166,9 @@ public sealed record HarmonyServerOptions
     /// <summary>Lists the databases of this process; null if only the served one is known.</summary>
     internal Func<IEnumerable<Etcd.NodeDatabase>>? Databases { get; init; }
 
+    /// <summary>Whether a request comes from loopback.</summary>
+    internal Func<Microsoft.AspNetCore.Http.HttpContext, bool> IsLocal { get; init; } = Services.LoopbackGate.IsLocal;
+
     /// <summary>The clock for polling the files of <see cref="Tls"/>.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -190,6 +199,7 @@ public sealed record HarmonyServerOptions
             MetricsUrls = settings.Server.MetricsUrls,
             ListensOnLoopback = settings.Server.ListensOnLoopback,
             Insecure = settings.Server.Insecure,
+            InsecureTransport = settings.Server.InsecureTransport,
             InsecureMetrics = settings.Server.InsecureMetrics,
             Tls = settings.Server.Tls,
             ServesConsole = settings.Server.ServesConsole,

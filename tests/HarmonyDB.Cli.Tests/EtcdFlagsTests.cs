@@ -271,6 +271,30 @@ public sealed class EtcdFlagsTests : IDisposable
     }
 
     [Fact]
+    public async Task ImagesVariables_ConfigureTheLogin_AndAreNotShown()
+    {
+        const string Flags = "--listen-client-urls http://0.0.0.0:2379";
+
+        CommandRun run = await ShowAsync(Flags, ["HARMONY_ROOT_PASSWORD=[hunter2", "HARMONY_INSECURE_TRANSPORT=on"]);
+        CommandRun tooLong = await ShowAsync("--name n1", [$"HARMONY_ROOT_PASSWORD={new string('x', 73)}"]);
+
+        Assert.Contains("harmony.server.auth.root-password = \"***\"", run.Output, StringComparison.Ordinal);
+        Assert.Contains("root-password may have 72 bytes", tooLong.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--endpoints db.invalid:1 --user root:hunter2", "--insecure-transport")]
+    [InlineData("--endpoints Endpoints=db.invalid:1;Password=hunter2", "is not an endpoint")]
+    public async Task Password_IsNeitherSentInClearTextNorQuoted(string options, string error)
+    {
+        CommandRun run = await RunAsync(["get", "k", .. options.Split(' ')]);
+
+        Assert.Equal(ExitCode.Usage, run.ExitCode);
+        Assert.Contains(error, run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task ConfigCheck_ReadsTheTlsFiles()
     {
         const string Flags = "--listen-peer-urls https://localhost:1 --peer-cert-file missing.pem --peer-key-file k";

@@ -74,21 +74,6 @@ public sealed class ConnectionStringTests : IAsyncLifetime
 
     [Theory]
     [Trait("Speed", "Slow")]
-    [InlineData(";CaFile=", "CaFile in the connection string is empty")]
-    [InlineData(";username=shop", "has Username more than once")]
-    public async Task DoubtfulString_IsWarnedOfOnce_AndWorks(string more, string warning)
-    {
-        await StartServerAsync();
-        IHost host = await _hosts.StartAsync(akka => akka.WithHarmonyDb(db => db.ConnectionString = Text + more));
-
-        await host.Services.GetRequiredService<IHarmonyDb>().PutAsync(Value, Value);
-
-        await Poll.UntilAsync(warning, () => _hosts.HasWarned(warning));
-        Assert.Single(_hosts.Log.Lines, line => line.Contains(warning, StringComparison.Ordinal));
-    }
-
-    [Theory]
-    [Trait("Speed", "Slow")]
     [InlineData("bare", true)]
     [InlineData("extended", true)]
     [InlineData("AddHarmonyDb", true)]
@@ -319,7 +304,6 @@ public sealed class ConnectionStringTests : IAsyncLifetime
 
         IHost server = await StartServerAsync();
         await ReadyAsync(HealthStatus.Healthy);
-        await Poll.UntilAsync("compaction is missed", () => _hosts.HasWarned("compaction"));
 
         await server.StopAsync();
         await ReadyAsync(HealthStatus.Unhealthy);

@@ -6,6 +6,7 @@ using Akka.Remote.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Testing;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
@@ -66,6 +67,20 @@ public sealed class PeerPortTests : IAsyncLifetime
         ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
         await HarmonyDb.Connect(system, name).PutAsync(new byte[1], new byte[1]);
         Assert.DoesNotContain(Key, system.Settings.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Key_ComesFromTheHostsConfiguration()
+    {
+        IConfiguration keys = new ConfigurationBuilder().AddCommandLine([$"Harmony:ClusterKey={Key}"]).Build();
+        IHost host = _hosts.BuildWith(services => services
+            .AddSingleton(keys)
+            .AddAkka("shop", akka => Exposed(akka, new()).WithHarmonyDb(_hosts.In("a"))));
+
+        await host.StartAsync();
+
+        ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
+        Assert.Equal("***", system.Settings.Config.GetString("harmony.peer.cluster-key"));
     }
 
     [Theory]

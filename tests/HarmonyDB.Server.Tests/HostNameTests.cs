@@ -80,6 +80,7 @@ public sealed class HostNameTests(AuthNode node) : IClassFixture<AuthNode>
             Endpoints = [$"db.example.com:{node.Url.Port}"],
             Addresses = new((_, _) => Task.FromResult(Parse("127.0.0.2", "127.0.0.1"))),
             Credentials = new("root", AuthNode.PasswordOf("root")),
+            Insecure = true,
             ConnectTimeout = AuthNode.WaitLimit,
             RequestTimeout = AuthNode.WaitLimit,
         });

@@ -308,15 +308,12 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task S19_BeyondLoopback_NeedsNoInsecureButIsToldWhenAnybodyGetsIn()
+    public async Task S19_BeyondLoopback_NeedsNoInsecure()
     {
         var options =
             new HarmonyServerOptions { Host = "*", Port = 0, Tls = _authority.Server(), LoggerFactory = _log };
         await (await HarmonyServer.StartAsync(_database, options)).DisposeAsync();
         Assert.Empty(_log.Lines);
-        await (await HarmonyServer.StartAsync(_database, options with { Tls = _authority.Server(asksClients: false) }))
-            .DisposeAsync();
-        Assert.Contains("trusted-ca-file", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     private static async Task<string> PostAsync(HttpClient http, string path)

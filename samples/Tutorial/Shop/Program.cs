@@ -36,8 +36,6 @@ builder.Services.AddAkka("shop", akka => akka
         {
             db.RequireConnectionString(servers);
         }
-
-        db.Transport = cluster ? HarmonyTransport.Sockets : null;
     })
     .WithApiAndArchive(embedded, builder.Configuration["api"] ?? $"http://127.0.0.1:{5300 + node}", archive)
     .WithHarmonyPersistence()

@@ -37,14 +37,10 @@ spec:
           image: registry.example.com/shop:1
           env:
             # The quota fits the volume; see docs/operate/capacity.md. An alert warns before it is reached.
-            - name: Harmony__Hocon
-              value: |
-                store.quota-bytes = 2GiB
-                peer.tls {
-                  cert-file = "/etc/peer-tls/tls.crt"
-                  key-file = "/etc/peer-tls/tls.key"
-                  trusted-ca-file = "/etc/peer-tls/ca.crt"
-                }
+            - { name: Harmony__Hocon, value: store.quota-bytes = 2GiB }
+            - name: Harmony__ClusterKey
+              valueFrom:
+                secretKeyRef: { name: shop-cluster, key: key }
             - name: ARCHIVE_KEY
               valueFrom:
                 secretKeyRef: { name: shop-archive, key: key }
@@ -60,9 +56,9 @@ spec:
             - { name: Peer__Port, value: "4053" }
             - name: Peer__Seeds
               value: >-
-                akka.ssl.tcp://shop@shop-0.$(DOMAIN):4053
-                akka.ssl.tcp://shop@shop-1.$(DOMAIN):4053
-                akka.ssl.tcp://shop@shop-2.$(DOMAIN):4053
+                akka.tcp://shop@shop-0.$(DOMAIN):4053
+                akka.tcp://shop@shop-1.$(DOMAIN):4053
+                akka.tcp://shop@shop-2.$(DOMAIN):4053
             # For harmony and the console, through kubectl port-forward.
             - { name: Api, value: "http://127.0.0.1:2379" }
             - { name: Logging__LogLevel__Microsoft.AspNetCore, value: Warning }
@@ -97,11 +93,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /app/data }
             - { name: archive, mountPath: /app/archive, subPath: shop }
-            - { name: peer-tls, mountPath: /etc/peer-tls, readOnly: true }
             - { name: tmp, mountPath: /tmp }
       volumes:
         - { name: archive, persistentVolumeClaim: { claimName: shop-archive } }
-        - { name: peer-tls, secret: { secretName: shop-peer-tls, defaultMode: 0440 } }
         - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata:

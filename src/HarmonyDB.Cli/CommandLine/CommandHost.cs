@@ -48,7 +48,7 @@ internal sealed record CommandHost(
     /// <exception cref="ArgumentException">A TLS file cannot be used.</exception>
     public EtcdClient Connect(
         IReadOnlyList<Uri> endpoints, TimeSpan timeout, TlsClientOptions? tls = null,
-        UserCredentials? credentials = null) =>
+        UserCredentials? credentials = null, bool insecure = false) =>
         CreateClient(new EtcdClientOptions
         {
             Endpoints = [.. endpoints.Select(endpoint => endpoint.GetLeftPart(UriPartial.Authority))],
@@ -59,6 +59,7 @@ internal sealed record CommandHost(
                 TimeSpan.FromSeconds(Math.Max(1, 0.8 * timeout.TotalSeconds / Math.Max(1, endpoints.Count))),
             Tls = tls,
             Credentials = credentials,
+            Insecure = insecure,
 
             // A session for each command would displace those of applications, of which a cluster keeps 4,096.
             UseSession = false,

@@ -167,7 +167,13 @@ internal sealed class GlobalOptions
         {
             return _host.Connect(
                 endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result),
-                logsIn ? _login.Read(result) : null);
+                logsIn ? _login.Read(result) : null, _login.IsInsecure(result));
+        }
+        catch (ArgumentException exception) when (exception.ParamName == nameof(EtcdClientOptions.Credentials))
+        {
+            throw new CommandException(
+                ExitCode.Usage, "the password would go in clear text beyond loopback",
+                "https://, or --insecure-transport if the network is protected otherwise", exception);
         }
         catch (ArgumentException exception)
         {
@@ -205,7 +211,8 @@ internal sealed class GlobalOptions
             if (!Uri.TryCreate(candidate, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")
                 || uri.AbsolutePath != "/")
             {
-                addError($"'{part}' is not an endpoint; write it as http://host:port or https://host:port.");
+                addError($"'{ClearTextPasswords.Shown(part)}' is not an endpoint; write it as http://host:port or "
+                    + "https://host:port.");
                 continue;
             }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Configuration;
 using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.CommandLine;
@@ -9,6 +10,7 @@ internal sealed class LoginOptions(CommandHost host)
 {
     private const string UserVariable = "HARMONY_USER";
     private const string PasswordVariable = "HARMONY_PASSWORD";
+    private const string TransportVariable = "HARMONY_INSECURE_TRANSPORT";
 
     private readonly Option<string?> _user = new("--user")
     {
@@ -24,11 +26,21 @@ internal sealed class LoginOptions(CommandHost host)
         Recursive = true,
     };
 
+    private readonly Option<bool> _insecure = new("--insecure-transport")
+    {
+        Description = $"Allows passwords in clear text beyond loopback. [env: {TransportVariable}=on]",
+        Recursive = true,
+    };
+
     // A command may connect several times, and must ask only once.
     private string? _typed;
 
     /// <summary>All of them.</summary>
-    public Option[] All => [_user, _password];
+    public Option[] All => [_user, _password, _insecure];
+
+    /// <summary>Whether passwords may go in clear text beyond loopback. A server's own variable says so too.</summary>
+    public bool IsInsecure(ParseResult result) =>
+        result.GetValue(_insecure) || IsOn(TransportVariable) || IsOn("HARMONY_INSECURE");
 
     /// <summary>The credentials; null if no user is named.</summary>
     /// <exception cref="CommandException">The name or the password is missing.</exception>
@@ -60,6 +72,8 @@ internal sealed class LoginOptions(CommandHost host)
                 $"{PasswordVariable}, --password or --user NAME:PASSWORD"));
         return new UserCredentials(user, password);
     }
+
+    private bool IsOn(string variable) => SettingValues.ParseSwitch(Variable(variable) ?? "") == true;
 
     private string? Variable(string name) => host.EnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 }

@@ -44,7 +44,8 @@ internal sealed class StartCommand : ICommand
     /// <inheritdoc/>
     public string Notes => $"""
         Without arguments or {NodeArguments.DefaultFile} it runs one node on loopback, with its
-        data in ./default.harmony.
+        data in ./default.harmony. Clients beyond loopback need a login or a
+        certificate; HARMONY_ROOT_PASSWORD creates root and enables authentication.
         {NodeArguments.FlagsHelp}
         Exit code 0 after Ctrl+C or SIGTERM, 1 if the node failed or did not stop in
         time, 2 if the configuration is wrong.

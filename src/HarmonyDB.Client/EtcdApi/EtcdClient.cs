@@ -63,6 +63,7 @@ public sealed partial class EtcdClient : IDisposable
         _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token)
         {
             Login = options.Credentials is { } credentials ? login ?? new LoginSession(credentials) : null,
+            Insecure = options.Insecure,
             Pools = handler as ConnectionPools,
         };
         _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);

@@ -10,13 +10,14 @@ internal static partial class ConnectionStringParser
     private const string Quoting = "Separate keys with ';', and put a value that contains ';' in quotes";
 
     private static readonly string[] Keys =
-        ["Endpoints", "Username", "Password", "CaFile", "CertificateFile", "KeyFile"];
+        ["Endpoints", "Username", "Password", "CaFile", "CertificateFile", "KeyFile", "Insecure"];
 
     /// <inheritdoc cref="EtcdClientOptions.Parse"/>
     public static EtcdClientOptions Parse(string text)
     {
         DbConnectionStringBuilder values = Split(text);
         CheckKeys(values);
+        CheckPairs(text, values);
         RequireBoth("Username", "Password");
         RequireBoth("CertificateFile", "KeyFile");
         var tls = new TlsClientOptions
@@ -31,6 +32,9 @@ internal static partial class ConnectionStringParser
                 ?? throw Problem($"has no Endpoints. Write it as {Example}"),
             Credentials = ValueOf("Username") is { } name ? new UserCredentials(name, ValueOf("Password")!) : null,
             Tls = tls == new TlsClientOptions() ? null : tls,
+            Insecure = bool.TryParse(ValueOf("Insecure") ?? bool.FalseString, out bool isInsecure)
+                ? isInsecure
+                : throw Problem("has a value of Insecure other than true or false"),
         };
         CheckEndpoints(options);
         return options;
@@ -49,34 +53,20 @@ internal static partial class ConnectionStringParser
         }
     }
 
-    /// <summary>The likely mistakes in a string that <see cref="Parse"/> accepts, each with its remedy.</summary>
-    public static IEnumerable<string> WarningsOf(string text)
+    // The builder keeps the last of a repeated key, and drops an empty one, which could hide a mistake.
+    private static void CheckPairs(string text, DbConnectionStringBuilder values)
     {
-        EtcdClientOptions options = Parse(text);
         string[] keys = [.. PairPattern().Matches(WithEndpointsKey(text)).Select(pair => pair.Groups["key"].Value)];
-        foreach (string repeated in Keys.Where(key => CountOf(key) > 1))
+        if (Array.Find(Keys, key => CountOf(key) > 1) is { } repeated)
         {
-            yield return $"The connection string has {repeated} more than once, and only the last counts. Remove the "
-                + (repeated is "Endpoints" ? "others, and separate the endpoints with ','." : "others.");
+            throw Problem($"has {repeated} more than once. Remove the "
+                + (repeated is "Endpoints" ? "others, and separate the endpoints with ','" : "others"));
         }
 
-        if (CountOf("CaFile") > 0 && options.Tls?.TrustedCaFile is null)
+        if (CountOf("CaFile") > 0 && !(values.TryGetValue("CaFile", out object? file) && file is not ""))
         {
-            yield return "CaFile in the connection string is empty, as after a variable that is not set. So all CAs of "
-                + "this machine are trusted, and it does not turn TLS on. Name the file, or remove the key.";
-        }
-
-        string[] exposed =
-        [
-            .. from endpoint in options.Endpoints
-               let url = options.UrlOf(endpoint)!
-               where url.Scheme == Uri.UriSchemeHttp && !url.IsLoopback
-               select url.Authority,
-        ];
-        if (options.Credentials is not null && exposed.Length > 0)
-        {
-            yield return "The connection string sends its password and all data unencrypted to "
-                + $"{string.Join(", ", exposed)}. Turn TLS on at the servers, and write https://.";
+            throw Problem("has an empty CaFile, as after a variable that is not set. Name the file, or remove the key "
+                + "to trust all CAs of this machine");
         }
 
         int CountOf(string key) => keys.Count(given => given.Trim().Equals(key, StringComparison.OrdinalIgnoreCase));
@@ -141,6 +131,12 @@ internal static partial class ConnectionStringParser
             if (options.Tls is not null && url.Scheme == Uri.UriSchemeHttp)
             {
                 throw Problem("has files for TLS, and an endpoint with http://. Use https://, or remove the files");
+            }
+
+            if (options is { Credentials: not null, Insecure: false } && ClearTextPasswords.IsExposed(url))
+            {
+                throw Problem($"would send its password in clear text to the endpoint at position {index + 1}, which "
+                    + "is not loopback. Use https://, or add Insecure=true if the network is protected otherwise");
             }
         }
     }

@@ -23,6 +23,13 @@ public sealed record EtcdClientOptions
     public UserCredentials? Credentials { get; init; }
 
     /// <summary>
+    /// Allows passwords in clear text beyond loopback, for a network that is protected otherwise. Without it, such an
+    /// endpoint beside <see cref="Credentials"/> is invalid, and a call that sets a password there fails. It weakens no
+    /// check of TLS. Default: false.
+    /// </summary>
+    public bool Insecure { get; init; }
+
+    /// <summary>
     /// How long a call may take in all, failover included; operations on a node's whole store may take a day. Over 0
     /// and up to 1 day. Default: 5 s.
     /// </summary>
@@ -60,11 +67,13 @@ public sealed record EtcdClientOptions
 
     /// <summary>
     /// Reads a connection string, such as <c>Endpoints=https://a:2379,https://b:2379;Username=shop;Password=secret</c>.
-    /// <c>CaFile</c>, <c>CertificateFile</c> and <c>KeyFile</c> set <see cref="Tls"/>. A bare URL works too.
+    /// <c>CaFile</c>, <c>CertificateFile</c> and <c>KeyFile</c> set <see cref="Tls"/>, and <c>Insecure=true</c> sets
+    /// <see cref="Insecure"/>. A bare URL works too.
     /// </summary>
     /// <remarks>Keys ignore case. A value that contains ';' goes in single or double quotes. No file is read.</remarks>
     /// <exception cref="FormatException">
-    /// The string is empty or malformed, or has an unknown key. The message quotes none of its values.
+    /// The string is empty or malformed, has an unknown or repeated key, or would send its password in clear text
+    /// beyond loopback. The message quotes none of its values.
     /// </exception>
     public static EtcdClientOptions Parse(string connectionString)
     {
@@ -81,9 +90,12 @@ public sealed record EtcdClientOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(
             KeepAliveTimeout, TimeSpan.FromSeconds(1), nameof(KeepAliveTimeout));
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxResponseBytes, 1, nameof(MaxResponseBytes));
-        return Endpoints.Count > 0
+        Uri[] urls = Endpoints.Count > 0
             ? [.. Endpoints.Select(ParseEndpoint)]
             : throw new ArgumentException("Name at least one endpoint, such as 127.0.0.1:2379.", nameof(Endpoints));
+        return Credentials is not null && !Insecure && urls.Any(ClearTextPasswords.IsExposed)
+            ? throw new ArgumentException(ClearTextPasswords.Problem, nameof(Credentials))
+            : urls;
     }
 
     /// <summary>The URL of an endpoint; null if it is invalid.</summary>
@@ -99,7 +111,8 @@ public sealed record EtcdClientOptions
     }
 
     private Uri ParseEndpoint(string endpoint) => UrlOf(endpoint) ?? throw new ArgumentException(
-        $"'{endpoint}' is not an endpoint: it must be host:port, http://host:port or https://host:port.",
+        $"'{ClearTextPasswords.Shown(endpoint)}' is not an endpoint: it must be host:port, http://host:port or "
+        + "https://host:port.",
         nameof(Endpoints));
 
     private static void ThrowUnlessTimeout(TimeSpan timeout, string name)

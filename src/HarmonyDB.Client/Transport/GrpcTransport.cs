@@ -31,6 +31,9 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
     /// <summary>Supplies the token of each call; null for none.</summary>
     public LoginSession? Login { get; init; }
 
+    /// <summary>Whether passwords may go in clear text beyond loopback.</summary>
+    public bool Insecure { get; init; }
+
     /// <summary>The handler of the HTTP client; null if that is of another kind.</summary>
     public ConnectionPools? Pools { get; init; }
 
@@ -73,8 +76,13 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             throw new ObjectDisposedException("HarmonyDB.Server.Client.EtcdClient");
         }
 
-        if (HasPassword(path) && endpoint.Scheme == Uri.UriSchemeHttp && request.CalculateSize() > 0)
+        if (HasPassword(request) && endpoint.Scheme == Uri.UriSchemeHttp)
         {
+            if (!Insecure && ClearTextPasswords.IsExposed(endpoint))
+            {
+                throw new EtcdException(GrpcStatusCode.FailedPrecondition, ClearTextPasswords.Problem, endpoint, false);
+            }
+
             await Probe.ProveClearTextAsync(endpoint, deadline).ConfigureAwait(false);
         }
 
@@ -210,8 +218,10 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    private static bool HasPassword(string path) =>
-        path is EtcdMethods.Authenticate or EtcdMethods.UserAdd or EtcdMethods.UserChangePassword;
+    private static bool HasPassword(IMessage request) => request
+        is Etcd.AuthenticateRequest { Password.Length: > 0 }
+        or Etcd.AuthUserAddRequest { Options: not { NoPassword: true } }
+        or Etcd.AuthUserChangePasswordRequest;
 
     private static Metadata? Headers(bool needsLeader, LoginSession.Ticket? ticket) => ticket?.Token switch
     {

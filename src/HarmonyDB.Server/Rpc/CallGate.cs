@@ -16,10 +16,11 @@ internal abstract class CallGate
     public virtual bool PassesLogin(HttpContext http) => false;
 
     /// <summary>Follows the admission of the current, long-lived call.</summary>
+    /// <param name="call">The call.</param>
     /// <param name="method">Its method.</param>
     /// <param name="lost">Gets the status to end it with, on any thread, when it would no longer be admitted.</param>
     /// <returns>Ends the following; null if there is nothing to follow.</returns>
-    public abstract IDisposable? Follow(RpcMethod method, Action<GrpcStatus> lost);
+    public abstract IDisposable? Follow(RpcCall call, RpcMethod method, Action<GrpcStatus> lost);
 }
 
 /// <summary>Who makes a call.</summary>

@@ -47,6 +47,7 @@ internal sealed partial class RpcInvoker
         ILogger logger)
     {
         Methods = methods;
+        Gate = methods.Gate;
         Metrics = new RpcMetrics(methods.Declared);
         _toStatus = toStatus;
         _limits = limits;
@@ -63,6 +64,9 @@ internal sealed partial class RpcInvoker
 
     /// <summary>Counts the calls.</summary>
     public RpcMetrics Metrics { get; }
+
+    /// <summary>Admits each call; null if all are. Default: that of the methods.</summary>
+    public CallGate? Gate { get; init; }
 
     /// <summary>Holds calls back while the node starts; null if none have to wait.</summary>
     public StartupGate? Startup { get; init; }
@@ -107,7 +111,7 @@ internal sealed partial class RpcInvoker
                 await _requirement.ThrowIfUnmetAsync(method.IsLongLived, call.Cancellation);
             }
 
-            CallIdentity.Current = Methods.Gate is { } gate ? await gate.AdmitAsync(call, method) : null;
+            CallIdentity.Current = Gate is { } gate ? await gate.AdmitAsync(call, method) : null;
             status = GrpcStatus.TooManyRequests;
             if (method.IsLongLived)
             {
@@ -193,7 +197,7 @@ internal sealed partial class RpcInvoker
             }
 
             watch = isRequired ? _requirement.Watch(status => End(status)) : null;
-            using var admission = Methods.Gate?.Follow(method, End);
+            using var admission = Gate?.Follow(call, method, End);
             await method.InvokeAsync(call);
             return GrpcStatus.Ok;
         }

@@ -56,7 +56,6 @@ internal static class ConnectedSettings
                 _ = new TlsConnector(tls);
             }
 
-            reader.Warnings.AddRange(ConnectionStringParser.WarningsOf(ConnectionStrings.Of(config)!));
             return options;
         }
         catch (Exception e) when (e is FormatException or ArgumentException)

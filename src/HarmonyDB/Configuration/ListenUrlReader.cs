@@ -26,8 +26,8 @@ internal static class ListenUrlReader
             else if (url.Scheme == Uri.UriSchemeHttp && !isInsecure && !HarmonySettings.IsLoopback(url.DnsSafeHost))
             {
                 reader.Problems.Add(
-                    $"{path} has {text}, which is clear text beyond loopback. Use https, or set "
-                    + $"harmony.server.insecure = on if the network is private.{otherRemedy}");
+                    $"{path} has {text}, which is clear text beyond loopback. Use https. "
+                    + $"{ServerSettings.ClearTextRemedy}{otherRemedy}");
             }
         }
 

@@ -10,7 +10,8 @@ namespace HarmonyDB.Configuration;
 internal static class Secrets
 {
     // Relative to a database's section.
-    private static readonly string[] Settings = [ConnectionStrings.Key, "archive.keys", "peer.cluster-key"];
+    private static readonly string[] Settings =
+        [ConnectionStrings.Key, "archive.keys", "peer.cluster-key", "server.auth.root-password"];
 
     /// <summary>Hides the secrets in place, also in the fallbacks, and returns the configuration.</summary>
     public static Config Hide(Config config)

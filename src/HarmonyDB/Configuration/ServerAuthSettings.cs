@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace HarmonyDB.Configuration;
 
 /// <summary>
@@ -5,6 +7,12 @@ namespace HarmonyDB.Configuration;
 /// </summary>
 public sealed record ServerAuthSettings
 {
+    /// <summary>The setting of <see cref="RootPassword"/>.</summary>
+    internal const string RootPasswordSetting = "harmony.server.auth.root-password";
+
+    /// <summary>The longest password in bytes: all that bcrypt reads.</summary>
+    internal const int MaxPasswordBytes = 72;
+
     /// <summary>How JSON Web Tokens are signed; null, the default, for simple tokens.</summary>
     public JwtSettings? Jwt { get; init; }
 
@@ -15,6 +23,9 @@ public sealed record ServerAuthSettings
 
     /// <summary>The work factor of new password hashes, 4 to 31. Default: 10.</summary>
     public int BcryptCost { get; init; } = 10;
+
+    /// <summary>With it the server enables authentication, and creates root if there is none; null for off.</summary>
+    internal string? RootPassword { get; init; }
 
     internal static ServerAuthSettings From(SettingsReader reader)
     {
@@ -40,8 +51,15 @@ public sealed record ServerAuthSettings
             reader.Problems.Add(problem);
         }
 
+        string password = reader.IsOff(RootPasswordSetting) ? "" : reader.Text(RootPasswordSetting);
+        if (Encoding.UTF8.GetByteCount(password) > MaxPasswordBytes)
+        {
+            reader.Problems.Add($"{RootPasswordSetting} may have {MaxPasswordBytes} bytes; bcrypt ignores the rest.");
+        }
+
         return new ServerAuthSettings
         {
+            RootPassword = password is [] ? null : password,
             Jwt = token == "jwt" ? jwt : null,
             TokenTimeToLive = reader.Duration($"{Section}.token-ttl", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
             BcryptCost = reader.Number($"{Section}.bcrypt-cost", 4, 31),

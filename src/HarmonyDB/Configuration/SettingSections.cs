@@ -277,6 +277,11 @@ public sealed record WatchSettings
 /// <summary><c>harmony.server</c>.</summary>
 public sealed record ServerSettings
 {
+    /// <summary>The ways to serve clear text beyond loopback, for messages.</summary>
+    internal const string ClearTextRemedy =
+        "If the network is protected otherwise, set harmony.server.insecure-transport = on to serve logins in clear "
+        + "text, or harmony.server.insecure = on to serve anyone.";
+
     /// <summary>Where clients are served; null when neither <c>listen</c> nor a client URL gives an address.</summary>
     public required DnsEndPoint? Listen { get; init; }
 
@@ -289,8 +294,11 @@ public sealed record ServerSettings
     /// <summary>Further addresses that serve only metrics and health checks.</summary>
     public IReadOnlyList<Uri> MetricsUrls { get; init; } = [];
 
-    /// <summary>Whether clear text beyond loopback is allowed.</summary>
+    /// <summary>Whether callers beyond loopback need neither TLS nor a login.</summary>
     public required bool Insecure { get; init; }
+
+    /// <summary>Whether clients beyond loopback may use clear text. They still need a login.</summary>
+    internal bool InsecureTransport { get; init; }
 
     /// <summary>Whether clear text beyond loopback is allowed for <see cref="MetricsUrls"/> alone.</summary>
     public bool InsecureMetrics { get; init; }
@@ -329,11 +337,13 @@ public sealed record ServerSettings
     {
         string listen = reader.Text("harmony.server.listen");
         bool isInsecure = reader.Switch("harmony.server.insecure");
+        bool isTransportInsecure = reader.Switch("harmony.server.insecure-transport");
+        bool allowsClearText = isInsecure || isTransportInsecure;
         var tls = ServerTlsSettings.From(reader);
-        Uri[] urls = ListenUrlReader.Read(reader, "harmony.server.listen-urls", tls is not null, isInsecure);
+        Uri[] urls = ListenUrlReader.Read(reader, "harmony.server.listen-urls", tls is not null, allowsClearText);
         bool areMetricsInsecure = reader.Switch("harmony.server.insecure-metrics");
         Uri[] metricsUrls = ListenUrlReader.Read(
-            reader, "harmony.server.metrics-urls", tls is not null, isInsecure || areMetricsInsecure,
+            reader, "harmony.server.metrics-urls", tls is not null, allowsClearText || areMetricsInsecure,
             " harmony.server.insecure-metrics = on allows it for these URLs alone.");
         DnsEndPoint? endpoint = null;
         if (urls.Length > 0)
@@ -365,6 +375,7 @@ public sealed record ServerSettings
             ListenUrls = urls,
             MetricsUrls = metricsUrls,
             Insecure = isInsecure,
+            InsecureTransport = isTransportInsecure,
             InsecureMetrics = areMetricsInsecure,
             Tls = tls,
             ConnectionsMaximum = reader.Number("harmony.server.max-connections", 1, 100_000),
@@ -389,14 +400,12 @@ public sealed record ServerSettings
             return settings;
         }
 
-        if (endpoint is not null && settings.Tls is null && !settings.Insecure
+        if (endpoint is not null && settings.Tls is null && !allowsClearText
             && !HarmonySettings.IsLoopback(endpoint.Host))
         {
             reader.Problems.Add(
                 $"harmony.server.listen is {endpoint.Host}:{endpoint.Port}, which is not loopback, and without TLS. "
-                + $"Anyone who reaches it can read and write everything: "
-                + "set harmony.server.tls.cert-file and key-file, or harmony.server.insecure = on if the "
-                + "network is private.");
+                + $"Set harmony.server.tls.cert-file and key-file. {ClearTextRemedy}");
         }
 
         CheckClientUrls(reader, self, settings.Tls is not null, listen.Length > 0);

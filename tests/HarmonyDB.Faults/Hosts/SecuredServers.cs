@@ -47,7 +47,7 @@ public sealed class SecuredServers(string? caFile)
 
     public string ConnectionString(IEnumerable<Uri> endpoints) =>
         $"Endpoints={string.Join(',', endpoints)};Username={User};Password={_password}"
-        + (caFile is null ? "" : $";CaFile={caFile}")
+        + (caFile is null ? ";Insecure=true" : $";CaFile={caFile}")
         + (Identity is var (certificate, key) ? $";CertificateFile={certificate};KeyFile={key}" : "");
 
     private void Run(NodeProcess server, params string[] command)

@@ -106,18 +106,52 @@ public sealed class ApplicationLoginTests(AuthNode node) : IClassFixture<AuthNod
     }
 
     [Theory]
-    [InlineData("db:1;Username=u;Password=p", "unencrypted to db:1")]
-    [InlineData("https://a:1,http://b:1,localhost:1;Username=u;Password=p", "unencrypted to b:1.")]
+    [InlineData("db:1;Username=u;Password=p", "in clear text to the endpoint at position 1")]
+    [InlineData("https://a:1,http://b:1,localhost:1;Username=u;Password=p", "at position 2")]
+    [InlineData("db:1;Username=u;Password=p;Insecure=false", "add Insecure=true")]
+    [InlineData("db:1;Username=u;Password=p;insecure=True", null)]
+    [InlineData("db:1;Insecure=maybe", "other than true or false")]
     [InlineData("https://db:1;Username=u;Password='x;CaFile=;Username=y'", null)]
     [InlineData("127.0.0.2:1,[::1]:1;Username=u;Password=p", null)]
     [InlineData("db:1", null)]
-    [InlineData("https://db:1; cafile = \"\" ;", "CaFile in the connection string is empty")]
+    [InlineData("https://db:1; cafile = \"\" ;", "has an empty CaFile")]
+    [InlineData("https://db:1;CaFile=", "has an empty CaFile")]
     [InlineData("https://a:1;Endpoints=https://b:1", "Endpoints more than once")]
-    public void DoubtfulString_HasAWarning(string text, string? expected)
+    public void UnsafeString_IsRefused(string text, string? expected)
     {
-        string? warning = ConnectionStringParser.WarningsOf(text).SingleOrDefault();
+        Exception? refusal = Record.Exception(() => EtcdClientOptions.Parse(text));
 
-        Assert.Equal(expected is null, warning is null);
-        Assert.Contains(expected ?? "", warning ?? "", StringComparison.Ordinal);
+        Assert.Equal(expected is null ? null : typeof(FormatException), refusal?.GetType());
+        Assert.Contains(expected ?? "", refusal?.Message ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Password_IsNotSentInClearTextBeyondLoopback()
+    {
+        var options = new EtcdClientOptions { Endpoints = ["db.invalid:1"] };
+        using var handler = new UnusedHandler();
+        using var client = new EtcdClient(options, handler);
+        Func<Task>[] calls =
+        [
+            () => client.AuthenticateAsync(new() { Name = "u", Password = "p" }),
+            () => client.UserAddAsync(new() { Name = "u", Password = "p" }),
+            () => client.UserChangePasswordAsync(new() { Name = "u", Password = "p" }),
+        ];
+
+        foreach (Func<Task> call in calls)
+        {
+            var refusal = await Assert.ThrowsAsync<EtcdException>(call);
+            Assert.Contains("Insecure=true", refusal.Message, StringComparison.Ordinal);
+        }
+
+        options = options with { Credentials = new("u", "p") };
+        Assert.Throws<ArgumentException>(() => new EtcdClient(options));
+        new EtcdClient(options with { Insecure = true }).Dispose();
+    }
+
+    private sealed class UnusedHandler : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken token) =>
+            throw new InvalidOperationException("Nothing may be sent.");
     }
 }

@@ -99,6 +99,13 @@ public sealed class HarmonySettingsTests
             return;
         }
 
+        if (leaf is ServerAuthSettings.RootPasswordSetting)
+        {
+            // Any text can be a password, but for its length.
+            Assert.StartsWith(leaf, TestSettings.Problem($"{leaf} = {new string('x', 73)}"), StringComparison.Ordinal);
+            return;
+        }
+
         string[] quantities =
             ["-1", "0", "-5m", "1e999", "NaN", "infinite", "99999999999999999999", "1.5parsecs", "\"\""];
         foreach (string garbage in (string[])["\"not a value!\"", .. isQuantity ? quantities : []])

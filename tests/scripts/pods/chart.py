@@ -26,11 +26,11 @@ VALUES = {
 
 
 def copy_chart():
-    """Without an API server, the chart's one lookup reads the value "existing"."""
+    """Without an API server, the chart's one lookup reads the value "global.existing"."""
     shutil.copytree("deploy/helm/harmonydb", CHART)
     helpers = CHART / "templates/_helpers.tpl"
     lookup = r'lookup "v1" (.*) \(first \.\)\.Release\.Namespace (\(last \.\))'
-    text, count = re.subn(lookup, r"dig (print \1 \2) dict (first .).Values.existing", helpers.read_text())
+    text, count = re.subn(lookup, r"dig (print \1 \2) dict (first .).Values.global.existing", helpers.read_text())
     check(count == 1, "the chart's lookup has changed")
     helpers.write_text(text)
 
@@ -38,7 +38,7 @@ def copy_chart():
 def upgrade(cluster, settings="join=false"):
     existing = {kind + name: content for (kind, name), content in cluster.objects.items()}
     cluster.apply(run("helm", "template", "harmony", CHART, "--namespace", NAMESPACE, "--set", settings, "--values=-",
-                      input=json.dumps({**VALUES, "existing": existing})))
+                      input=json.dumps({**VALUES, "global": {"existing": existing}})))
 
 
 def client_of_secret():

@@ -6,7 +6,7 @@ from pathlib import Path
 import yaml
 
 import monitoring
-from cluster import NAMESPACE, Cluster, selects
+from cluster import Cluster, selects
 from image import Image
 from sandbox import WORK, check, eventually, request, run, scenario
 
@@ -63,7 +63,7 @@ def roll_out(cluster, pods, customers):
 
 
 def main():
-    run("sh", FILES / "make-secrets.sh", WORK / "Secret", NAMESPACE)
+    run("sh", FILES / "make-secrets.sh", WORK / "Secret")
     manifests, monitor = (FILES / "shop.yaml").read_text(), yaml.safe_load((FILES / "podmonitor.yaml").read_text())
     cluster = Cluster(Image("samples/Tutorial/Dockerfile"))
     cluster.apply(manifests)

@@ -33,8 +33,8 @@ global:
 enabled:
 {{- end -}}
 
-{{/* One line that names the unknown keys, or nothing. A refusal would break the upgrade of a release that has some. */}}
-{{- define "harmonydb.unknownValuesWarning" -}}
+{{/* Fails for unknown keys: a misspelt "archive" or "backup" would leave the cluster without one. */}}
+{{- define "harmonydb.refuseUnknownValues" -}}
 {{- $known := include "harmonydb.knownValues" . | fromYaml -}}
 {{- $unknown := list -}}
 {{- range $key, $value := .Values -}}
@@ -49,6 +49,6 @@ enabled:
   {{- end -}}
 {{- end -}}
 {{- with $unknown -}}
-WARNING: The chart ignores these unknown values: {{ join ", " . }}. "helm show values" lists the known ones.
+{{- fail (print "Correct or remove these unknown values: " (join ", " .) ". \"helm show values\" lists the others.") -}}
 {{- end -}}
 {{- end -}}

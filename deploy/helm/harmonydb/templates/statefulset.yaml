@@ -1,8 +1,5 @@
 {{- $name := include "harmonydb.name" . -}}
-{{- /* Helm prints no notes in "helm template", or for a subchart. */ -}}
-{{- with include "harmonydb.unknownValuesWarning" . -}}
-# {{ . }}
-{{ end -}}
+{{- include "harmonydb.refuseUnknownValues" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

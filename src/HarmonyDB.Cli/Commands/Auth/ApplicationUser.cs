@@ -115,6 +115,10 @@ internal sealed class ApplicationUser(EtcdClient client, AuthUserAddRequest user
         if (!user.Options.NoPassword)
         {
             DbConnectionStringBuilder.AppendKeyValuePair(text, "Username", Name);
+            if (endpoints.Any(ClearTextPasswords.IsExposed))
+            {
+                DbConnectionStringBuilder.AppendKeyValuePair(text, "Insecure", "true");
+            }
         }
 
         return text.ToString();

@@ -71,6 +71,6 @@ internal sealed class ConfigShowCommand(CommandHost host, GlobalOptions globals)
                where setting.Path.Split('.')[0] is "harmony" or "akka"
                let isSecret = setting.Path.Contains("password", StringComparison.OrdinalIgnoreCase)
                    || setting.Path.Contains("secret", StringComparison.OrdinalIgnoreCase)
-               select $"{setting.Path} = {(isSecret ? "\"***\"" : setting.Value)}";
+               select $"{setting.Path} = {(isSecret && setting.Value != "\"\"" ? "\"***\"" : setting.Value)}";
     }
 }

@@ -30,6 +30,9 @@ internal sealed class NodeArguments(CommandHost host)
 
     private const string Insecure = "harmony.server.insecure";
     private const string InsecureVariable = "HARMONY_INSECURE";
+    private const string InsecureTransport = "harmony.server.insecure-transport";
+    private const string TransportVariable = "HARMONY_INSECURE_TRANSPORT";
+    private const string PasswordVariable = "HARMONY_ROOT_PASSWORD";
     private const string KeyVariable = "HARMONY_CLUSTER_KEY";
 
     private readonly Option<string> _config = new("--config", "-c")
@@ -46,7 +49,8 @@ internal sealed class NodeArguments(CommandHost host)
 
     private readonly Option<bool> _insecure = new("--insecure")
     {
-        Description = $"Allows clear text beyond loopback. [env, without a HOCON file: {InsecureVariable}=on]",
+        Description = "Serves anyone beyond loopback, without TLS or a login. "
+            + $"[env, without a HOCON file: {InsecureVariable}=on]",
     };
 
     private readonly Option<string> _clusterKey = new("--cluster-key")
@@ -89,6 +93,7 @@ internal sealed class NodeArguments(CommandHost host)
         string[] overrides =
         [
             .. Override(ClusterKey.Setting, host.EnvironmentVariable(KeyVariable)),
+            .. Override(ServerAuthSettings.RootPasswordSetting, host.EnvironmentVariable(PasswordVariable)),
             .. arguments.GetValue(_set) ?? [],
             .. Override(ClusterKey.Setting, arguments.GetValue(_clusterKey)),
             .. Override(Insecure, arguments.GetValue(_insecure) ? "on" : null),
@@ -164,7 +169,12 @@ internal sealed class NodeArguments(CommandHost host)
     {
         EtcdFlagValues flags = translation.Flags;
         flags.Notes.ForEach(Warn);
-        overrides = [.. Override(Insecure, host.EnvironmentVariable(InsecureVariable)), .. overrides];
+        overrides =
+        [
+            .. Override(Insecure, host.EnvironmentVariable(InsecureVariable)),
+            .. Override(InsecureTransport, host.EnvironmentVariable(TransportVariable)),
+            .. overrides,
+        ];
         try
         {
             Config config = HarmonyConfig.WithOverrides(translation.Config, overrides, Warn);
@@ -176,6 +186,7 @@ internal sealed class NodeArguments(CommandHost host)
             throw new ConfigurationProblemException([.. exception.Problems.Select(problem => translation
                 .Explain(problem)
                 .Replace($"{ClusterKey.Setting} (ClusterKey)", $"--cluster-key or {KeyVariable}")
+                .Replace($"{InsecureTransport} = on", $"{TransportVariable}=on")
                 .Replace($"{Insecure} = on", $"--insecure or {InsecureVariable}=on"))]);
         }
     }

@@ -48,7 +48,7 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
         return Check(token is null ? null : tokens.Verify(token), Access.Login) is null;
     }
 
-    public override IDisposable? Follow(RpcMethod method, Action<GrpcStatus> lost)
+    public override IDisposable? Follow(RpcCall call, RpcMethod method, Action<GrpcStatus> lost)
     {
         Access access = MethodAccess.Of(method.Path);
         if (!IsFollowed(access))

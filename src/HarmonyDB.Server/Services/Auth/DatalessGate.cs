@@ -26,7 +26,7 @@ internal sealed class DatalessGate(Func<CancellationToken, Task<bool>> isAuthEna
         !IsExempt(method)
             && await AskAsync().WaitAsync(call.Cancellation) ? throw new GrpcStatusException(Closed) : null;
 
-    public override IDisposable? Follow(RpcMethod method, Action<GrpcStatus> lost)
+    public override IDisposable? Follow(RpcCall call, RpcMethod method, Action<GrpcStatus> lost)
     {
         return IsExempt(method)
             ? null

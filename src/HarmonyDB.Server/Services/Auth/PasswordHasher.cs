@@ -7,7 +7,7 @@ namespace HarmonyDB.Server.Services;
 internal sealed partial class PasswordHasher(HashQueue queue)
 {
     /// <summary>bcrypt ignores the rest of a longer password.</summary>
-    public const int MaxPasswordBytes = 72;
+    public const int MaxPasswordBytes = Configuration.ServerAuthSettings.MaxPasswordBytes;
 
     // No user has an empty name, so new passwords have a line of their own.
     private const string NewPasswords = "";
