@@ -71,7 +71,7 @@ internal static class ReaderNode
         var own = new Uri($"tcp://{addresses[0]}");
         return akka.WithRemoting(own.Host, own.Port).WithHarmonyDb(db =>
         {
-            db.Hocon = hocon;
+            db.Hocon = $"server.insecure = on\n{hocon}";
             db.Members = [.. addresses[1..]];
         });
     }

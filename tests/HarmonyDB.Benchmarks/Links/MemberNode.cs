@@ -65,7 +65,7 @@ internal sealed class MemberNode(IServiceProvider services, string name)
             .WithHarmonyDb(db =>
             {
                 db.DataDirectory = arguments.Text("--dir", "");
-                db.Hocon = arguments.Text("--hocon", "");
+                db.Hocon = $"server.insecure = on\n{arguments.Text("--hocon", "")}";
                 db.Members = [.. members];
             })
             .WithHarmonyPersistence()

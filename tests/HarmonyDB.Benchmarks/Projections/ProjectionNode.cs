@@ -49,7 +49,7 @@ internal sealed class ProjectionNode(ActorSystem system)
             .WithHarmonyDb(db =>
             {
                 db.DataDirectory = directory;
-                db.Hocon = hocon;
+                db.Hocon = $"server.insecure = on\n{hocon}";
                 db.Members = [.. members];
             })
             .WithHarmonyPersistence());

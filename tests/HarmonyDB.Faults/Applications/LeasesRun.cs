@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using HarmonyDB.Configuration;
 using HarmonyDB.Testing;
 using static HarmonyDB.Faults.Applications.Application;
 
@@ -33,7 +34,8 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
         }
 
         var ledger = new Ledger();
-        string hocon = $"{Settings}\nharmony.transport = {Transports.Of(seed)}";
+        string hocon = $"{Settings}\nharmony.transport = {Transports.Of(seed)}\n"
+            + $"{ClusterKey.Setting} = \"{ClusterKey.New()}\"";
         using (var network = NetworkNamespaces.Create(nodes))
         using (var cluster = new ApplicationCluster(network, hocon, ledger.Add))
         {

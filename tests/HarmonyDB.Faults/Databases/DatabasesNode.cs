@@ -34,7 +34,7 @@ internal static class DatabasesNode
             (all, name) => all.WithHarmonyPersistence(pluginIdentifier: name, database: name).WithHarmonyDb(db =>
             {
                 (db.Name, db.Role, db.DataDirectory) = (name, name, arguments.Text("--folder", ""));
-                db.Hocon = $"log.segment-bytes = 4MiB, transport = {transport}";
+                db.Hocon = $"log.segment-bytes = 4MiB, server.insecure = on, transport = {transport}";
                 db.StopsHostOnFailure = false;
             })));
         ActorSystem system = host.GetSystem();

@@ -58,7 +58,7 @@ internal static class JournalNode
         }
         """;
 
-    private const string DatabaseSettings = "log.segment-bytes = 4MiB";
+    private const string DatabaseSettings = "log.segment-bytes = 4MiB, server.insecure = on";
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 

@@ -68,6 +68,7 @@ internal static class ShopHost
                 peer.tls.trusted-ca-file = {HoconPath.Quote(settings.AuthorityFile)}
                 server.tls.cert-file = {HoconPath.Quote(settings.CertificateFile)}
                 server.tls.key-file = {HoconPath.Quote(settings.KeyFile)}
+                server.insecure = on
                 {settings.Hocon}
                 """;
         })
