@@ -113,6 +113,9 @@ public sealed class ArchiveOptions
     /// <summary>Reads the settings, with the application's changes; null if there is no archive.</summary>
     internal static ArchiveOptions? From(SettingsReader reader, HarmonySettings node)
     {
+        const string Restores = "harmony.archive.restore-if-empty";
+        bool? restores =
+            reader.Text(Restores).Equals("auto", StringComparison.OrdinalIgnoreCase) ? null : reader.Switch(Restores);
         var options = new ArchiveOptions
         {
             Url = reader.IsOff("harmony.archive.url") ? "" : reader.Text("harmony.archive.url"),
@@ -121,7 +124,7 @@ public sealed class ArchiveOptions
             Unencrypted = reader.Switch("harmony.archive.unencrypted"),
             Retention = reader.Duration("harmony.archive.retention", Retentions.Min, Retentions.Max),
             Prune = reader.Switch("harmony.archive.prune"),
-            RestoreIfEmpty = reader.Switch("harmony.archive.restore-if-empty"),
+            RestoreIfEmpty = restores ?? true,
             RestoreAfter = reader.Duration("harmony.archive.restore-after", RestoreDelays.Min, RestoreDelays.Max),
             UploadInterval = reader.Duration("harmony.archive.upload-interval", Intervals.Min, Intervals.Max),
             MaxBacklogBytes = reader.Bytes("harmony.archive.max-backlog-bytes", 1, long.MaxValue),
@@ -138,7 +141,7 @@ public sealed class ArchiveOptions
             reader.Problems.Add($"harmony.archive.key-file cannot be read ({e.GetType().Name}). Check its path.");
         }
 
-        bool isOn = reader.ConfigureArchive is not null || options.Url is not "";
+        bool isOn = reader.ConfigureArchive is not null || options.Url is not "" || restores == true;
         options = reader.ConfigureArchive?.Invoke(options) ?? options;
         string[] problems = [.. options.Problems(isOn)];
         reader.Problems.AddRange(problems);

@@ -177,6 +177,15 @@ public sealed class HarmonySettingsTests
     }
 
     [Fact]
+    public void From_RestoreIfEmptyTurnedOnWithoutAnArchive_IsAProblem() => Assert.Contains(
+        TestSettings.Problems("harmony.archive.restore-if-empty = on"),
+        problem => problem.StartsWith("harmony.archive.url is not set", StringComparison.Ordinal));
+
+    [Fact]
+    public void From_ByDefault_ANodeIsNotReadyBeforeItHasJoined() =>
+        Assert.True(DiscoverySettings.From(new SettingsReader(HarmonyConfig.Reference)).ReadyNeedsJoin);
+
+    [Fact]
     public void A2_From_UnknownSettingOfAMember_IsAProblemThatNamesItsPlace() =>
         Assert.Equal(
             "harmony.cluster.members[0].adress is not a setting; a member has name, raft-address and client-urls.",
