@@ -1,6 +1,4 @@
-using HarmonyDB.Client;
 using HarmonyDB.Testing;
-using Xunit;
 
 namespace HarmonyDB.Collections.Tests;
 
