@@ -62,9 +62,8 @@ public sealed class HostConfigurationTests : IAsyncLifetime
         await host.StartAsync();
 
         HarmonySettings settings = HarmonyDb.Get(host.Services.GetRequiredService<ActorSystem>()).Settings;
-        Assert.Equal(
-            (Volume, 9, 7.0),
-            (settings.DataDirectory, settings.Limits.TxnOperationsMaximum, settings.Limits.RequestTimeout.TotalSeconds));
+        Assert.Equal(Volume, settings.DataDirectory);
+        Assert.Equal((9, 7.0), (settings.Limits.TxnOperationsMaximum, settings.Limits.RequestTimeout.TotalSeconds));
 
         static void Configure(AkkaConfigurationBuilder akka) =>
             akka.WithHarmonyDb(db => db.Hocon = "limits.request-timeout = 7s");

@@ -114,11 +114,12 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
             EtcdClient root = node.Connect("root");
             Assert.Equal(0ul, (await root.StatusAsync(node.Url)).Leader);
             Assert.Equal(2, (await root.MemberListAsync(new())).Members.Count);
-            Assert.NotEmpty(await root.SnapshotAsync(node.Url).ToListAsync());
+            Assert.NotEmpty(await root.SnapshotAsync(node.Url, new() { AllowStale = true }, default).ToListAsync());
             await Assert.ThrowsAsync<EtcdException>(
                 () => node.Connect("root", password: "wrong").StatusAsync(node.Url));
             var denied = await Assert.ThrowsAsync<EtcdException>(
-                () => node.Connect(user).SnapshotAsync(node.Url).ToListAsync().AsTask());
+                () => node.Connect(user).SnapshotAsync(node.Url, new() { AllowStale = true }, default)
+                    .ToListAsync().AsTask());
             Assert.Equal("etcdserver: permission denied", denied.Detail);
         }
         finally

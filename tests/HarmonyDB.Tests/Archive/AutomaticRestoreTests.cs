@@ -21,7 +21,8 @@ public sealed class AutomaticRestoreTests : IDisposable
     [InlineData(false)]
     public async Task AllVolumesLostTwice_TheDataReturns_AllMembersVote_AndRevisionsRise(bool fromAkkaCluster)
     {
-        await using TestCluster cluster = await _scenario.StartAsync(new() { MembersFromAkkaCluster = fromAkkaCluster });
+        await using TestCluster cluster =
+            await _scenario.StartAsync(new() { MembersFromAkkaCluster = fromAkkaCluster });
         foreach (string settings in (string[])["", "harmony.cluster.join = on"])
         {
             int written = await _scenario.WriteAsync(cluster["n2"]);

@@ -59,6 +59,6 @@ internal sealed class UsedDatabase(ulong pinnedClusterId)
             ? null
             : $"It has another database: cluster {member.ClusterId:x16} was not restored from cluster "
                 + $"{_clusterId:x16}, which this application has used. If the members have lost their volumes, restore "
-                + "a backup. To use the other database, restart the application.";
+                + "a backup. Otherwise check the endpoints. To use the other database, restart the application.";
     }
 }

@@ -28,6 +28,7 @@ internal sealed class ServerLinks : IMemberTransport
     private readonly NodeLog _log;
     private (string Endpoint, string Text)[] _rejections = [];
     private ulong _cluster;
+    private string? _loggedRefusal;
     private string _leaderLink = "";
     private string _separatedFrom = "";
     private volatile string? _problem;
@@ -166,6 +167,7 @@ internal sealed class ServerLinks : IMemberTransport
         }
 
         LogNewRejections();
+        LogRefusedDatabase(channels);
         WarnOfSizeLimit();
         if (_problem is { } problem && ++_ticksWithoutRoute == TicksUntilWarning)
         {
@@ -324,6 +326,17 @@ internal sealed class ServerLinks : IMemberTransport
         }
 
         _rejections = current;
+    }
+
+    // Once for each cluster: the link to it keeps reconnecting.
+    private void LogRefusedDatabase(IEnumerable<MemberChannel> channels)
+    {
+        if (channels.FirstOrDefault(channel => channel.Refusal is not null) is { Refusal: { } refusal } refused
+            && refusal != _loggedRefusal)
+        {
+            _loggedRefusal = refusal;
+            _log.ServerRejected(_links[refused.Address].Endpoint, refusal);
+        }
     }
 
     private string Describe(MemberChannel channel) => channel.State switch
