@@ -1,5 +1,3 @@
-using HarmonyDB.Client;
-
 namespace HarmonyDB.Collections;
 
 /// <summary>Searches by the selector of an outdated index: it reads all entries, and sorts the matches.</summary>
