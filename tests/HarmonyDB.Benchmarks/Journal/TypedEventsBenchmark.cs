@@ -18,8 +18,8 @@ internal sealed class TypedEventsBenchmark(
         new("typed-catchup-build", Verb, "events/s of a projection's catch-up, over the other build's", 1.5),
         new("typed-compress-100", Verb, "events/s of 100 actors, with compression over without", 0.95),
         new("typed-compress-recovery", Verb, "the same for one long recovery", 0.95),
-        new("typed-compress-large-100", Verb, "events/s of 100 actors with events of 1 KB, likewise", 0.8),
-        new("typed-compress-large-recovery", Verb, "the same for one long recovery", 0.7),
+        new("typed-compress-large-100", Verb, "events/s of 100 actors with events of 1 KB, likewise", 0.95),
+        new("typed-compress-large-recovery", Verb, "the same for one long recovery", 0.95),
     ];
 
     private readonly int _milliseconds = 1000 * arguments.Number("--seconds", 3, 1, 3600);
