@@ -45,6 +45,9 @@ internal sealed class LargeEntriesRun(
         {
             Endpoints = [node.Endpoint.ToString()],
             RequestTimeout = TimeSpan.FromMinutes(10),
+
+            // A write must fail when its node is killed. A session would wait for the restart, and repeat it.
+            UseSession = false,
         });
         await new LargeEntriesRun(keys, node, client, deadline.Token).RunAsync();
         Console.WriteLine("ok: every command was applied atomically, within the limit");
