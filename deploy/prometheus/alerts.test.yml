@@ -67,6 +67,7 @@ tests:
       - { series: 'harmonydb_archive_age_seconds{job="harmony"}', values: 0+60x30 }
       - { series: 'harmonydb_archive_degraded{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_projection_lag_seconds{job="harmony",projection="a",version="1"}', values: 0+60x30 }
+      - { series: 'harmonydb_store_held_bytes{job="harmony",projection="a",version="1"}', values: 9000000x30 }
       - { series: 'harmonydb_job_given_up{job="harmony",job_name="a"}', values: 1x30 }
       - { series: 'harmonydb_job_overdue{job="harmony",job_name="a"}', values: 1x30 }
       - { series: 'harmonydb_queue_due_age_seconds{job="harmony",queue="a"}', values: 0+60x30 }
@@ -95,6 +96,7 @@ tests:
           - { labels: '{alertname="HarmonyDBArchiveTooOld"}', value: 1 }
           - { labels: '{alertname="HarmonyDBArchiveDegraded"}', value: 1 }
           - { labels: '{alertname="HarmonyDBProjectionLags"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBDeletedEventsHeld"}', value: 1 }
           - { labels: '{alertname="HarmonyDBJobGivenUp"}', value: 1 }
           - { labels: '{alertname="HarmonyDBJobOverdue"}', value: 1 }
           - { labels: '{alertname="HarmonyDBQueueBacklog"}', value: 1 }

@@ -176,6 +176,14 @@ groups:
           summary: "The projection {{ $labels.projection }}, version {{ $labels.version }}, is over a minute behind."
           description: harmony projections list shows its owner and errors. A rebuild lags until it has caught up.
 
+      - alert: HarmonyDBDeletedEventsHeld
+        expr: max by (job, database, projection, version) (harmonydb_store_held_bytes) > 8 * 1024 * 1024
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Version {{ $labels.version }} of the projection {{ $labels.projection }} keeps deleted events."
+          description: harmony projections list shows why it is behind. Let it catch up, or drop it if it is retired.
+
       - alert: HarmonyDBJobGivenUp
         expr: max by (job, database, job_name) (harmonydb_job_given_up unless harmonydb_job_paused == 1) > 0
         for: 1m

@@ -118,7 +118,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     /// </summary>
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(
         CancellationToken cancellationToken = default) =>
-        _store.CheckHealthAsync(base.CheckHealthAsync(cancellationToken), cancellationToken);
+        _store.CheckHealthAsync(base.CheckHealthAsync(cancellationToken), HeldEventsCheck.ProblemOf, cancellationToken);
 
     /// <inheritdoc/>
     protected override async Task<IImmutableList<Exception?>?> WriteMessagesAsync(
@@ -156,7 +156,11 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             "delete",
             persistenceId,
             RecoveredWriter.Of(_caller.Find()),
-            streams => streams.DeleteAsync(persistenceId, toSequenceNr, cancellationToken),
+            async streams =>
+            {
+                await _store.PassDeleteGateAsync(cancellationToken).ConfigureAwait(false);
+                await streams.DeleteAsync(persistenceId, toSequenceNr, cancellationToken).ConfigureAwait(false);
+            },
             cancellationToken);
 
     /// <inheritdoc/>

@@ -31,7 +31,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     /// <inheritdoc cref="HarmonyJournal.CheckHealthAsync"/>
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(
         CancellationToken cancellationToken = default) =>
-        _store.CheckHealthAsync(base.CheckHealthAsync(cancellationToken), cancellationToken);
+        _store.CheckHealthAsync(base.CheckHealthAsync(cancellationToken), findProblem: null, cancellationToken);
 
     /// <inheritdoc/>
     protected override Task<SelectedSnapshot?> LoadAsync(

@@ -194,15 +194,23 @@ internal sealed class PluginStore
     public Task ProbeAsync(CancellationToken token) => _streams.Value.Probe.GetAsync("health", token);
 
     /// <summary>Adds a linearizable read to the health of the plugin's circuit breaker.</summary>
+    /// <param name="breaker">That health.</param>
+    /// <param name="findProblem">Finds what degrades the plugin in its journal's counters; null for nothing.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     public async Task<PersistenceHealthCheckResult> CheckHealthAsync(
-        Task<PersistenceHealthCheckResult> breaker, CancellationToken cancellationToken)
+        Task<PersistenceHealthCheckResult> breaker,
+        Func<JournalStatistics, string?>? findProblem,
+        CancellationToken cancellationToken)
     {
         BackgroundWork.Begin();
         PersistenceHealthCheckResult result = await breaker.ConfigureAwait(false);
         try
         {
-            await ProbeAsync(cancellationToken).ConfigureAwait(false);
-            return result;
+            JournalStatistics journal =
+                await _streams.Value.Probe.StatisticsAsync(cancellationToken).ConfigureAwait(false);
+            return result.Status == PersistenceHealthStatus.Healthy && findProblem?.Invoke(journal) is { } problem
+                ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Degraded, problem, null, result.Data)
+                : result;
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -243,6 +251,10 @@ internal sealed class PluginStore
     /// <summary>Finds out in which forms <see cref="Serializer"/> may write, which takes one request at most.</summary>
     public async ValueTask LearnFormsAsync(CancellationToken cancellationToken) =>
         await _forms.Value.AreNewAsync(cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Waits until this node's projections exist, so that deleted events are kept for them.</summary>
+    public Task PassDeleteGateAsync(CancellationToken cancellationToken) =>
+        _gate.WhenOpenForDeletes(_settings.PluginId).WaitAsync(cancellationToken);
 
     /// <summary>Waits for the <see cref="WriteGate"/>, within a call's time.</summary>
     public async ValueTask PassGateAsync(CancellationToken cancellationToken)

@@ -38,6 +38,24 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     }
 
     [Fact]
+    public async Task DeletedEvent_ThatHoldsUpAProjection_CanStillBeSkipped()
+    {
+        var projections = new HarmonyProjections(host.System);
+        await _plugins.Streams.AppendAsync(new("a", [new(1, new byte[] { 255 })]));
+        await _plugins.WriteAsync("a", 2, "good");
+        projections.Start(new Chain(_plugins.Identifier) { JournalPluginId = _plugins.JournalId });
+        await _plugins.DeleteAsync("a", 2);
+        await projections.UntilAsync(_plugins.Identifier, status => status is { Failure: not null, HeldEvents: 2 });
+
+        RepairResult skipped = await Repairs.SkipAsync(await ReadAsync("a", 1), Why);
+
+        Assert.Equal(RepairOutcome.Done, skipped.Outcome);
+        Assert.Equal(Link.Of("good"), await projections.LinkAsync(_plugins.Identifier));
+        await Testing.Poll.UntilAsync(
+            "they are gone", async () => (await _plugins.Streams.StatisticsAsync()).Events == 0);
+    }
+
+    [Fact]
     public async Task UnreadableEvent_IsSkipped_AndItsActorAndAStuckProjectionGoOn()
     {
         var projections = new HarmonyProjections(host.System);

@@ -314,6 +314,12 @@ describe('web console', () => {
     await see('The notice is dismissed.');
     assert.equal(await node.get('/harmony/projections/state/balances/2/repaired'), undefined);
 
+    await put('state/behind/1/checkpoint', { definition: { kind: 'read-model', journal: 'held' } });
+    await node.call('journal/write', { journal: 'held', stream: 'a', append: { events: [{ sequence_number: 1 }] } });
+    await node.call('journal/write', { journal: 'held', stream: 'a', delete_through: 1 });
+    await see('It keeps deleted events in the store until it has handled them or is dropped: 1,');
+    await node.call('journal/write', { journal: 'held', stream: 'a', purge: true });
+
     await press('Pause', row('balances v2'));
     await row('balances v2').getByText('Paused').waitFor();
     assert.equal(await node.get('/harmony/projections/state/balances/2/owner'), undefined);

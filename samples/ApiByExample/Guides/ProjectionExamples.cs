@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Query;
@@ -77,28 +76,12 @@ internal static class ProjectionExamples
             _search.UpsertAsync(batch.Events, token);
     }
 
-    public sealed class Account : ReceivePersistentActor
+    public sealed class Account(string id) : ReceivePersistentActor
     {
-        public Account(string id, HarmonyProjections projections)
-        {
-            PersistenceId = id;
-
-            Command<SaveSnapshotSuccess>(saved =>
-            {
-                long through = saved.Metadata.SequenceNr;
-                projections.WaitAsync("balances", new CancellationTokenSource(TimeSpan.FromMinutes(1)).Token)
-                    .PipeTo(Self, success: () => new Projected(through));
-            });
-            Command<Projected>(projected => DeleteMessages(projected.Through));
-            Command<Status.Failure>(_ => { }); // The next snapshot tries again.
-        }
-
-        public override string PersistenceId { get; }
+        public override string PersistenceId => id;
     }
 
     public sealed record Deposited(string Account, long Amount);
-
-    public sealed record Projected(long Through);
 
     public sealed record SendStatement;
 

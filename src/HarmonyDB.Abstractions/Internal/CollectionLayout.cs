@@ -10,7 +10,7 @@ internal enum WorkClass
     /// <summary>It removes a queue's item: a claim, a renewal, a retry, or an acknowledgement with writes.</summary>
     Queue = 1,
 
-    /// <summary>It puts nothing but the state of jobs.</summary>
+    /// <summary>It puts nothing but the state of jobs, or drops a projection, which frees what that holds.</summary>
     Jobs = 2,
 }
 
@@ -26,13 +26,19 @@ internal static class CollectionLayout
     public static WorkClass ClassOf(IEnumerable<(ReadOnlyMemory<byte> Key, bool IsPut)> writes, bool addsEvents = false)
     {
         (bool puts, bool putsOthers, bool removesItem) = (addsEvents, addsEvents, false);
+        (bool drops, bool putsCheckpoint) = (false, false);
         foreach ((ReadOnlyMemory<byte> key, bool isPut) in writes)
         {
+            bool isOfDrop = isPut && ProjectionKeys.IsOfDrop(key.Span);
+            bool isCheckpoint = isPut && ProjectionKeys.IsCheckpoint(key.Span);
             puts |= isPut;
-            putsOthers |= isPut && !key.Span.StartsWith(Jobs);
+            drops |= isOfDrop;
+            putsCheckpoint |= isCheckpoint;
+            putsOthers |= isPut && !key.Span.StartsWith(Jobs) && !isOfDrop && !isCheckpoint;
             removesItem |= !isPut && IsItem(key.Span);
         }
 
+        putsOthers |= putsCheckpoint && !drops;
         return puts && !putsOthers ? WorkClass.Jobs : puts && removesItem ? WorkClass.Queue : WorkClass.None;
     }
 

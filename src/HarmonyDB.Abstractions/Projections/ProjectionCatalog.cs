@@ -17,7 +17,7 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
 {
     private const int KeysPerDropStep = 1000;
 
-    // The checkpoint may stay as it is when the awaited event is deleted.
+    // The checkpoint may stay as it is when the awaited event is purged.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
 
     // With time for the commit.
@@ -343,6 +343,8 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(stored.Checkpoint);
         StoredEvent? next = await NextAsync(checkpoint, cancellationToken).ConfigureAwait(false);
         var count = new RangeRequest(keys.Parked, RangeEnd.OfPrefix(keys.Parked)) { CountOnly = true };
+        ProjectionHold[] holds =
+            next is null ? [] : await HoldsAsync(keys, checkpoint, cancellationToken).ConfigureAwait(false);
         return status with
         {
             State = checkpoint.HasCaughtUp ? ProjectionState.Running : ProjectionState.CatchingUp,
@@ -350,9 +352,19 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
             Lag = TimeSpan.FromTicks(next is null ? 0 : Math.Max(0, DateTime.UtcNow.Ticks - next.Timestamp)),
             Failure = stored.Failure is null ? null : ProjectionJson.DecodeFailure(stored.Failure),
             Parked = (await database.RangeAsync(count, cancellationToken).ConfigureAwait(false)).Count,
+            HeldEvents = holds.Sum(hold => hold.Events),
+            HeldBytes = holds.Sum(hold => hold.Bytes),
             MissedPosition = checkpoint.MissedPosition,
             RestoredPosition = checkpoint.RestoredPosition,
         };
+    }
+
+    private async Task<ProjectionHold[]> HoldsAsync(
+        ProjectionKeys keys, ProjectionCheckpoint checkpoint, CancellationToken cancellationToken)
+    {
+        JournalStatistics journal = await database.Streams(checkpoint.Definition.Journal)
+            .StatisticsAsync(cancellationToken).ConfigureAwait(false);
+        return [.. journal.Holds.Where(hold => hold.Name == keys.Name && hold.Version == keys.Version)];
     }
 
     // Makes a change, fences the owner, and has the nodes elect another one, which then reads the change.

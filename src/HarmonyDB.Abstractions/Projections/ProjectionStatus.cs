@@ -23,7 +23,18 @@ public sealed record ProjectionStatus(string Name, int Version)
     /// <summary>The number of parked events.</summary>
     public long Parked { get; init; }
 
-    /// <summary>The position of the newest event that was deleted before it could be handled; null for none.</summary>
+    /// <summary>
+    /// The number of deleted events that the journal keeps until it has handled them. Dropping it frees their space.
+    /// </summary>
+    public long HeldEvents { get; init; }
+
+    /// <summary>The size of the <see cref="HeldEvents"/> with their tags, without indexes.</summary>
+    public long HeldBytes { get; init; }
+
+    /// <summary>
+    /// The position of the newest event that it has missed, since that was deleted before this version began; null for
+    /// none. The events of a purged stream do not count.
+    /// </summary>
     public long? MissedPosition { get; init; }
 
     /// <summary>

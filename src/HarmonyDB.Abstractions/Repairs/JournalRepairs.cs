@@ -45,6 +45,7 @@ public sealed class JournalRepairs
             After = sequenceNumber - 1,
             Through = sequenceNumber,
             IncludeSkipped = true,
+            IncludeHeld = true,
         };
         return (await _streams.ReadAsync(query, cancellationToken).FirstOrDefaultAsync(cancellationToken)
             .ConfigureAwait(false))?[0];

@@ -128,6 +128,9 @@ public sealed record EventQuery
     /// <summary>Whether to return the events that <see cref="JournalRepairs"/> has skipped, too.</summary>
     public bool IncludeSkipped { get; init; }
 
+    /// <summary>Whether to return the deleted events that a projection has yet to handle, too.</summary>
+    internal bool IncludeHeld { get; init; }
+
     /// <summary>
     /// Gets the position of an event that was deleted before the query reached it, no later than the page that passes
     /// that position. Only a node calls it, and not for the query of one stream.
@@ -180,4 +183,16 @@ public sealed record StreamListPage(IReadOnlyList<StreamInfo> Streams, long Curs
 /// <param name="SnapshotBytes">Their size.</param>
 /// <param name="Pending">Large writes that are in progress, and deletes whose space is not free yet.</param>
 public sealed record JournalStatistics(
-    long Position, long Streams, long Events, long EventBytes, long Snapshots, long SnapshotBytes, long Pending);
+    long Position, long Streams, long Events, long EventBytes, long Snapshots, long SnapshotBytes, long Pending)
+{
+    private readonly IReadOnlyList<ProjectionHold>? _holds;
+
+    /// <summary>The deleted events that it keeps for projections. They are not <see cref="Pending"/>.</summary>
+    internal IReadOnlyList<ProjectionHold> Holds
+    {
+        get => _holds ?? [];
+
+        // Equal counters without holds are then equal records.
+        init => _holds = value.Count == 0 ? null : value;
+    }
+}

@@ -298,7 +298,10 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             .ReadOneAsync(JournalMethods.Statistics, request, StatisticsResponse.Parser, cancellationToken)
             .ConfigureAwait(false);
         return new JournalStatistics(
-            s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
+            s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending)
+        {
+            Holds = [.. s.Holds.Select(h => new ProjectionHold(h.Projection, h.Version, h.Events, h.Bytes))],
+        };
     }
 
     /// <inheritdoc/>
@@ -332,6 +335,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             Limit = query.Limit,
             Follow = query.Follow,
             IncludeSkipped = query.IncludeSkipped,
+            IncludeHeld = query.IncludeHeld,
             AsOf = CommitConversions.ToMessage(query.AsOf),
         };
         switch (query)

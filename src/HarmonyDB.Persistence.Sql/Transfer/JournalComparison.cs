@@ -204,8 +204,13 @@ internal sealed class JournalComparison(
             counters = await store.StatisticsAsync(context.Token).ConfigureAwait(false);
         }
 
-        return counters.Events == figures.Events
+        // Those that a projection holds stay.
+        long events = counters.Holds is []
+            ? counters.Events
+            : await store.PagesAsync(new EventQuery(), context.Token)
+                .Select(page => (long)page.Count).SumAsync(context.Token).ConfigureAwait(false);
+        return events == figures.Events
             ? null
-            : $"SQL has {Count(figures.Events, "event")}, and HarmonyDB {counters.Events}; verify names the first";
+            : $"SQL has {Count(figures.Events, "event")}, and HarmonyDB {events}; verify names the first";
     }
 }

@@ -24,6 +24,7 @@ internal static class FirstCheckpoint
         {
             Start = start,
             Position = start,
+            IncludesInternalEvents = context.Projection.IncludesInternalEvents,
             PreviousPosition = await PreviousPositionAsync(context, started, cancellationToken).ConfigureAwait(false),
         };
         return new PutRequest(context.Keys.Checkpoint, ProjectionJson.Encode(first));
@@ -51,9 +52,10 @@ internal static class FirstCheckpoint
 
                 return;
             }
-            catch (Exception e) when (e is InvalidDataException or AuthException && !context.Projection.StartsAtEnd)
+            catch (Exception e) when (
+                e is InvalidDataException or AuthException or DiskSpaceException && !context.Projection.StartsAtEnd)
             {
-                // The projection's runner meets the same error, and reports it.
+                // Deletes wait for this, and must be able to free space. The projection's runner reports the error.
                 return;
             }
             catch (Exception e) when (e is HarmonyException or InvalidDataException or OperationCanceledException)

@@ -96,7 +96,7 @@ public abstract class Projection
     } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Whether it stays healthy when events were deleted before it got them. Its status reports them in any case.
+    /// Whether it stays healthy when events were deleted before this version began. Its status reports them anyway.
     /// </summary>
     public bool AllowsMissedEvents { get; init; }
 

@@ -72,7 +72,9 @@ internal static class ProjectionHealth
                 $"misses events that were deleted before it got them; the newest had offset {missed}.",
             _ => null,
         };
-        return problem is null ? null : $"The projection {context.Keys} {problem}";
+        string held =
+            status.HeldEvents > 0 ? $" It {HeldEventsCheck.Describe(status.HeldEvents, status.HeldBytes)}" : "";
+        return problem is null ? null : $"The projection {context.Keys} {problem}{held}";
     }
 
     // Parked events stay until a rebuild. If they degraded the check, they would hide every later problem.

@@ -57,8 +57,8 @@ internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projecti
     public void NotDisposed(Exception error) => log.Error(error, "Disposing the projection {0} failed.", projection);
 
     public void Missed(long position) => log.Warning(
-        "The projection {0} misses events that were deleted before it got them; the newest had offset {1}. Call "
-        + "WaitAsync before DeleteMessages, and keep the events that a rebuild needs.",
+        "The projection {0} misses events that were deleted before it got them; the newest had offset {1}. A "
+        + "new version gets only the events that remain. If those suffice, set AllowsMissedEvents.",
         projection,
         position);
 

@@ -93,7 +93,8 @@ internal sealed class ProjectionNode : IExtension
             Task begun = RunInBackground(() => FirstCheckpoint.EnsureAsync(context, now, stopping));
             context.Gate.Begun = begun;
 
-            // The host's start cannot wait for a quorum, so the node's writes wait for the checkpoint.
+            // The host's start cannot wait for a quorum, so the node's deletes or all its writes wait instead.
+            WriteGate.Of(_system).CloseForDeletesUntil(journal.PluginId, begun);
             if (context.Projection.StartsAtEnd)
             {
                 WriteGate.Of(_system).CloseUntil(journal.PluginId, begun);

@@ -85,7 +85,12 @@ internal sealed class ProjectionWorker(
         // If the target was elsewhere, that was the cause of the last failure, and no event.
         bool hasMoved = checkpoint.TargetPosition != term.Checkpoint.TargetPosition;
         _sizer.SinglyThrough = hasMoved ? 0 : _sizer.SinglyThrough;
-        await CommitAsync(checkpoint with { ClusterId = term.ClusterId }, new(0)).ConfigureAwait(false);
+        checkpoint = checkpoint with
+        {
+            ClusterId = term.ClusterId,
+            IncludesInternalEvents = context.Projection.IncludesInternalEvents,
+        };
+        await CommitAsync(checkpoint, new(0)).ConfigureAwait(false);
         if (term.Failure is { Position: var failed }
             && (hasMoved || await context.Events.LastAsync(failed - 1, failed, aborted).ConfigureAwait(false) is null))
         {

@@ -12,7 +12,7 @@ internal sealed class StreamUpkeep(TimeSpan uploadTimeout)
     // For each open upload, as the command that would drop it: when it was first seen with its number of chunks.
     private Dictionary<StreamCommand, TimeSpan> _unchangedSince = [];
 
-    // The applied index at which there was neither an upload nor garbage.
+    // The applied index at which there was neither an upload nor anything to sweep.
     private ulong? _idleAt;
 
     /// <summary>One step of freeing space.</summary>
@@ -48,7 +48,8 @@ internal sealed class StreamUpkeep(TimeSpan uploadTimeout)
         _unchangedSince = open;
         List<Command> due =
             [.. open.Where(u => now - u.Value >= uploadTimeout).Take(16).Select(u => new Command { Stream = u.Key })];
-        if (due.Count > 0 || !new TreeView(snapshot, StreamLayout.NameOf(StreamTree.Garbage)).IsEmpty)
+        if (due.Count > 0 || !new TreeView(snapshot, StreamLayout.NameOf(StreamTree.Garbage)).IsEmpty
+            || HoldRecord.AnyIsPassed(snapshot))
         {
             due.Add(Sweep);
         }

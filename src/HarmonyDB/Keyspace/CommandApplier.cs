@@ -45,7 +45,7 @@ internal sealed class CommandApplier(
 
     /// <summary>The writer of the event streams, which is created when it is first used.</summary>
     public EventStreamWriter Streams =>
-        writer.Streams ??= new(transaction, stateMachine.ChangeDeferredIndex(), writer.Reads, writer.Packing);
+        writer.Streams ??= new(transaction, stateMachine.ChangeDeferredIndex(), writer);
 
     private long RoomOfResult => AreResultsAwaited ? Math.Max(_roomOfEntry, KeyspaceLayout.SmallAnswerBytes) : 0;
 

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Text.Json;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Keyspace;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Telemetry;
@@ -72,6 +73,11 @@ internal sealed class NodeGauges : IDisposable
         Gauge(
             "harmonydb.store.size.in_use", () => Store(files(), s => (s.PageCount - s.FreePageCount) * s.PageSizeBytes),
             "By", "The part of the store's file that holds live pages.");
+        _meter.CreateObservableGauge(
+            "harmonydb.store.held",
+            () => HeldBytes(files()),
+            "By",
+            "Deleted events that the store keeps until a projection has handled them.");
         _meter.CreateObservableGauge(
             "harmonydb.disk.free", () => FreeBytes(files()), "By", "Free space of the volume, without the reserve.");
         Gauge(
@@ -158,6 +164,26 @@ internal sealed class NodeGauges : IDisposable
     // Closed files have no series, since 0 would mean a full disk.
     private IEnumerable<Measurement<long>> FreeBytes(NodeFiles? files) =>
         files is null ? [] : [new Measurement<long>(files.MeasureFreeBytes(), _tags)];
+
+    private IEnumerable<Measurement<long>> HeldBytes(NodeFiles? files)
+    {
+        try
+        {
+            using ReadTransaction? read = files?.BeginRead();
+            return
+            [
+                .. from record in read is null ? [] : HoldRecord.All(read)
+                   group record.Totals.Bytes by (record.Totals.Name, record.Totals.Version) into held
+                   select new Measurement<long>(
+                       held.Sum(), [.. _tags, new("projection", held.Key.Name), new("version", held.Key.Version)]),
+            ];
+        }
+        catch (Exception e) when (e is ObjectDisposedException or HarmonyException or IOException)
+        {
+            // The node has stopped, or its store is damaged. Other gauges show that.
+            return [];
+        }
+    }
 
     private static bool HasAlarm(NodeFiles? files, AlarmKind kind) =>
         files is not null && files.Keyspace.Alarms.All.Any(alarm => alarm.Kind == kind);

@@ -306,7 +306,10 @@ internal sealed class EventStreams(
     {
         JournalState s = (await ReadOneAsync(Query(Kind.Statistics), cancellationToken).ConfigureAwait(false)).Journal;
         return new JournalStatistics(
-            s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
+            s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending)
+        {
+            Holds = [.. s.Holds.Select(hold => new ProjectionHold(hold.Name, hold.Version, hold.Events, hold.Bytes))],
+        };
     }
 
     /// <inheritdoc/>
@@ -355,6 +358,7 @@ internal sealed class EventStreams(
         }
 
         wire.IncludesSkipped = query.IncludeSkipped;
+        wire.IncludesHeld = query.IncludeHeld;
         wire.ReportsMissed = query is { OnMissed: not null, Stream: null };
         wire.MissedByRule = query.MissedByRule;
         wire.AsOf = CommitEncoding.ToWire(query.AsOf);

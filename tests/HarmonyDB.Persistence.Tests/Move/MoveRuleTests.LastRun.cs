@@ -1,3 +1,4 @@
+using HarmonyDB.Client;
 using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
@@ -52,6 +53,21 @@ public sealed partial class MoveRuleTests
 
         Assert.Contains(difference, text, StringComparison.Ordinal);
         Assert.Contains("--journal sql=NAME", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task LastRun_DoesNotCountTheDeletedEventsThatAProjectionHolds()
+    {
+        SqlPlace source = await SqliteAsync(MoreEvents);
+        await MoveAsync(source, 0);
+        var checkpoint = new ProjectionCheckpoint(new("read-model", ""), 1);
+        await WithDatabaseAsync(
+            db => db.PutAsync(new ProjectionKeys("p", 1).Checkpoint, ProjectionJson.Encode(checkpoint)));
+        await source.RunAsync("DELETE FROM journal WHERE ordering = 1");
+
+        await MoveAsync(source, 0, "", "--last-run");
+
+        await WithStreamsAsync(async streams => Assert.Single((await streams.StatisticsAsync()).Holds));
     }
 
     [Fact]

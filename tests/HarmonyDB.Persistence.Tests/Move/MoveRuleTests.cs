@@ -356,12 +356,14 @@ public sealed partial class MoveRuleTests(SqlServers servers) : IClassFixture<Sq
         return $"{output}";
     }
 
-    private async Task WithStreamsAsync(Func<IEventStreams, Task> use)
+    private Task WithStreamsAsync(Func<IEventStreams, Task> use) => WithDatabaseAsync(db => use(db.Streams()));
+
+    private async Task WithDatabaseAsync(Func<IHarmonyDb, Task> use)
     {
         var system = ActorSystem.Create("reader", $"akka.loglevel = OFF\nharmony.data-dir = {HoconPath.Quote(Data)}");
         try
         {
-            await use(HarmonyDb.Connect(system).Streams());
+            await use(HarmonyDb.Connect(system));
         }
         finally
         {

@@ -39,7 +39,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         var projections = _nodes.HostOf(system).Services.GetRequiredService<HarmonyProjections>();
         HarmonyDb database = HarmonyDb.Get(system);
 
-        // Each round stands for one period of the compaction. The events are deleted as the manual advises.
+        // Each round stands for one period of the compaction.
         List<long> sizes = [];
         List<int> backups = [];
         for (int round = 0; round < 48; round++)
@@ -64,6 +64,35 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         // Replaced pages stay in use for two checkpoints, so a late checkpoint raises single rounds.
         Assert.True(sizes[^8..].Min() <= 1.1 * sizes[20..28].Max(), $"The store grew: {string.Join(' ', sizes)}");
         await Poll.UntilAsync("it is healthy", async () => (await HealthAsync(system)).Status == HealthStatus.Healthy);
+    }
+
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task RetiredProjection_ThatHoldsEvents_IsNamed_AndCanBeDroppedInAFullStore()
+    {
+        ActorSystem system = await _nodes.StartAsync(
+            akka => akka.WithHarmonyDb(_nodes.In("local", "store.quota-bytes = 1GiB")).WithHarmonyPersistence());
+        var plugins = new Plugins(system);
+        HarmonyDb database = HarmonyDb.Get(system);
+        var health = _nodes.HostOf(system).Services.GetRequiredService<HealthCheckService>();
+        await using (var node = new OtherNode(plugins))
+        {
+            await node.Run(new Chain("retired")).WaitAsync("retired", 1).WaitAsync(Plugins.Timeout);
+        }
+
+        await plugins.Streams.AppendAsync(
+            new("a", [.. Enumerable.Range(1, 9).Select(number => new StreamEvent(number, new byte[1 << 20]))]));
+        await plugins.Streams.DeleteAsync("a", 9);
+
+        await Poll.UntilAsync("the health names it", async () => (await health.CheckHealthAsync()).Entries.Values.Any(
+            entry => entry is { Status: HealthStatus.Degraded, Description: { } text }
+                && text.Contains("keeps 9 deleted events", StringComparison.Ordinal)
+                && text.Contains("harmony projections drop retired 1", StringComparison.Ordinal)));
+        Assert.InRange(MeasureHeldBytes("retired"), 9 << 20, 10 << 20);
+
+        await database.RaiseAlarmAsync(new((await database.StatusAsync()).Header.MemberId, AlarmKind.NoSpace));
+        Assert.True(await new ProjectionCatalog(database).DropAsync("retired", 1));
+        await Poll.UntilAsync("the events are gone", async () => (await plugins.Streams.StatisticsAsync()).Events == 0);
     }
 
     [Fact]
@@ -280,6 +309,24 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         await projections.DropAsync(Name, 1);
         Assert.Equal(Link.Of("e10", "e12", "e14"), await projections.LinkAsync(Name));
         Assert.Equal(8, (await projections.StatusAsync(Name)).MissedPosition);
+    }
+
+    private static long MeasureHeldBytes(string projection)
+    {
+        long held = 0;
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Name == "harmonydb.store.held")
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>(
+            (_, bytes, tags, _) => held += tags.ToArray().Contains(new("projection", projection)) ? bytes : 0);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return held;
     }
 
     private static MeterListener Listen(ConcurrentDictionary<string, double> measured)

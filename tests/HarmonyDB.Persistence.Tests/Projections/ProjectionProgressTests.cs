@@ -194,6 +194,10 @@ public class ProjectionProgressTests(ProjectionHost host) : IClassFixture<Projec
         await _plugins.WriteAsync("/system/sharding/cart/7/alice", 1, "an entity's");
         await _plugins.Streams.DeleteAsync("/sharding/cartShard/7", deleted);
 
+        // A projection would hold an event of its own that is not swept yet.
+        await Testing.Poll.UntilAsync(
+            "it is swept", async () => !isAsked || (await _plugins.Streams.StatisticsAsync()).Pending == 0);
+
         _projections.Start(new Chain(Name) { JournalPluginId = Journal, IncludesInternalEvents = isAsked });
 
         Assert.Equal(handled, (await _projections.LinkAsync(Name)).Count);

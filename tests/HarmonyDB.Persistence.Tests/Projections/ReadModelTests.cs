@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
+using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.ProjectionCalls;
 
@@ -153,7 +154,7 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     }
 
     [Fact]
-    public async Task Wait_WhenTheAwaitedEventIsDeleted_Returns()
+    public async Task Wait_WhenTheAwaitedEventIsPurged_Returns()
     {
         _projections.Start(new Chain(Name) { JournalPluginId = _plugins.JournalId });
         await _projections.WaitForAsync(Name);
@@ -163,14 +164,14 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
             () => _projections.WaitAsync(Name, new CancellationTokenSource(200).Token));
         Task waiting = _projections.WaitForAsync(Name);
 
-        await _plugins.Streams.DeleteAsync("a", 1);
+        await _plugins.Streams.PurgeAsync("a");
 
         await waiting;
         Assert.Equal(ProjectionState.Paused, (await _projections.StatusAsync(Name)).State);
     }
 
     [Fact]
-    public async Task FailingEvent_ThatIsDeleted_EndsTheFailure()
+    public async Task FailingEvent_ThatIsPurged_EndsTheFailure()
     {
         await _plugins.WriteAsync("a", 1, "bad");
         _projections.Start(new Chain(Name)
@@ -182,7 +183,23 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 
         await _plugins.Streams.PurgeAsync("a");
 
-        await _projections.UntilAsync(Name, status => status is { State: ProjectionState.Running, MissedPosition: 1 });
+        await _projections.UntilAsync(
+            Name, status => status is { State: ProjectionState.Running, MissedPosition: null });
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5000)]
+    public async Task Rebuild_AfterAPurge_MissesNothing(int purged)
+    {
+        await _plugins.WriteAsync("erased", 1, Texts(0, purged));
+        await _plugins.WriteAsync("a", 1, "kept");
+        await _plugins.Streams.PurgeAsync("erased");
+
+        _projections.Start(new Chain(Name) { JournalPluginId = _plugins.JournalId });
+
+        Assert.Equal(Link.Of("kept"), await _projections.LinkAsync(Name));
+        Assert.Null((await _projections.StatusAsync(Name)).MissedPosition);
     }
 
     [Theory]
@@ -197,6 +214,7 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         await _plugins.WriteAsync("c", 1, Plugins.Tag("kept", "mine", "third"));
         await _plugins.Streams.DeleteAsync("b", 1);
         await _plugins.Streams.DeleteAsync("a", deleted);
+        await UntilEventsAsync(1);
 
         _projections.Start(new Chain(Name) { JournalPluginId = _plugins.JournalId, Tag = tag });
 
@@ -204,27 +222,40 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         Assert.Equal(missed, (await _projections.StatusAsync(Name)).MissedPosition);
     }
 
-    [Fact]
-    public async Task Deletes_AfterWait_AreNotMissed_ButThoseDuringAPauseAre()
+    [Theory]
+    [InlineData(new object[] { new string[0] })]
+    [InlineData(new object[] { new[] { "t" } })]
+    [InlineData(new object[] { new[] { "t", "u" } })]
+    public async Task Deletes_DuringAPause_LeaveRecoveriesAtOnce_AndStillReachTheProjection(string[] tags)
     {
-        _projections.Start(new Chain(Name) { JournalPluginId = _plugins.JournalId, Tag = "t" });
-        for (int i = 1; i <= 10; i++)
-        {
-            await _plugins.WriteTaggedAsync("t", "a", i, $"e{i}");
-            await _projections.WaitForAsync(Name);
-            await _plugins.Streams.DeleteAsync("a", i);
-        }
-
-        await _projections.SetPausedAsync(Name, false);
-        await _plugins.WriteTaggedAsync("t", "a", 11, "e11");
-        Assert.Equal(Link.Of(Texts(1, 11)), await _projections.LinkAsync(Name));
-        Assert.Null((await _projections.StatusAsync(Name)).MissedPosition);
-
+        _projections.Start(new Chain(Name) { JournalPluginId = _plugins.JournalId, Tags = tags });
+        await _plugins.WriteTaggedAsync("t", "a", 1, Texts(1, 2));
+        await _projections.WaitForAsync(Name);
         await _projections.SetPausedAsync(Name, true);
-        await _plugins.WriteTaggedAsync("t", "a", 12, "e12");
-        await _plugins.Streams.DeleteAsync("a", 12);
+        await _plugins.WriteTaggedAsync("t", "a", 3, Texts(3, 8));
+
+        await _plugins.DeleteAsync("a", 10);
+
+        Assert.Empty(await _plugins.PayloadsAsync("a"));
+        await UntilEventsAsync(8);
+        ProjectionStatus paused = await _projections.StatusAsync(Name);
+        Assert.Equal((8, (await _plugins.Streams.StatisticsAsync()).EventBytes), (paused.HeldEvents, paused.HeldBytes));
+
         await _projections.SetPausedAsync(Name, false);
-        await _projections.UntilAsync(Name, status => status.MissedPosition == 12);
+        Assert.Equal(Link.Of(Texts(1, 10)), await _projections.LinkAsync(Name));
+        Assert.Null((await _projections.StatusAsync(Name)).MissedPosition);
+        await UntilEventsAsync(0);
+    }
+
+    [Fact]
+    public async Task Delete_RightAfterTheFirstStart_WaitsUntilTheProjectionExists()
+    {
+        await _plugins.WriteAsync("a", 1, "first");
+
+        _projections.Start(new Chain(Name) { JournalPluginId = _plugins.JournalId });
+        await _plugins.DeleteAsync("a", 1);
+
+        Assert.Equal(Link.Of("first"), await _projections.LinkAsync(Name));
     }
 
     [Fact]
@@ -449,6 +480,10 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         return await ProjectionTerm.BeginAsync(
             context, await StoredProjection.ReadAsync(Database, context.Keys, default), default);
     }
+
+    private Task UntilEventsAsync(long count) => Poll.UntilAsync(
+        $"the journal has {count} events",
+        async () => await _plugins.Streams.StatisticsAsync() is { Pending: 0, Events: var events } && events == count);
 
     public sealed class Connected(ConnectedHost host) : ReadModelTests(host), IClassFixture<ConnectedHost>;
 }

@@ -20,6 +20,7 @@ public sealed class DeletionMarkTests
         var random = new Random(seed);
         List<(string Stream, long Number, string Tag)> events = [];
         HashSet<int> deleted = [];
+        HashSet<string> purged = [];
         for (int step = 0; step < 30; step++)
         {
             string stream = $"s{step}";
@@ -32,8 +33,17 @@ public sealed class DeletionMarkTests
             events.AddRange(added.Select(e => (stream, e.SequenceNumber, e.Tags.Single())));
 
             string victim = $"s{random.Next(step + 1)}";
-            long through = random.Next(4) == 0 ? long.MaxValue : random.Next(120);
-            await (through == long.MaxValue ? streams.PurgeAsync(victim) : streams.DeleteAsync(victim, through));
+            long through = random.Next(4) == 0 ? 0 : random.Next(1, 120);
+            if (through == 0)
+            {
+                // A purge is not reported. What was deleted before it stays reported, once that has been swept.
+                fixture.Sweep();
+                await streams.PurgeAsync(victim);
+                purged.Add(victim);
+            }
+
+            through = purged.Contains(victim) ? 0 : through;
+            await streams.DeleteAsync(victim, through);
             deleted.UnionWith(Enumerable.Range(1, events.Count)
                 .Where(position => events[position - 1].Stream == victim && events[position - 1].Number <= through));
 

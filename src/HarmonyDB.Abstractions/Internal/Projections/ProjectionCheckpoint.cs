@@ -57,6 +57,10 @@ internal sealed record ProjectionCheckpoint(ProjectionDefinition Definition, ulo
     /// <summary>The most events of the next batch, after one that was too slow; null for no limit.</summary>
     public int? BatchLimit { get; init; }
 
+    /// <summary>Whether the journal also keeps the deleted events of <see cref="InternalStreams"/> for it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IncludesInternalEvents { get; init; }
+
     /// <summary>Whether it has reached the end of the journal once.</summary>
     public bool HasCaughtUp { get; init; }
 

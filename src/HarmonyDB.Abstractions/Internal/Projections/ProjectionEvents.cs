@@ -2,7 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace HarmonyDB.Client;
 
-/// <summary>The events that a definition selects. One with several of its tags counts once. Thread-safe.</summary>
+/// <summary>
+/// The events that a definition selects, with the deleted ones that are held. One with several of its tags counts once.
+/// Thread-safe.
+/// </summary>
 internal sealed class ProjectionEvents(
     IHarmonyDb database, ProjectionDefinition definition, SharedBarrier? barrier = null)
 {
@@ -28,7 +31,7 @@ internal sealed class ProjectionEvents(
     public IAsyncEnumerable<IReadOnlyList<StoredEvent>> FollowAsync(
         long after, Action<long> missed, CancellationToken cancellationToken)
     {
-        var query = new EventQuery { After = after, OnMissed = missed };
+        var query = new EventQuery { After = after, OnMissed = missed, IncludeHeld = true };
         return _tags is [var only]
             ? _streams.ReadAsync(query with { Tag = only, Follow = true }, cancellationToken)
             : new ProjectionEvents(database, definition, new SharedBarrier()).MergeAsync(query, cancellationToken);
@@ -83,6 +86,7 @@ internal sealed class ProjectionEvents(
     }
 
     private IEnumerable<Task<StoredEvent?>> OneOfEachTag(EventQuery query, CancellationToken cancellationToken) =>
-        _tags.Select(async tag => (await _streams.ReadAsync(query with { Tag = tag, Limit = 1 }, cancellationToken)
+        _tags.Select(async tag => (await _streams
+            .ReadAsync(query with { Tag = tag, Limit = 1, IncludeHeld = true }, cancellationToken)
             .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false))?[0]);
 }

@@ -95,6 +95,15 @@ internal sealed class ProjectionKeys
             ? new ProjectionKeys(name, version)
             : null;
 
+    /// <summary>Whether a key has the form of a <see cref="Checkpoint"/>.</summary>
+    public static bool IsCheckpoint(ReadOnlySpan<byte> key) =>
+        key.StartsWith(AllStates) && key.EndsWith("/checkpoint"u8);
+
+    /// <summary>Whether a key has the form of <see cref="Dropping"/> or of <see cref="Dropped"/>.</summary>
+    public static bool IsOfDrop(ReadOnlySpan<byte> key) => key.StartsWith(AllStates)
+        ? key.EndsWith("/dropping"u8)
+        : key.StartsWith("/harmony/projections/outbox/"u8) && key.EndsWith("/dropped"u8);
+
     /// <summary>The key of a parked event. These keys sort by position.</summary>
     public byte[] ParkedAt(long position) => Key("parked", position.ToString("D19", CultureInfo.InvariantCulture));
 

@@ -40,7 +40,7 @@ internal sealed class JournalRewrite(
     public async Task<RepairResult> RunAsync(string? tag, IProgress<RepairResult>? progress, CancellationToken token)
     {
         long end = await Retries.IdempotentAsync(() => BeginAsync(token), token).ConfigureAwait(false);
-        var events = new EventQuery { Tag = tag, Through = end, IncludeSkipped = true };
+        var events = new EventQuery { Tag = tag, Through = end, IncludeSkipped = true, IncludeHeld = true };
         while (_result.Outcome == RepairOutcome.Done && _result.Position < end)
         {
             _pause = TimeSpan.Zero;

@@ -37,7 +37,9 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
         List<RepairRecord> repairs = await RepairsAsync(0, cancellationToken).ToListAsync(cancellationToken);
         int format = repairs is [] ? JournalRecord.PlainFormat : JournalRecord.RepairedFormat;
         Write(new() { Type = RecordType.Journal, Format = format, Position = start.Position });
-        var events = new EventQuery { Through = start.Position, IncludeSkipped = repairs is not [] };
+
+        // Projections whose checkpoints are copied too still need the held events. An import deletes them again.
+        EventQuery events = new() { Through = start.Position, IncludeSkipped = repairs is not [], IncludeHeld = true };
         await foreach (IReadOnlyList<StoredEvent> page in Selected.ReadAsync(events, cancellationToken))
         {
             foreach (StoredEvent e in page)

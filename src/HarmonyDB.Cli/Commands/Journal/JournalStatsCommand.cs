@@ -15,7 +15,7 @@ internal sealed class JournalStatsCommand(CommandHost host, GlobalOptions global
     /// <inheritdoc/>
     public override string Notes =>
         "Deleted events count until their space is free. PENDING is the number of such deletes and of large writes in "
-        + "progress.";
+        + "progress. Deleted events that a projection has yet to handle stay, and are named below the table.";
 
     protected override Command DescribeOwn() => new("stats", "Print the position and the size of a journal.");
 
@@ -45,6 +45,13 @@ internal sealed class JournalStatsCommand(CommandHost host, GlobalOptions global
         ];
         Host.Terminal.WriteTable(
             [">POSITION", ">IDS", ">EVENTS", ">EVENT SIZE", ">SNAPSHOTS", ">SNAPSHOT SIZE", ">PENDING"], [row]);
+        foreach (ProjectionHold hold in s.Holds)
+        {
+            Host.Terminal.WriteLine(
+                $"kept for the projection {hold.Name}, version {hold.Version}: "
+                + $"{ByteText.Count(hold.Events, "deleted event")} of {ByteText.Size(hold.Bytes)}");
+        }
+
         return ExitCode.Success;
     }
 }

@@ -15,8 +15,8 @@ internal sealed class ProjectionListCommand(CommandHost host, GlobalOptions glob
 
     /// <inheritdoc/>
     public override string Notes =>
-        "LAG is the age of the oldest event that is still to be handled. Errors, missed and repaired events, and "
-        + "restores are named below the table. JSON has one line for each version.";
+        "LAG is the age of the oldest event that is still to be handled. Errors, restores, and held, missed and "
+        + "repaired events are named below the table. JSON has one line for each version.";
 
     /// <inheritdoc/>
     public override Command Describe() => new("list", "List the projections with their owners, lag and errors.");
@@ -66,6 +66,12 @@ internal sealed class ProjectionListCommand(CommandHost host, GlobalOptions glob
             yield return $"attempt {failure.Attempts} failed: {ByteText.ForLine(failure.ToString())}";
         }
 
+        if (status.HeldEvents > 0)
+        {
+            yield return $"it keeps {ByteText.Count(status.HeldEvents, "deleted event")} of "
+                + $"{ByteText.Size(status.HeldBytes)} in the store, until it has handled them or is dropped";
+        }
+
         if (status.MissedPosition is { } missed)
         {
             yield return $"events were deleted before it got them; the newest had offset {missed}";
@@ -91,6 +97,12 @@ internal sealed class ProjectionListCommand(CommandHost host, GlobalOptions glob
         JsonReport.Number(json, "position", status.Position);
         json.WriteNumber("lag_seconds", Math.Round(status.Lag.TotalSeconds, 3));
         JsonReport.Number(json, "parked", status.Parked);
+        if (status.HeldEvents > 0)
+        {
+            JsonReport.Number(json, "held_events", status.HeldEvents);
+            JsonReport.Number(json, "held_bytes", status.HeldBytes);
+        }
+
         if (status.MissedPosition is { } missed)
         {
             JsonReport.Number(json, "missed_position", missed);

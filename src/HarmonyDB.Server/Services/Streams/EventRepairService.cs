@@ -107,7 +107,13 @@ internal sealed class EventRepairService(IHarmonyDb database)
                 GrpcStatusCode.InvalidArgument, "harmonydb: with_projections needs exactly one event's position");
         }
 
-        var query = new EventQuery { After = change.Position - 1, Through = change.Position, IncludeSkipped = true };
+        var query = new EventQuery
+        {
+            After = change.Position - 1,
+            Through = change.Position,
+            IncludeSkipped = true,
+            IncludeHeld = true,
+        };
         StoredEvent? seen = (await StreamsOf(journal).ReadAsync(query, token).FirstOrDefaultAsync(token))?[0];
         if (seen is null || EventRepairRules.HashOf(seen) != change.Hash)
         {

@@ -236,6 +236,11 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             Journals = { request.WithJournals ? await streams.ListJournalsAsync(cancellationToken) : [] },
             HasRepairs = request.WithRepairs && await _repairs.HasAnyAsync(request.Journal, cancellationToken),
             Rules = { rules.Select(CommitConversions.ToMessage) },
+            Holds =
+            {
+                from h in s.Holds
+                select new Hold { Projection = h.Name, Version = h.Version, Events = h.Events, Bytes = h.Bytes },
+            },
         };
     }
 
@@ -258,6 +263,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             Limit = request.HasLimit ? request.Limit : long.MaxValue,
             Follow = request.Follow,
             IncludeSkipped = request.IncludeSkipped,
+            IncludeHeld = request.IncludeHeld,
             AsOf = CommitConversions.ToPoint(request.AsOf),
             OnAltered = () => isAltered = true,
         };

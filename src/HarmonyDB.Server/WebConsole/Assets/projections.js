@@ -1,7 +1,7 @@
 // Projections with their owners, lag and errors, from the keys that docs/internals/format.md describes.
 import { call, collect, nodeTime, stream } from './api.js';
 import { address, badge, button, card, delay, el, fill, notice, pager, table, toast } from './dom.js';
-import { count, duration, fromBase64, toText, visible } from './format.js';
+import { count, duration, fromBase64, size, toText, visible } from './format.js';
 import { toRequest, withPrefix } from './key-ranges.js';
 
 const ROOT = '/harmony/projections';
@@ -33,6 +33,8 @@ export default async function projectionsPage(signal) {
         failure.persistence_id && [' at ', eventLink(projection, failure)],
         `: ${visible(failure.error)}`,
       ], 'warn'),
+      projection.held && notice(`It keeps deleted events in the store until it has handled them or is dropped: `
+        + `${count(projection.held.events)}, with ${size(projection.held.bytes ?? 0)}.`, 'warn'),
       missed && notice(`Events were deleted before it got them. The newest had offset ${count(missed)}.`, 'warn'),
       restored &&
         notice(`The database was restored. The target may hold lost events after offset ${count(restored)}.`, 'warn'),
@@ -136,7 +138,7 @@ async function describe(stored, signal) {
     failure = stored.failure && JSON.parse(stored.failure);
     repaired = stored.repaired && JSON.parse(stored.repaired);
     const { journal, tags = [checkpoint.definition.tag] } = checkpoint.definition;
-    next = tags.map(tag => ({ journal, tag, after: checkpoint.position, limit: 1 }));
+    next = tags.map(tag => ({ journal, tag, after: checkpoint.position, limit: 1, include_held: true }));
   } catch {
     const error = 'Its keys were overwritten with other values.';
     return { ...stored, checkpoint: {}, repaired: undefined, failure: { error } };
@@ -150,7 +152,9 @@ async function describe(stored, signal) {
   const written = pending && Number((BigInt(pending.timestamp ?? 0) - UNIX_EPOCH_TICKS) / 10000n);
   const lag = pending && Math.max(0, nodeTime() - written) / 1000;
   const isDeferred = stored.deferred !== undefined && stored.owner !== undefined && lag < MAX_DEFERRED_LAG_SECONDS;
-  return { ...stored, checkpoint, failure, repaired, parked: parked.count, lag: isDeferred ? 0 : lag };
+  const { holds = [] } = pending ? await call('journal/stats', { journal: next[0].journal }, signal) : {};
+  const held = holds.find(({ projection, version }) => `${projection}/${version}` === stored.path);
+  return { ...stored, checkpoint, failure, repaired, held, parked: parked.count, lag: isDeferred ? 0 : lag };
 }
 
 async function parkedList(projection, signal) {

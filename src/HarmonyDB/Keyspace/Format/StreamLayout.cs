@@ -19,6 +19,7 @@ internal enum StreamTree
     Garbage,
     Repairs,
     Rules,
+    Holds,
 }
 
 /// <summary>Names and limits of the event streams. They are part of the format, and so not settings.</summary>
@@ -59,6 +60,7 @@ internal static class StreamLayout
         StreamTree.Chunks => "stream-chunks"u8,
         StreamTree.Repairs => "stream-repairs"u8,
         StreamTree.Rules => "stream-rules"u8,
+        StreamTree.Holds => "stream-holds"u8,
         _ => "stream-garbage"u8,
     };
 

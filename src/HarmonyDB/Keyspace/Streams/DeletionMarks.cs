@@ -38,18 +38,23 @@ internal sealed class DeletionMarks(TreeWriter system)
     /// <summary>Raises the marks of a journal to what was noted.</summary>
     /// <param name="journal">The journal.</param>
     /// <param name="deletion">The <see cref="JournalRecord.Deletions"/> at which the noted events were deleted.</param>
-    public void Write(in StreamKey journal, long deletion)
+    /// <param name="isPurge">Whether their stream was purged. That is an erasure, which no reader reports.</param>
+    public void Write(in StreamKey journal, long deletion, bool isPurge)
     {
-        Span<byte> value = stackalloc byte[2 * Varint.BytesMax];
+        Span<byte> value = stackalloc byte[3 * Varint.BytesMax];
         foreach ((long mark, long position) in _noted)
         {
             byte[] key = KeyOf(journal, mark);
             DeletionMark old = ReadKey(new TreeView(system), key);
-            var raised = new DeletionMark(Math.Max(old.Position, position), Math.Max(old.Deletion, deletion));
+            var raised = new DeletionMark(
+                Math.Max(old.Position, position),
+                Math.Max(old.Deletion, deletion),
+                isPurge ? old.Missed : Math.Max(old.Missed, position));
             if (raised != old)
             {
                 int length = Varint.Write(value, (ulong)raised.Position);
-                length += raised.Deletion == 0 ? 0 : Varint.Write(value[length..], (ulong)raised.Deletion);
+                length += Varint.Write(value[length..], (ulong)raised.Deletion);
+                length += Varint.Write(value[length..], (ulong)raised.Missed);
                 system.Put(key, value[..length]);
             }
         }
@@ -61,13 +66,22 @@ internal sealed class DeletionMarks(TreeWriter system)
 
     private static byte[] KeyOf(in StreamKey journal, long mark) => [.. "deleted"u8, .. journal.With(mark).Span];
 
-    private static DeletionMark ReadKey(TreeView system, byte[] key) =>
-        system.TryGet(key, out ReadOnlySpan<byte> stored)
-            ? new((long)Varint.Read(ref stored), stored.IsEmpty ? 0 : (long)Varint.Read(ref stored))
-            : default;
+    private static DeletionMark ReadKey(TreeView system, byte[] key)
+    {
+        if (!system.TryGet(key, out ReadOnlySpan<byte> stored))
+        {
+            return default;
+        }
+
+        // Releases before 0.11.0 stored only the position.
+        long position = (long)Varint.Read(ref stored);
+        long deletion = stored.IsEmpty ? 0 : (long)Varint.Read(ref stored);
+        return new(position, deletion, stored.IsEmpty ? position : (long)Varint.Read(ref stored));
+    }
 }
 
 /// <summary>What was swept from a journal or a tag.</summary>
 /// <param name="Position">That of the newest such event.</param>
 /// <param name="Deletion">None was deleted at a higher <see cref="JournalRecord.Deletions"/>.</param>
-internal readonly record struct DeletionMark(long Position, long Deletion);
+/// <param name="Missed">The position of the newest that was deleted without a purge.</param>
+internal readonly record struct DeletionMark(long Position, long Deletion, long Missed);

@@ -30,6 +30,9 @@ internal sealed class EventRepairWriter(
     private RepairBatch _batch = new();
     private bool _ignoresRule;
 
+    /// <summary>Whether it may change deleted events that are still there, since a projection may need them.</summary>
+    public bool TakesDeletedEvents { get; init; }
+
     /// <summary>The event that the command was rejected for.</summary>
     public long RejectedPosition { get; private set; }
 
@@ -127,6 +130,12 @@ internal sealed class EventRepairWriter(
             index.Write(_journal, stream.Record with { Position = fence, RepairedAt = fence }, stream.Name);
         }
 
+        // A held event may now have other tags, another size, or the mark of a skip.
+        foreach (RepairedStream stream in _streams.Values.Where(s => s.Sequence <= s.Record.DeletedThrough))
+        {
+            sweeper.Add(_journal, stream.Record.Number, from: stream.Sequence);
+        }
+
         RepairedStream first = _streams.Values.FirstOrDefault() ?? new([], default, 0, 0);
         var entry = new RepairEntry
         {
@@ -211,7 +220,7 @@ internal sealed class EventRepairWriter(
             _streams.Add(number, stream);
         }
 
-        if (found.Sequence <= stream.Record.DeletedThrough)
+        if (found.Sequence <= stream.Record.DeletedThrough && !TakesDeletedEvents)
         {
             return Outcome.EventMissing;
         }

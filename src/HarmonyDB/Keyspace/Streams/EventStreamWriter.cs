@@ -33,17 +33,19 @@ internal sealed class EventStreamWriter
     private long _sweepUnits;
 
     /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
-    public EventStreamWriter(
-        WriteTransaction transaction, DeferredIndex deferred, ReadBudget reads, PackingRule packing)
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="deferred">The store's deferred index.</param>
+    /// <param name="keys">The writer of its keys, among which are the checkpoints of projections.</param>
+    public EventStreamWriter(WriteTransaction transaction, DeferredIndex deferred, KeyspaceWriter keys)
     {
-        _reads = reads;
-        _trees = new StreamTrees(transaction, packing);
-        _index = new StreamIndexWriter(_trees, deferred, reads);
+        _reads = keys.Reads;
+        _trees = new StreamTrees(transaction, keys.Packing);
+        _index = new StreamIndexWriter(_trees, deferred, _reads);
         _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
         _deletions = new DeletionMarks(_system);
-        _sweeper = new StreamSweeper(_trees, _deletions, reads);
+        _sweeper = new StreamSweeper(_trees, keys, _deletions, _reads);
         _uploads = new UploadWriter(_trees, _sweeper);
-        _snapshots = new SnapshotDeleter(_trees, _index, _sweeper, reads);
+        _snapshots = new SnapshotDeleter(_trees, _index, _sweeper, _reads);
         _rules = new RuleRecords(_trees);
         _floor = new RestoreMarks(new TreeView(_system)).Floor;
     }
@@ -65,8 +67,8 @@ internal sealed class EventStreamWriter
         BeginCommand(clusterVersion);
         if (command.ActionCase == Action.Sweep)
         {
-            _sweeper.Sweep(SweptPerStep);
-            return new StreamResult { Outcome = _sweeper.HasWork ? Outcome.Unfinished : Outcome.Done };
+            bool hasMore = _sweeper.SweepAndRelease(SweptPerStep);
+            return new StreamResult { Outcome = hasMore ? Outcome.Unfinished : Outcome.Done };
         }
 
         if (!AreText(command.Journal.Span, command.Stream.Span))
@@ -89,7 +91,7 @@ internal sealed class EventStreamWriter
             var records = new EventRepairRecords(_trees, journal, isVersion9: clusterVersion >= ClusterVersion.V9);
             return command.Repair is null
                 ? ChangeRecords(records, counters, command)
-                : Repair(records, counters, command, user, changed ?? []);
+                : Repair(records, counters, command, clusterVersion, user, changed ?? []);
         }
 
         StreamRecord stream =
@@ -324,11 +326,15 @@ internal sealed class EventStreamWriter
         EventRepairRecords records,
         JournalRecord counters,
         StreamCommand command,
+        int clusterVersion,
         string user,
         List<ChangedEvent> changed)
     {
         var journal = new StreamKey(command.Journal.Span);
-        var repair = new EventRepairWriter(_trees, _index, _sweeper, _reads, records, command, counters);
+        var repair = new EventRepairWriter(_trees, _index, _sweeper, _reads, records, command, counters)
+        {
+            TakesDeletedEvents = clusterVersion >= ClusterVersion.V10,
+        };
         Outcome outcome = TakeEvents(journal, command, isConflict: false, out ReadOnlySpan<byte> content);
         outcome = outcome == Outcome.Done ? repair.Check(content) : outcome;
         if (outcome is Outcome.Done or Outcome.SnapshotsNeedChoice && repair.CheckRules(_rules) is { } rejection)
@@ -546,9 +552,9 @@ internal sealed class EventStreamWriter
             case Action.DeleteThrough when through > stream.DeletedThrough:
                 _index.WriteDeleted(command.Journal, counters, stream, through);
                 _rules.NoteDelete(command.Journal.Span, command.Stream.Span, stream, through);
+                _sweeper.Add(journal, stream.Number, from: stream.DeletedThrough + 1);
                 stream = stream with { DeletedThrough = through, LastDeletion = CountDeletion(counters) };
                 Write(journal, counters, stream, command.Stream.Span);
-                _sweeper.Add(journal, stream.Number);
                 break;
             case Action.Purge when stream.Number != 0:
                 _index.WriteDeleted(command.Journal, counters, stream, long.MaxValue);

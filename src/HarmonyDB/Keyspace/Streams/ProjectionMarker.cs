@@ -17,15 +17,9 @@ internal sealed class ProjectionMarker(KeyspaceWriter writer)
             return;
         }
 
-        string journal = repair.Journal.ToStringUtf8();
-        foreach ((ProjectionKeys keys, byte[] checkpoint) in Checkpoints())
+        foreach ((_, ProjectionKeys keys, byte[] checkpoint, ProjectionProgress progress) in
+            ProjectionReader.Of(writer.View, repair.Journal.Span))
         {
-            if (ProjectionProgress.Read(checkpoint) is not { } progress || progress.Journal != journal
-                || Get(keys.Dropping) is not null)
-            {
-                continue;
-            }
-
             if (progress.IsBefore(changed))
             {
                 Restart(keys, checkpoint, changed);
@@ -54,26 +48,6 @@ internal sealed class ProjectionMarker(KeyspaceWriter writer)
         {
             Delete(keys.Failure);
         }
-    }
-
-    private List<(ProjectionKeys, byte[])> Checkpoints()
-    {
-        List<(ProjectionKeys, byte[])> found = [];
-        KeyspaceView view = writer.View;
-        var states = RangeBounds.Between(ProjectionKeys.AllStates, RangeEnd.OfPrefix(ProjectionKeys.AllStates).Span);
-        using var scope = new JoinScope();
-        var scan = new KeyScan(view, states, view.State.Revision);
-        for (; scan.Next(); scope.Clear())
-        {
-            if (scan.Key.EndsWith("/checkpoint"u8) && ProjectionKeys.OfStateKey(scan.Key) is { } keys
-                && scan.Key.SequenceEqual(keys.Checkpoint))
-            {
-                found.Add((keys, scan.Record.Value.ToArray()));
-            }
-        }
-
-        scan.Dispose();
-        return found;
     }
 
     private ReadOnlyMemory<byte>? Get(byte[] key)

@@ -32,6 +32,7 @@ internal sealed class StreamPageReader
     private readonly EventBuffer _data = new();
     private readonly JournalRecord _counters;
     private DeferredView _deferred;
+    private List<ProjectionReader>? _holders;
     private StreamRecord _stream;
     private long _namedStream;
     private int _maxBytes = PageBytes;
@@ -93,7 +94,7 @@ internal sealed class StreamPageReader
         switch (_query.Of)
         {
             case Kind.EventsOfStream:
-                _page.After = Math.Max(_page.After, _stream.DeletedThrough);
+                _page.After = Math.Max(_page.After, _query.IncludesHeld ? 0 : _stream.DeletedThrough);
                 DeferredEntries newest = _deferred.Of(_stream.Number);
                 Scan(StreamTree.Index, _journal.With(_stream.Number), newest.Advance(_stream).Highest, newest);
                 break;
@@ -142,7 +143,7 @@ internal sealed class StreamPageReader
             ? null
             : RuleRecords.Read(Tree(StreamTree.Rules), _journal).Find(rule => rule.Name == _query.MissedByRule);
         _reportsMissed = rule is not { HasDeletedPosition: true };
-        NoteDeleted(_reportsMissed ? ReadMark().Position : rule!.DeletedPosition);
+        NoteDeleted(_reportsMissed ? ReadMark().Missed : rule!.DeletedPosition);
     }
 
     private void AddGuard()
@@ -200,7 +201,10 @@ internal sealed class StreamPageReader
         end = Math.Min(end, _page.Through);
         _page.Through = _query.Follows ? _page.Through : end;
         TreeView view = Tree(tree);
-        (int next, int last) = (deferred.CountThrough(_page.After), deferred.CountThrough(end));
+
+        // A delete has stored its events' entries. The deferred ones may be of events that are swept.
+        int next = deferred.CountThrough(Math.Max(_page.After, _stream.DeletedThrough));
+        int last = deferred.CountThrough(end);
         long storedEnd = next < last ? deferred[next].Sequence - 1 : end;
         if (_query.HasLast)
         {
@@ -398,13 +402,39 @@ internal sealed class StreamPageReader
         bool isSelected = (!_isSkipped || _query.IncludesSkipped)
             && (_query.Of != Kind.EventsWithTag || found.HasTag(_query.Name.Span));
         bool isDeleted = _stream.Number == 0 || found.Sequence <= _stream.DeletedThrough;
+        if (isSelected && isDeleted && _query.IncludesHeld && IsHeld(position, found.Tags))
+        {
+            return true;
+        }
+
         if (isSelected && isDeleted)
         {
             _page.IsAltered |= _stream.LastLossIn(_counters) > _query.AsOf?.Deletions;
-            NoteDeleted(_reportsMissed && !IsInternal(stream) ? position : 0);
+            NoteDeleted(_reportsMissed && _stream.Number != 0 && !IsInternal(stream) ? position : 0);
         }
 
         return isSelected && !isDeleted;
+    }
+
+    // The checkpoints decide, as they do for the sweeper. So it does not matter whether that has got to the event.
+    private bool IsHeld(long position, ReadOnlySpan<byte> tags)
+    {
+        if (_stream.Number == 0 || _isSkipped)
+        {
+            return false;
+        }
+
+        _holders ??= ProjectionReader.HoldersOf(new(_snapshot, KeyspaceReader.State(_snapshot)), _query.Journal.Span);
+        bool isInternal = IsInternal(_stream.Number);
+        foreach (ProjectionReader holder in _holders)
+        {
+            if (holder.Needs(position, tags, isInternal))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private bool IsInternal(long stream) =>
@@ -496,6 +526,12 @@ internal sealed class StreamPageReader
                 + Tree(StreamTree.Garbage).CountRange(_journal.Span, end.Span),
             Journals = { _query.WithData ? StreamTotals.JournalNames(_snapshot) : [] },
             Rules = { RuleRecords.Read(Tree(StreamTree.Rules), _journal) },
+            Holds =
+            {
+                from record in HoldRecord.Read(Tree(StreamTree.Holds), _journal.Span)
+                let h = record.Totals
+                select new HoldTotals { Name = h.Name, Version = h.Version, Events = h.Events, Bytes = h.Bytes },
+            },
         };
     }
 

@@ -6,7 +6,7 @@ namespace HarmonyDB.Keyspace;
 /// <summary>The trees of the streams in a write transaction. Every change goes through here, into the hash.</summary>
 internal sealed class StreamTrees(WriteTransaction transaction, PackingRule packing)
 {
-    private readonly PackingWriter?[] _trees = new PackingWriter?[StreamTree.Rules - StreamTree.Journals + 1];
+    private readonly PackingWriter?[] _trees = new PackingWriter?[StreamTree.Holds - StreamTree.Journals + 1];
     private readonly List<(byte[] Name, JournalRecord Record)> _journals = [];
     private StateHash _hash;
 

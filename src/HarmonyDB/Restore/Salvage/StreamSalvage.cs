@@ -46,6 +46,8 @@ internal sealed class StreamSalvage(DraftStore draft, Doubts doubts, int cluster
             TallyOf(JournalOf(key));
         }
 
+        // Each stream with deleted events becomes garbage again, so the sweeper finds out which of them are held.
+        draft[StreamTree.Holds].Clear();
         RestoreRecords();
         IndexEvents();
         FindLostEvents();
@@ -130,10 +132,13 @@ internal sealed class StreamSalvage(DraftStore draft, Doubts doubts, int cluster
                 TallyOf(journal).Untraced--;
             }
 
+            // A projection may have needed a deleted event that was not swept yet.
             long missing = isLost ? sequence : sequence - 1;
+            bool mayBeHeld = isLost && clusterVersion >= ClusterVersion.V10;
             if (_events.Holes.Overlaps(RangeSet.Prefix(journal.Span))
                 && !_index.Has(journal.With(number).With(missing).Span)
-                && Owner(journal, number) is ({ Number: not 0 } stream, var name) && missing > stream.DeletedThrough)
+                && Owner(journal, number) is ({ Number: not 0 } stream, var name)
+                && (missing > stream.DeletedThrough || mayBeHeld))
             {
                 doubts.Streams.Add(RangeSet.Key([.. journal.Span, .. name]));
             }

@@ -25,7 +25,7 @@ internal sealed record TreeShape(
             Hint = (key, value) => key.SequenceEqual(KeyspaceLayout.StateKey)
                 || key.SequenceEqual(KeyspaceLayout.ConfigurationKey) || key.SequenceEqual("archive"u8)
                 || (key.StartsWith("restore-"u8) && Varints(value) == 1)
-                || (key.StartsWith("deleted"u8) && Varints(value) is 1 or 2),
+                || (key.StartsWith("deleted"u8) && Varints(value) is 1 or 3),
         },
         new(draft.Auth, Traced, _ => true, (key, value) => AuthState.Parse(key, value) is not null),
         new(draft.History, Traced, key => key.Length == HistoryKey.Bytes, (key, value) =>
@@ -41,7 +41,7 @@ internal sealed record TreeShape(
         },
         new(draft[StreamTree.Journals], Positions, Numbers(0), (_, value) =>
             Varints(value) is 7 or 8 or 10 or 13 or 15),
-        new(draft[StreamTree.Garbage], Derived, Numbers(1), (_, value) => value is []),
+        new(draft[StreamTree.Garbage], Derived, Numbers(1), (_, value) => Varints(value) is 0 or 1),
         new(draft[StreamTree.Tags], Derived, Numbers(2), (_, value) => value is []),
         new(draft[StreamTree.Index], Derived, Numbers(2), (_, value) => Varints(value) == 1),
         new(draft[StreamTree.Repairs], Repairs, Numbers(1), (_, value) => IsRepair(EventRepairRecords.Read(value))),
@@ -57,6 +57,9 @@ internal sealed record TreeShape(
             Hint = (key, value) => ValueStub.IsStub(value)
                 || StreamSalvage.Parse(key).Second > 0 || IsSnapshot(value, mayHaveChunks: false),
         },
+        new(draft[StreamTree.Holds], Derived, Numbers(2), (key, value) => StreamSalvage.Parse(key).Second == 0
+            ? HoldRecord.Decode(value).Events > 0
+            : Varints(value) == 2),
         new(draft[StreamTree.Chunks], Traced, Numbers(2), (_, _) => true),
         new(draft.Alarms, Alarms, key => key.Length == AlarmSet.KeyBytes, (_, value) => value.Length == 1)
         {

@@ -18,7 +18,7 @@ public sealed class SalvageTests(ITestOutputHelper output)
     private static readonly string[] Dispensable =
     [
         "branch", "trees", "history", "history-fragments", "deleted", "lease-keys", "stream-names", "stream-index",
-        "stream-tags", "stream-garbage",
+        "stream-tags", "stream-garbage", "stream-holds",
     ];
 
     public static TheoryData<int> Seeds => new(Enumerable.Range(
@@ -30,7 +30,7 @@ public sealed class SalvageTests(ITestOutputHelper output)
     {
         using var member = new SalvageFixture(seed);
         Dictionary<long, string> nodes = NodesOf(member);
-        Assert.InRange(nodes.Values.Distinct().Count(), 27, 28);
+        Assert.InRange(nodes.Values.Distinct().Count(), 28, 29);
 
         foreach (long page in WrittenPages(member))
         {

@@ -58,6 +58,7 @@ internal sealed class VisibleState(ReadTransaction read, IReadOnlyList<SalvageLo
     private IEnumerable<string> Streams(ByteString journal)
     {
         bool hasMoved = IsListed(SalvageLossKind.Positions, journal, ByteString.Empty);
+        bool hasCheckpoints = !IsListed(new ProjectionKeys("q", 1).Checkpoint);
         List<(ByteString Stream, string Text)> lines = [];
         AddEvents(Kind.AllEvents, ByteString.Empty);
         AddEvents(Kind.EventsWithTag, Workload.Text("tag"));
@@ -83,7 +84,8 @@ internal sealed class VisibleState(ReadTransaction read, IReadOnlyList<SalvageLo
         void AddEvents(Kind kind, ByteString name)
         {
             ByteString stream = ByteString.Empty;
-            ReadOnlySpan<byte> rest = [.. Pages(new() { Of = kind, Name = name }).SelectMany(page => page.Data)];
+            var query = new StreamQuery { Of = kind, Name = name, IncludesHeld = hasCheckpoints };
+            ReadOnlySpan<byte> rest = [.. Pages(query).SelectMany(page => page.Data)];
             while (!rest.IsEmpty)
             {
                 ulong position = Varint.Read(ref rest);

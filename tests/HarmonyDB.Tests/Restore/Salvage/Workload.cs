@@ -58,6 +58,16 @@ internal sealed class Workload(int seed, Store store, Func<Command, CommandResul
         ByteString key = Text("/harmony/projections/state/p/1/checkpoint");
         apply(new() { Put = new() { Key = key, Value = Text(checkpoint) } });
         Skip("s1");
+
+        // This one is behind, so the journal holds its deleted events.
+        checkpoint = """{"definition":{"kind":"read-model","journal":"audit"}}""";
+        key = Text("/harmony/projections/state/q/1/checkpoint");
+        apply(new() { Put = new() { Key = key, Value = Text(checkpoint) } });
+        for (int stream = 0; stream < 3; stream++)
+        {
+            apply(new() { Stream = new() { Journal = Text("audit"), Stream = Text($"s{stream}"), DeleteThrough = 9 } });
+        }
+
         Stage(upload: 2);
         apply(new() { Commit = new() { RuleChange = new() { Next = Rule } } });
 
