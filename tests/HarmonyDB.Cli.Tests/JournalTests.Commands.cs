@@ -69,7 +69,7 @@ public sealed partial class JournalTests
     [Theory]
     [InlineData("", "not the export of a journal")]
     [InlineData("{'key':'a','value':'b'}", "not the export of a journal")]
-    [InlineData("{'type':'journal','format':3}", "does not read format 3")]
+    [InlineData("{'type':'journal','format':5}", "does not read format 5")]
     [InlineData(Header + First, "truncated after line 2")]
     [InlineData(Header + First + "{'type':'ev", "line 3: the file is truncated")]
     [InlineData(Header + First + First, "line 3: the event's position must be above 1")]

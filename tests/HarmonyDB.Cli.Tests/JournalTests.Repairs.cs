@@ -232,7 +232,6 @@ public sealed partial class JournalTests
         (await http.PostAsync(new Uri($"http://{cluster.Endpoint(0)}/v3/journal/commit"), rule))
             .EnsureSuccessStatusCode();
         Assert.Matches("unique +a +active +2", await OutputAsync("ruled", "rules"));
-        Assert.Contains("rules and their collections are not exported", (await RunAsync("ruled", "export")).Error);
 
         string refusal = (await RunAsync("ruled", "skip a 2 --reason x --yes")).Error;
         Assert.Matches("The rule \"unique\" has seen this event.*--ignore-rules", refusal);

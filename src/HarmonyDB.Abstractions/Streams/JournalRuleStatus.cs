@@ -25,6 +25,11 @@ public enum JournalRuleState
 
     /// <summary>It was dropped. Writes do not run it.</summary>
     Dropped,
+
+    /// <summary>
+    /// An import has brought it without its collections. Writes under its prefix are refused until it is adopted.
+    /// </summary>
+    Imported,
 }
 
 /// <summary>

@@ -65,7 +65,8 @@ internal sealed class RuleAdoption(
             case JournalRuleState.Finishing:
                 await _replay.FinishAsync(token).ConfigureAwait(false);
                 return false;
-            case JournalRuleState.Adopting when _followed is not null && _followed != stored:
+            case JournalRuleState.Adopting or JournalRuleState.Imported
+                when _followed is not null && _followed != stored:
                 // Two nodes would only spoil each other's steps, so this one waits while the other gets on.
                 _followed = stored;
                 return false;

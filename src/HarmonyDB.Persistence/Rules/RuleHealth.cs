@@ -45,6 +45,11 @@ internal static class RuleHealth
     private static string? ProblemOf(LocalRule rule, JournalRuleStatus? stored, RuleSet rules)
     {
         string name = rule.Rule.Name;
+        if (stored is { State: JournalRuleState.Imported })
+        {
+            return RuleLayout.Error(RuleProblem.Imported, name, rules.Store.JournalName).Message;
+        }
+
         if (stored is not { State: JournalRuleState.Active })
         {
             return rule.IsPending

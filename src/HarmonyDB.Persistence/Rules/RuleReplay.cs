@@ -49,7 +49,7 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
     {
         JournalRuleStatus? stored = await FindRuleAsync(token).ConfigureAwait(false);
         WasOvertaken = false;
-        if (stored is not { State: JournalRuleState.Adopting or JournalRuleState.Finishing })
+        if (stored is null or { State: JournalRuleState.Active or JournalRuleState.Dropped })
         {
             return stored;
         }
@@ -259,7 +259,8 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
 
     private JournalRuleState StateAtEnd(JournalRuleStatus stored, bool mayFinish, TimeSpan took)
     {
-        if (stored.State == JournalRuleState.Finishing)
+        // In these states no event can have come under the prefix.
+        if (stored.State is JournalRuleState.Finishing or JournalRuleState.Imported)
         {
             return JournalRuleState.Active;
         }

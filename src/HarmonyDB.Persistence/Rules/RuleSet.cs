@@ -162,6 +162,8 @@ internal sealed class RuleSet
                 case JournalRuleState.Finishing:
                     await new RuleReplay(this, rule).HelpAsync(token).ConfigureAwait(false);
                     break;
+                case JournalRuleState.Imported:
+                    throw RuleLayout.Error(RuleProblem.Imported, rule.Rule.Name, Store.JournalName);
                 case not JournalRuleState.Active when !rule.IsPending:
                     throw RuleLayout.Error(RuleProblem.NotActive, rule.Rule.Name, Store.JournalName);
                 default:

@@ -60,6 +60,7 @@ internal static class ClusterVersion
     private static int RequiredByFields(Command command) => command switch
     {
         { Commit: { } commit } when commit.Guards.Any(static guard => guard.HasDeletions) => V10,
+        { Commit.RuleChange.Next.State: (int)Client.JournalRuleState.Imported } => V10,
         { Stream: { Repair.Finishes: true } or { Expected.HasSnapshotDrops: true } } => V9,
         { Stream.ImportRepair: { KeptSnapshots: true } or { IgnoredRules: true } } => V9,
         { Stream: { Repair.IgnoresRules: true } or { IsRelative: true } } => V9,

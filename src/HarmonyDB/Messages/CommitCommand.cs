@@ -13,6 +13,7 @@ internal sealed partial class CommitCommand
         null or { Expected: null } => false,
         { Next: null or { State: (int)JournalRuleState.Dropped } } => true,
         { Expected.State: (int)JournalRuleState.Active, Next.State: not (int)JournalRuleState.Active } => true,
+        { Expected.State: (int)JournalRuleState.Imported, Next.State: (int)JournalRuleState.Adopting } => true,
         { Expected: var before, Next: var next } => next.Prefix != before.Prefix || next.Version < before.Version,
     };
 }

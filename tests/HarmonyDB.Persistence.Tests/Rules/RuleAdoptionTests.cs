@@ -17,6 +17,37 @@ namespace HarmonyDB.Persistence.Tests;
 [Collection(nameof(SharedNodes))]
 public sealed class RuleAdoptionTests(SharedNodes nodes)
 {
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ImportedRule_RefusesEveryWriter_UntilItsAdoptionHasEnded(bool pending)
+    {
+        Shop[] shops = Shop.On(nodes.Cluster);
+        (Shop shop, Shop withoutRule) = (shops[0], shops[1]);
+        await shop.Plugins.WriteAsync("user-old", 1, Enumerable.Range(0, 100).Select(i => $"@old{i}"));
+        var imported = new JournalRuleStatus("unique", "user-", 1, JournalRuleState.Imported, 0);
+        await CommitStreams.Of(shop.Plugins.Streams).TryUpdateAsync(new(null, imported), default);
+        shop.AddRule(pending);
+
+        using var interrupt = new CancellationTokenSource();
+        await Record.ExceptionAsync(
+            () => shop.Events.AdoptAsync("unique", true, new Immediately(_ => interrupt.Cancel()), interrupt.Token));
+
+        Assert.InRange((await shop.Events.ListRulesAsync())[0].Position, 1, 99);
+        foreach (Shop writer in (Shop[])[shop, withoutRule])
+        {
+            var refusal = await Assert.ThrowsAsync<JournalRuleException>(() => AppendAsync(writer));
+            Assert.Contains("came with an import", refusal.Message, StringComparison.Ordinal);
+        }
+
+        await shop.Events.AdoptAsync("unique");
+        await Assert.ThrowsAsync<TakenException>(() => AppendAsync(shop));
+        Assert.Equal((100, 100, 0), await shop.CountAsync());
+
+        static Task AppendAsync(Shop writer) =>
+            writer.TransactAsync(async (events, _) => await events.AppendAsync("user-new", "@old99"));
+    }
+
     [Fact]
     public async Task Adoption_InterruptedAfterEachStep_UnderLoad_CountsEachEventOnce()
     {

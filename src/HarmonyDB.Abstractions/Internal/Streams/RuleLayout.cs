@@ -12,6 +12,7 @@ internal enum RuleProblem
     Repair,
     HasStreams,
     TooManyRules,
+    Imported,
 }
 
 /// <summary>The limits of a journal's rules, which are part of the format, and their errors.</summary>
@@ -23,7 +24,7 @@ internal static class RuleLayout
 
     /// <summary>Whether writes that do not run a rule are rejected.</summary>
     public static bool IsEnforced(JournalRuleState state) =>
-        state is JournalRuleState.Active or JournalRuleState.Finishing;
+        state is JournalRuleState.Active or JournalRuleState.Finishing or JournalRuleState.Imported;
 
     /// <summary>What is wrong with a rule; null if nothing is.</summary>
     public static string? Problem(string name, string prefix, int version)
@@ -62,6 +63,9 @@ internal static class RuleLayout
             RuleProblem.HasStreams => $"is new, and streams with its prefix exist. To enforce it, {adopt}.",
             RuleProblem.TooManyRules => $"would be one more than the {MaxRules} that a journal records. Remove one "
                 + $"with harmony journal drop-rule NAME --forget{option}.",
+            RuleProblem.Imported => "came with an import, and its collections did not. In an application that has the "
+                + $"rule, call HarmonyEvents.AdoptAsync(\"{rule}\"), with replay: false if you have copied them. To do "
+                + $"without the rule, run {drop}.",
             _ => "rejects the write.",
         };
         return new JournalRuleException(rule, $"The rule \"{rule}\" {text} This write had no effect.");

@@ -28,7 +28,7 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
     /// <inheritdoc/>
     public override string Notes =>
         "It has the events that existed when it began. For one point in time, stop the writers or use 'harmony "
-        + "snapshot save'.";
+        + "snapshot save'. It has the journal's rules, and 'harmony export' has their collections.";
 
     protected override Command DescribeOwn()
     {
@@ -40,7 +40,7 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
                 result.AddError(problem);
             }
         });
-        return new("export", "Write a journal's events and snapshots as JSON Lines.") { _output, _streams };
+        return new("export", "Write a journal's events, snapshots and rules as JSON Lines.") { _output, _streams };
     }
 
     protected override async Task<int> RunAsync(
@@ -85,12 +85,6 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
         if (exporter.WasRepaired)
         {
             Host.Terminal.WriteRemark("warning: events were repaired during the export; export again to include that");
-        }
-
-        if (await CommitStreams.Of(streams).ListRulesAsync(cancellationToken) is [_, ..])
-        {
-            Host.Terminal.WriteRemark(
-                "warning: the journal's rules and their collections are not exported; adopt them after an import");
         }
 
         return totals;

@@ -7,7 +7,8 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Cli.Commands.Journal;
 
 /// <summary>
-/// Writes a journal as JSON Lines: its events up to a position, its streams with their snapshots, and its repairs.
+/// Writes a journal as JSON Lines: its rules, its events up to a position, its streams with their snapshots, and its
+/// repairs.
 /// </summary>
 internal sealed class JournalExporter(IEventStreams streams, JournalStatistics start, Stream output)
 {
@@ -35,8 +36,15 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
     {
         // Without repairs it has the format of earlier releases. That must omit an event that is skipped meanwhile.
         List<RepairRecord> repairs = await RepairsAsync(0, cancellationToken).ToListAsync(cancellationToken);
-        int format = repairs is [] ? JournalRecord.PlainFormat : JournalRecord.RepairedFormat;
+        List<JournalRuleStatus> rules =
+        [
+            .. (await CommitStreams.Of(streams).ListRulesAsync(cancellationToken))
+                .Where(rule => RuleLayout.IsEnforced(rule.State) && Selected.ContainsAny(rule.StreamPrefix)),
+        ];
+        int format = (repairs is [] ? JournalRecord.PlainFormat : JournalRecord.RepairedFormat)
+            + (rules is [] ? 0 : JournalRecord.FormatOfRules);
         Write(new() { Type = RecordType.Journal, Format = format, Position = start.Position });
+        rules.ForEach(rule => Write(new() { Type = RecordType.Rule, Rule = ExportedRule.Of(rule) }));
 
         // Projections whose checkpoints are copied too still need the held events. An import deletes them again.
         EventQuery events = new() { Through = start.Position, IncludeSkipped = repairs is not [], IncludeHeld = true };

@@ -12,6 +12,9 @@ internal sealed record JournalRecord
     /// <summary>The format with skipped events and the records of repairs.</summary>
     public const int RepairedFormat = 2;
 
+    /// <summary>What is added to either format if the journal has rules.</summary>
+    public const int FormatOfRules = 2;
+
     /// <summary>The most content in one line. The rest follows in lines of the type <c>data</c>.</summary>
     public const int MaxDataBytes = 768 << 10;
 
@@ -35,6 +38,8 @@ internal sealed record JournalRecord
 
     public ExportedRepair? Repair { get; init; }
 
+    public ExportedRule? Rule { get; init; }
+
     /// <summary>Only in an undo file: the hash of the content that replaced the event. Null in 0.9.0's.</summary>
     public string? Replacement { get; init; }
 
@@ -53,6 +58,14 @@ internal sealed record JournalRecord
 
     public long? Snapshots { get; init; }
 
+    /// <summary>Whether the format of a first line allows skipped events and the records of repairs.</summary>
+    [JsonIgnore]
+    public bool HasRepairs => Format is RepairedFormat or RepairedFormat + FormatOfRules;
+
+    /// <summary>Whether rules may follow a first line.</summary>
+    [JsonIgnore]
+    public bool HasRules => Format > RepairedFormat;
+
     /// <summary>The line of an event, without its data.</summary>
     public static JournalRecord Of(StoredEvent e) => new()
     {
@@ -70,6 +83,7 @@ internal sealed record JournalRecord
 internal static class RecordType
 {
     public const string Journal = "journal";
+    public const string Rule = "rule";
     public const string Event = "event";
     public const string Stream = "stream";
     public const string Snapshot = "snapshot";

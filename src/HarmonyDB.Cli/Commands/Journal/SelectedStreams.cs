@@ -17,6 +17,10 @@ internal sealed class SelectedStreams(IEventStreams streams, IReadOnlyList<strin
 
     public bool Contains(string name) => IsAll || names.Contains(name);
 
+    /// <summary>Whether a stream with this prefix can be among them.</summary>
+    public bool ContainsAny(string prefix) =>
+        IsAll || names.Any(name => name.StartsWith(prefix, StringComparison.Ordinal));
+
     /// <summary>The streams, in the order of their names' list, or else of their creation.</summary>
     public IAsyncEnumerable<StreamInfo> ListAsync(CancellationToken cancellationToken) => IsAll
         ? streams.ListAsync(follow: false, cancellationToken)

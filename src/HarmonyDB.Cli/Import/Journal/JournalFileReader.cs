@@ -4,6 +4,7 @@ using HarmonyDB.Cli.Commands.Journal;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Input;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Import.Journal;
 
@@ -33,9 +34,20 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
 
         (long position, long events, long streams, long snapshots) = (0, 0, 0, 0);
         bool hasRepairs = false;
-        JournalRecord record;
-        while ((record = ReadWhole()).Type != RecordType.End)
+        JournalRecord record = ReadWhole();
+        for (HashSet<string> rules = []; header.HasRules && record.Type == RecordType.Rule; record = ReadWhole())
         {
+            CheckRule(record.Rule, rules);
+            yield return record;
+        }
+
+        for (; record.Type != RecordType.End; record = ReadWhole())
+        {
+            if (record.Type == RecordType.Rule)
+            {
+                throw Invalid("rules must follow the first line, and need format 3 or 4");
+            }
+
             if (record is { Type: RecordType.Repair } or { Skipped: true })
             {
                 CheckRepair(header, record);
@@ -104,9 +116,9 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
 
     private void CheckRepair(JournalRecord header, JournalRecord record)
     {
-        if (header.Format != JournalRecord.RepairedFormat)
+        if (!header.HasRepairs)
         {
-            throw Invalid($"skipped events and repairs need format {JournalRecord.RepairedFormat}");
+            throw Invalid($"skipped events and repairs need format {header.Format + 1}");
         }
 
         if (record is { Type: RecordType.Repair, Repair: not { IsValid: true } })
@@ -115,10 +127,23 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
         }
     }
 
+    private void CheckRule(ExportedRule? rule, HashSet<string> earlier)
+    {
+        if ((rule is null ? "it has no rule" : rule.Problem) is { } problem)
+        {
+            throw Invalid(problem.TrimEnd('.'));
+        }
+
+        if (!earlier.Add(rule!.Name!) || earlier.Count > RuleLayout.MaxRules)
+        {
+            throw Invalid($"a journal has up to {RuleLayout.MaxRules} rules, each with its own name");
+        }
+    }
+
     private JournalRecord ReadHeader() => ReadLine() switch
     {
         not { Type: RecordType.Journal } => throw NotAnExport(),
-        { Format: not (JournalRecord.PlainFormat or JournalRecord.RepairedFormat) } other =>
+        { Format: not (>= 1 and <= JournalRecord.RepairedFormat + JournalRecord.FormatOfRules) } other =>
             throw Invalid(
                 $"this version of harmony does not read format {other.Format}", "the harmony that exported it"),
         { Position: >= 0 and <= MaxPosition } header => header,
@@ -129,8 +154,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
     private JournalRecord ReadWhole()
     {
         JournalRecord record = ReadRequired();
-        if (record.Type is not
-            (RecordType.Event or RecordType.Stream or RecordType.Snapshot or RecordType.Repair or RecordType.End))
+        if (record.Type is not (RecordType.Rule or RecordType.Event or RecordType.Stream or RecordType.Snapshot
+            or RecordType.Repair or RecordType.End))
         {
             throw Invalid($"a line of the type {ByteText.Excerpt(record.Type ?? "null")} is not expected here");
         }

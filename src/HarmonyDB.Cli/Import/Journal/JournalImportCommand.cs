@@ -18,24 +18,33 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
         Description = "The export, plain or gzip; - for standard input.",
     };
 
+    private readonly Option<string> _rules = new Option<string>("--rules")
+    {
+        Description = "What becomes of the file's rules. Default: adopt.",
+        HelpName = "adopt|keep|omit",
+    }.AcceptOnlyFromAmong("adopt", "keep", "omit");
+
     /// <inheritdoc/>
     public override string[] Examples =>
     [
         "harmony journal import journal.jsonl.gz",
         "harmony journal import journal.jsonl --journal copy",
+        "harmony journal import journal.jsonl --rules keep",
     ];
 
     /// <inheritdoc/>
     public override string Notes =>
         "The journal must be empty. Events keep their offsets. "
         + "If an import is interrupted, run it again: it continues.\n"
-        + "A file is checked before anything is written; a pipe is checked as it is read.";
+        + "A file is checked before anything is written; a pipe is checked as it is read.\n"
+        + "The file has the journal's rules, but not their collections. So each rule refuses the writes under its "
+        + "prefix until an application adopts it. If you copy the collections too, --rules keep activates the rules.";
 
     protected override bool ReadsJournal => false;
 
     protected override bool AcceptsNewJournal(ParseResult arguments) => true;
 
-    protected override Command DescribeOwn() => new("import", "Restore the export of a journal.") { _file };
+    protected override Command DescribeOwn() => new("import", "Restore the export of a journal.") { _file, _rules };
 
     protected override async Task<int> RunAsync(
         IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
@@ -50,11 +59,20 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
             source = TextInput.OpenFile(file);
         }
 
-        var importer = new JournalImporter((IRepairableStreams)streams, Host.Time, cancellationToken);
+        var choice = Enum.Parse<ImportedRules>(arguments.GetValue(_rules) ?? "adopt", ignoreCase: true);
+        var rules = new RuleImport(CommitStreams.Of(streams), choice, cancellationToken);
+        var importer = new JournalImporter((IRepairableStreams)streams, rules, Host.Time, cancellationToken);
         JournalRecord totals = await ReadAsync(source, "importing", size, importer.RunAsync, cancellationToken);
         Print(arguments, totals, importer.Skipped > 0
             ? $"imported; the journal had {ByteText.Count(importer.Skipped, "event")} of them already"
             : "imported");
+        foreach (string rule in rules.Waiting)
+        {
+            Host.Terminal.WriteRemark(
+                $"the rule {rule} refuses writes until an application calls HarmonyEvents.AdoptAsync(\"{rule}\"); "
+                + "if you copy its collections, run this again with --rules keep");
+        }
+
         return ExitCode.Success;
     }
 

@@ -9,7 +9,7 @@ namespace HarmonyDB.Cli.Import.Journal;
 /// events up to it are compared, and the others are stored. Every write is safe to repeat.
 /// </summary>
 internal sealed class JournalImporter(
-    IRepairableStreams streams, TimeProvider time, CancellationToken cancellationToken)
+    IRepairableStreams streams, RuleImport rules, TimeProvider time, CancellationToken cancellationToken)
 {
     private const int BatchBytes = 1 << 20;
     private const int BatchEvents = 2048;
@@ -37,13 +37,20 @@ internal sealed class JournalImporter(
         using IEnumerator<JournalRecord> records = file.GetEnumerator();
         long count = 0;
         JournalRecord header = Next();
-        if (header.Format == JournalRecord.RepairedFormat)
+        if (header.HasRepairs)
         {
             // An empty dry run finds a missing role or an old cluster before anything is written.
             RepairStep probe = new(RepairKind.Replace, [], new("import") { IsDryRun = true }) { Rewrite = "import" };
             await RepairReport.WithRoleAdviceAsync(RetryAsync(() => streams.RepairAsync(probe, cancellationToken)));
         }
 
+        JournalRecord record = Next();
+        for (; record is { Type: RecordType.Rule, Rule: { } rule }; record = Next())
+        {
+            rules.Add(rule);
+        }
+
+        await RetryAsync(rules.CheckAsync);
         long end = header.Position!.Value;
         _position = (await streams.StatisticsAsync(cancellationToken)).Position;
         if (_position > end)
@@ -51,7 +58,6 @@ internal sealed class JournalImporter(
             throw OtherEvents(_position);
         }
 
-        JournalRecord record = Next();
         await using (IAsyncEnumerator<StoredEvent> stored = streams.ReadAsync(
             new() { Through = _position, IncludeSkipped = true }, cancellationToken)
             .SelectMany(page => page).GetAsyncEnumerator(cancellationToken))
@@ -108,6 +114,8 @@ internal sealed class JournalImporter(
             await _retry.IdempotentAsync(() => streams.ImportRepairAsync(repair, cancellationToken), cancellationToken);
         }
 
+        // Last, since they would refuse the events.
+        await RetryAsync(rules.StoreAsync);
         return record;
 
         JournalRecord Next()

@@ -3,7 +3,13 @@ import { call } from './api.js';
 import { button, card, dialog, el, table, toast } from './dom.js';
 import { count, visible } from './format.js';
 
-const STATES = { ACTIVE: 'Active', ADOPTING: 'Being adopted', FINISHING: 'Being adopted', DROPPED: 'Dropped' };
+const STATES = {
+  ACTIVE: 'Active',
+  ADOPTING: 'Being adopted',
+  FINISHING: 'Being adopted',
+  DROPPED: 'Dropped',
+  IMPORTED: 'Imported: refuses writes until it is adopted',
+};
 
 /**
  * The rules in a response of journal/stats; nothing if it has none.

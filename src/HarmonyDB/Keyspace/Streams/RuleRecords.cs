@@ -57,7 +57,7 @@ internal sealed class RuleRecords(StreamTrees trees)
         {
             if (IsEnforced(rule) && stream.StartsWith(prefix) && Find(run, rule.Name) is null)
             {
-                return Rejection(rule, RuleProblem.NotRun);
+                return Rejection(rule, IsImported(rule) ? RuleProblem.Imported : RuleProblem.NotRun);
             }
         }
 
@@ -71,6 +71,7 @@ internal sealed class RuleRecords(StreamTrees trees)
         {
             RuleProblem? problem = Find(journal, own.Name) switch
             {
+                { State: (int)JournalRuleState.Imported } => RuleProblem.Imported,
                 not { State: (int)JournalRuleState.Active } => RuleProblem.NotActive,
                 var rule when rule.Prefix != own.Prefix => RuleProblem.OtherPrefix,
                 var rule when rule.Version > own.Version => RuleProblem.TooOld,
@@ -90,8 +91,10 @@ internal sealed class RuleRecords(StreamTrees trees)
     {
         foreach ((RuleEntry rule, byte[] prefix) in Of(journal))
         {
-            bool isReplayed = rule.State == (int)JournalRuleState.Adopting && position <= rule.Position;
-            if ((IsEnforced(rule) || isReplayed) && stream.StartsWith(prefix))
+            bool hasSeen = rule.State == (int)JournalRuleState.Adopting || IsImported(rule)
+                ? position <= rule.Position
+                : IsEnforced(rule);
+            if (hasSeen && stream.StartsWith(prefix))
             {
                 return Rejection(rule, RuleProblem.Repair);
             }
@@ -171,6 +174,8 @@ internal sealed class RuleRecords(StreamTrees trees)
         seen?.ClearDeletedPosition();
         return seen;
     }
+
+    private static bool IsImported(RuleEntry rule) => rule.State == (int)JournalRuleState.Imported;
 
     private static bool IsEnforced(RuleEntry rule) => RuleLayout.IsEnforced((JournalRuleState)rule.State);
 

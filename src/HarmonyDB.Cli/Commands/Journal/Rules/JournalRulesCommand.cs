@@ -15,8 +15,9 @@ internal sealed class JournalRulesCommand(CommandHost host, GlobalOptions global
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Writes under the prefix of an active or a finishing rule must run it. A rule that is not active has seen the "
-        + "events through its offset, and its adoption continues from there.";
+        "Writes under the prefix of an active or a finishing rule must run it. An imported rule refuses them until "
+        + "it is adopted. A rule that is not active has seen the events through its offset, and its adoption continues "
+        + "from there.";
 
     protected override bool ReadsJournal => false;
 
