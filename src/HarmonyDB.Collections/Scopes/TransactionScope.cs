@@ -10,6 +10,9 @@ internal class TransactionScope(Catalog catalog, Transaction transaction, Transa
 
     public bool HasEnded => _hasEnded;
 
+    /// <summary>Whether an operation is in progress.</summary>
+    public bool IsBusy => _turn.CurrentCount == 0;
+
     public override TransactionRunner? Runner => runner;
 
     public Transaction Transaction => transaction;

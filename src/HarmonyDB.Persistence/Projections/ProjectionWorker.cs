@@ -13,6 +13,8 @@ namespace HarmonyDB.Persistence;
 internal sealed class ProjectionWorker(
     ProjectionContext context, ProjectionTerm term, CancellationToken finishing, CancellationToken aborted)
 {
+    private static readonly TimeSpan PurgeCheckInterval = TimeSpan.FromSeconds(1);
+
     private readonly IProjectionSink _sink = context.Projection.CreateSink(term);
     private readonly BatchSizer _sizer = new(context.Projection, term.Checkpoint.BatchLimit);
     private long _journalEnd = long.MaxValue;
@@ -91,13 +93,30 @@ internal sealed class ProjectionWorker(
             IncludesInternalEvents = context.Projection.IncludesInternalEvents,
         };
         await CommitAsync(checkpoint, new(0)).ConfigureAwait(false);
+        await EndOutdatedFailureAsync(hasMoved).ConfigureAwait(false);
+        return true;
+    }
+
+    private async Task EndOutdatedFailureAsync(bool hasMoved)
+    {
         if (term.Failure is { Position: var failed }
             && (hasMoved || await context.Events.LastAsync(failed - 1, failed, aborted).ConfigureAwait(false) is null))
         {
             await term.CommitAsync(term.Checkpoint, null, [], aborted).ConfigureAwait(false);
         }
+    }
 
-        return true;
+    // The failing event may have been purged since the attempt began, and the feed does not tell.
+    private async Task AwaitFailingEventAsync(Task ready)
+    {
+        while (term.Failure is not null && !ready.IsCompleted)
+        {
+            await ready.WaitAsync(PurgeCheckInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!ready.IsCompleted)
+            {
+                await EndOutdatedFailureAsync(hasMoved: false).ConfigureAwait(false);
+            }
+        }
     }
 
     private async Task RunUntilFailureAsync()
@@ -108,6 +127,7 @@ internal sealed class ProjectionWorker(
             while (!term.Stalled.IsCompleted)
             {
                 Task<IReadOnlyList<StoredEvent>> ready = feed.PeekAsync(_sizer.Size, finishing).AsTask();
+                await AwaitFailingEventAsync(ready).ConfigureAwait(false);
                 IReadOnlyList<StoredEvent> events =
                     _sizer.Take(await term.FlushDuringAsync(ready, aborted).ConfigureAwait(false), term.Failure);
                 finishing.ThrowIfCancellationRequested();

@@ -24,8 +24,10 @@ internal sealed class RuledWriteCall(
     // The last rejection of each write in any attempt, since one of unknown outcome may be the one that was stored.
     private readonly Dictionary<int, Rejection> _rejections = [];
     private int _maxWrites = int.MaxValue;
-    private CancellationTokenSource? _hang;
+    private CancellationTokenSource? _limit;
     private LocalRule? _running;
+    private TransactionScope? _runningIn;
+    private bool _hasHadSecondChance;
     private bool _hasRunRules;
 
     /// <inheritdoc cref="WriteCall.StoreAsync"/>
@@ -33,8 +35,15 @@ internal sealed class RuledWriteCall(
     {
         // Only a rule's own run has a time limit. The requests around it wait out an outage.
         using var hang = new CancellationTokenSource();
+        using var limit = new CancellationTokenSource();
+        bool wasReading = false;
+        using CancellationTokenRegistration expiry = limit.Token.Register(() =>
+        {
+            wasReading = _runningIn!.IsBusy;
+            hang.Cancel();
+        });
         CancellationToken token = hang.Token;
-        _hang = hang;
+        _limit = limit;
         try
         {
             // A rule may block its thread, and ignore the token.
@@ -44,7 +53,17 @@ internal sealed class RuledWriteCall(
         {
             // The rule may have waited for a read in an outage. The probe's failure then causes another attempt.
             call.MayHaveHappened = true;
+            bool hadSecondChance = _hasHadSecondChance;
+            _hasHadSecondChance = false;
             await store.ProbeAsync(CancellationToken.None).ConfigureAwait(false);
+
+            // The outage may also have ended just now.
+            if (wasReading && !hadSecondChance)
+            {
+                _hasHadSecondChance = true;
+                throw new RequestTimeoutException($"A read of the rule \"{_running?.Rule.Name}\" has timed out.");
+            }
+
             throw new TimeoutException(
                 $"The rule \"{_running?.Rule.Name}\" has not returned for {store.CallTimeout}, so the write fails. A "
                 + "rule must not wait for anything but its own reads.",
@@ -196,7 +215,8 @@ internal sealed class RuledWriteCall(
         LocalRule rule, RuleEvent e, TransactionScope scope, CancellationToken token)
     {
         _running = rule;
-        _hang!.CancelAfter(store.CallTimeout);
+        _runningIn = scope;
+        _limit!.CancelAfter(store.CallTimeout);
         try
         {
             return await rule.JudgeAsync(e, scope, token).ConfigureAwait(false);
@@ -205,7 +225,7 @@ internal sealed class RuledWriteCall(
         {
             if (!token.IsCancellationRequested)
             {
-                _hang.CancelAfter(Timeout.InfiniteTimeSpan);
+                _limit.CancelAfter(Timeout.InfiniteTimeSpan);
             }
         }
     }
