@@ -115,6 +115,17 @@ public sealed class HostConfigurationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ConnectionString_ThatCodeHasEdited_Starts()
+    {
+        IHost host = Build(
+            ["ConnectionStrings:harmony=Endpoints=http://127.0.0.1:1;User=shop"],
+            (akka, _) => akka.WithHarmonyDb(
+                db => db.RequireConnectionString("endpoints=http://127.0.0.1:1;user=shop;Password=secret")));
+
+        Assert.Null(await Record.ExceptionAsync(() => host.StartAsync()));
+    }
+
+    [Fact]
     public async Task TwoConnectionStrings_OrAMissingSection_FailTheStart()
     {
         string[] two = ["Harmony:ConnectionString=localhost:1", "ConnectionStrings:harmony=localhost:2"];

@@ -38,6 +38,16 @@ public sealed class PeerPortTests : IAsyncLifetime
         Assert.False(Directory.Exists(Path.Combine(_hosts.Root, "a")));
     }
 
+    [Fact]
+    public async Task PortWithOnlyAPublicName_IsOpen_ThoughThatNameIsLoopback()
+    {
+        string problem = await ProblemAsync(akka => akka
+            .WithRemoting(new RemoteOptions { PublicHostName = "localhost", Port = 0 })
+            .WithHarmonyDb(_hosts.In("a")));
+
+        Assert.Contains("hostname, which is empty for all addresses, is not", problem, StringComparison.Ordinal);
+    }
+
     [SkippableTheory]
     [InlineData(true, "need no key or certificate")]
     [InlineData(false, "CAs that this process trusts")]

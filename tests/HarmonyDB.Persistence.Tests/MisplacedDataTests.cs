@@ -31,6 +31,21 @@ public sealed class MisplacedDataTests
     }
 
     [Theory]
+    [InlineData(HoconAddMode.Prepend)]
+    [InlineData(HoconAddMode.Append)]
+    public async Task OtherKindOfPlugin_ThatIsTheDefaultToo_FailsTheStart_InEitherOrder(HoconAddMode mode)
+    {
+        await using var nodes = new TestNodes();
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => nodes.StartAsync(akka => akka
+            .WithHarmonyDb(nodes.In("local"))
+            .WithHarmonyPersistence()
+            .AddHocon("akka.persistence.journal.plugin = akka.persistence.journal.sql", mode)));
+
+        Assert.Contains("are set as the default plugin", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("not the default", "harmony")]
     [InlineData("identifier", "harmony")]
     [InlineData("chosen", "audit")]

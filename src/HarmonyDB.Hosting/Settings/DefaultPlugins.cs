@@ -6,8 +6,8 @@ namespace HarmonyDB.Hosting;
 /// <remarks>The start fails, because only the application knows which of them has its actors' data.</remarks>
 internal sealed class DefaultPlugins
 {
-    // Akka.Persistence's own defaults.
-    private static readonly string[] BuiltIn = ["", "inmem", "local", "no-snapshot-store"];
+    // Akka.Persistence's own defaults, and the plugins of its test kit.
+    private static readonly string[] BuiltIn = ["", "inmem", "local", "no-snapshot-store", "test"];
 
     /// <summary>The identifiers that the application has made the default in so many words.</summary>
     public HashSet<string> Chosen { get; } = [];
@@ -17,9 +17,9 @@ internal sealed class DefaultPlugins
         from kind in (string[])["journal", "snapshot-store"]
         let path = $"akka.persistence.{kind}.plugin"
         let winner = config.GetString(path) ?? ""
-        where IsOurs(config, winner) && !Chosen.Contains(IdentifierOf(winner))
+        where IsOurs(config, winner) ? !Chosen.Contains(IdentifierOf(winner)) : !BuiltIn.Contains(IdentifierOf(winner))
         from loser in ValuesOf(config, path).Except([winner])
-        where IsOurs(config, loser) || (IdentifierOf(winner) != "harmony" && !BuiltIn.Contains(IdentifierOf(loser)))
+        where IsOurs(config, loser) || (IsOurs(config, winner) && !BuiltIn.Contains(IdentifierOf(loser)))
         select $"Both {loser} and {winner} are set as the default plugin. Actors that name none would use {winner}, "
             + $"and not see what {loser} has stored. Pass isDefaultPlugin: false for the one that does not have their "
             + "data. In options objects it is true unless you say so.";

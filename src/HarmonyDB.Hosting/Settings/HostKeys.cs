@@ -206,7 +206,7 @@ internal sealed class HostKeys(HostConfiguration host, Config given, IReadOnlyLi
             return true;
         }
 
-        if (ConnectionStrings.Of(InForce, owner.Name)?.Contains(text, StringComparison.Ordinal) == false)
+        if (ConnectionStrings.Of(InForce, owner.Name) is { } used && !ConnectionStrings.Extends(used, text))
         {
             Problems.Add($"{key} has no effect, since {HostedDatabases.Describe(owner.Name)} has another connection "
                 + "string: in code, in HOCON or in Harmony:ConnectionString. Remove one of the two.");
@@ -221,7 +221,7 @@ internal sealed class HostKeys(HostConfiguration host, Config given, IReadOnlyLi
         if (text is [_, ..]
             && databases.FirstOrDefault(database => database.Name is null) is { } unnamed
             && !DatabaseSetup.NamesIn(InForce).Any(
-                name => ConnectionStrings.Of(InForce, name)?.Contains(text, StringComparison.Ordinal) == true)
+                name => ConnectionStrings.Extends(ConnectionStrings.Of(InForce, name), text))
             && TakeString(UsualKey, text, unnamed))
         {
             _places.Add((null, UsualKey));

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Akka.Configuration;
 
 namespace HarmonyDB.Configuration;
@@ -21,6 +22,27 @@ internal static class ConnectionStrings
     /// <summary>Whether the section <c>harmony</c> has a string, which <c>temporary</c> does not override.</summary>
     public static bool IsInForce(Config config) =>
         Of(config) is not null && !new SettingsReader(config).Switch("harmony.temporary");
+
+    /// <summary>Whether a string names the servers of another one, as after code has added a password.</summary>
+    public static bool Extends(string? text, string given)
+    {
+        if (text is null || text.Contains(given, StringComparison.Ordinal))
+        {
+            return text is not null;
+        }
+
+        try
+        {
+            var whole = new DbConnectionStringBuilder { ConnectionString = text };
+            var part = new DbConnectionStringBuilder { ConnectionString = given };
+            return part.TryGetValue("Endpoints", out object? named)
+                && whole.TryGetValue("Endpoints", out object? used) && named.Equals(used);
+        }
+        catch (ArgumentException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>A configuration with only the unnamed database's string; an empty one for null.</summary>
     public static Config ToConfig(string? text) =>

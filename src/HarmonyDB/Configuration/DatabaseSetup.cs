@@ -50,6 +50,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         {
             ConfigureArchive = ArchiveSetup.Of(system, database),
             SslSetup = SslSetupOf(system),
+            HasRemoting = system.Provider.DefaultAddress.Host is not null,
         };
         SettingNames.Check(given, reader.Problems);
         IReadOnlyList<MemberSettings> listed = reader.Members("harmony.cluster.members");
@@ -141,6 +142,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         {
             ConfigureArchive = given.ConfigureArchive,
             SslSetup = given.SslSetup,
+            HasRemoting = given.HasRemoting,
         };
         reader.Problems.AddRange(given.Problems);
         return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)

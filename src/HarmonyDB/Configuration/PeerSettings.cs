@@ -42,11 +42,14 @@ public sealed record PeerSettings
             reader.Problems.Add($"harmony.peer.url-scheme is \"{settings.UrlScheme}\"; it must be tcp, http or https.");
         }
 
+        // Without a host name, the transport binds all addresses, whatever the public one is.
+        bool bindsAll = reader.HasRemoting && reader.Text(HostnamePath) is [];
         (string Setting, string? Host)[] hosts =
         [
             ($"raft-address {self.RaftAddress}", PeerAddress.Parse(self.RaftAddress)?.Host),
             ($"{ListenPath} {listen}", settings.Listen?.Host),
             ($"{HostnamePath} {reader.Text(HostnamePath)}", reader.Text(HostnamePath)),
+            ($"{HostnamePath}, which is empty for all addresses,", bindsAll ? "0.0.0.0" : null),
         ];
         string? open = Array.Find(hosts, h => h.Host is { Length: > 0 } && !HarmonySettings.IsLoopback(h.Host)).Setting;
         if (settings.Key is { AcceptsClearText: true })

@@ -32,6 +32,9 @@ internal sealed class SettingsReader
     /// <summary>The ActorSystem's TLS from code; null if it has none, or if there is no system yet.</summary>
     public Akka.Remote.Transport.DotNetty.DotNettySslSetup? SslSetup { get; init; }
 
+    /// <summary>Whether the ActorSystem is known to listen for peers.</summary>
+    public bool HasRemoting { get; init; }
+
     /// <summary>Whether remoting uses certificates.</summary>
     public bool UsesPeerTls => Switch(
         $"{HarmonyConfig.Tcp}.enable-ssl",

@@ -11,7 +11,7 @@ internal static class DatabaseTraces
     /// <exception cref="DataFolderException">The node has no data, and no peer that could send it any.</exception>
     public static EarlierDatabase? Find(HarmonySettings settings)
     {
-        EarlierDatabase? found = FindAwaitedRestore(settings) ?? FindBackup(settings);
+        EarlierDatabase? found = FindAwaitedRestore(settings) ?? (settings.Archive is null ? FindBackup(settings) : null);
         bool isAlone = settings.Members.Count == 1 && !settings.Discovery.IsOn;
 
         // Before any file is created, so that a restore finds the directory empty.
@@ -30,10 +30,9 @@ internal static class DatabaseTraces
             }
             : null;
 
-    // With an archive, the nodes restore that instead.
-    private static EarlierDatabase? FindBackup(HarmonySettings settings) =>
-        settings is { Archive: null, Backup: { } backup }
-        && BackupDirectory.NewestOf(backup.Directory, settings.Name) is { } newest
+    /// <summary>The node's newest scheduled backup; null if it has none.</summary>
+    public static EarlierDatabase? FindBackup(HarmonySettings settings) =>
+        settings.Backup is { } backup && BackupDirectory.NewestOf(backup.Directory, settings.Name) is { } newest
             ? new EarlierDatabase(
                 $"It has saved the backup '{newest}', so it starts no new, empty database. Check the volume. If the "
                 + "data of all members is lost, restore that file: harmony snapshot restore, or SnapshotFile.Restore. "

@@ -22,8 +22,16 @@ public sealed class FoundingRuleTests
     {
         ContactState[] states = [.. contacts.Split(' ').Select(Enum.Parse<ContactState>)];
 
-        Assert.Equal(expected, FoundingRule.MayFound(states, hasOtherVoters, TimeSpan.FromSeconds(seconds)));
+        Assert.Equal(expected, FoundingRule.MayFound(states, hasOtherVoters, TimeSpan.FromSeconds(seconds), false));
     }
+
+    [Theory]
+    [InlineData(59, false)]
+    [InlineData(60, true)]
+    public void OnlySeed_WhoseMembersMayHaveMoved_FoundsAfterAMinute(int seconds, bool expected) => Assert.Equal(
+        expected,
+        FoundingRule.MayFound(
+            [ContactState.Unreachable, ContactState.Silent], true, TimeSpan.FromSeconds(seconds), isOnlySeed: true));
 
     [Theory]
     [InlineData("Self HasNoCluster Silent", true)]

@@ -36,6 +36,12 @@ internal sealed class AutomaticRestore(ArchiveSource source)
                 "The archive is empty, and harmony.cluster.join = on (AllowBootstrap = false) forbids a new database.");
         }
 
+        if (archive.Timelines is [] && DatabaseTraces.FindBackup(Settings) is { } backup)
+        {
+            throw new ArchiveException(
+                ArchiveFailure.NotRestorable, $"This node has no data, and the archive is empty. {backup.Text}");
+        }
+
         if (archive.Timelines is [])
         {
             source.Node.Paths.Local("raft").Tell(new PermitBootstrap());

@@ -171,7 +171,7 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
 
         bool hasOtherVoters = _directories.Exists(members => members.OtherVoters.Length > 0);
         if ((waited >= _cluster.Settings.SeedNodeTimeout && HasMajority())
-            || FoundingRule.MayFound(_contacts.Values, hasOtherVoters, waited))
+            || FoundingRule.MayFound(_contacts.Values, hasOtherVoters, waited, isOnlySeed: _seeds is []))
         {
             _cluster.Join(_cluster.SelfAddress);
             End();
@@ -203,8 +203,9 @@ internal sealed class FirstSeedActor : ReceiveActor, IWithTimers
             select $"{contact.Key.Host}:{contact.Key.Port} "
                 + (contact.Value == ContactState.Silent ? "is running but does not respond" : "is unreachable");
         return "This first seed node founds no Akka.Cluster yet, since other nodes may have one: "
-            + $"{string.Join(", ", reasons)}. After a change of address, this ends with their DNS cache. If they are "
-            + "gone, start another seed node, or recover this node's data directory: harmony recover.";
+            + $"{string.Join(", ", reasons)}. After a change of address, this ends with their DNS cache. If they have "
+            + "moved, add a running node to akka.cluster.seed-nodes. Only if most members are lost for good, recover "
+            + "this node's data directory: harmony recover.";
     }
 
     private bool IsDue(ref TimeSpan next, TimeSpan interval)

@@ -49,10 +49,14 @@ internal static class FoundingRule
     /// <param name="contacts">The states of the other seed nodes and members.</param>
     /// <param name="hasOtherVoters">Whether the node's directory names another voter.</param>
     /// <param name="waited">The time since the start, or since a node was last known to be in a cluster.</param>
-    public static bool MayFound(IReadOnlyCollection<ContactState> contacts, bool hasOtherVoters, TimeSpan waited)
+    /// <param name="isOnlySeed">Whether the other nodes can join through this one alone.</param>
+    public static bool MayFound(
+        IReadOnlyCollection<ContactState> contacts, bool hasOtherVoters, TimeSpan waited, bool isOnlySeed)
     {
-        // Until a node responds, this one may be cut off. Waiting costs little, since it has no quorum either.
-        bool mayBeCutOff = hasOtherVoters && !contacts.Contains(ContactState.HasNoCluster);
+        // Until a node responds, this one may be cut off. Waiting costs little, since it has no quorum either. But
+        // members that have moved wait for an only seed node, which knows only their old addresses.
+        bool mayBeCutOff = hasOtherVoters && !contacts.Contains(ContactState.HasNoCluster)
+            && !(isOnlySeed && waited >= SilenceLimit);
         return contacts.All(state => state switch
         {
             ContactState.Unknown => false,
