@@ -137,7 +137,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             // Akka.Persistence's contract lets the writes of a sender that is no persistent actor stand alone.
             IActorRef? actor = _caller.Find();
             var writer = RecoveredWriter.Of(actor);
-            var call = new WriteCall(messages, _store, writer, writer is null ? null : _writing?.Messages);
+            var call = new WriteCall(messages, _store, writer, writer is null ? null : _writing);
             return call.PersistenceId is not { } id ? null : ProbeIfRejected(actor, await _store
                 .CallAsync("write", id, s => call.StoreAsync(s, cancellationToken), cancellationToken)
                 .ConfigureAwait(false));
@@ -255,7 +255,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     {
         _registrations?.Start(Context.System);
         var call = new WriteCall(
-            PreparePersistentBatch(write.Messages), _store, RecoveredWriter.Of(write.PersistentActor), write.Messages);
+            PreparePersistentBatch(write.Messages), _store, RecoveredWriter.Of(write.PersistentActor), write);
         var ruled = new RuledWriteCall(call, [.. write.Messages.OfType<AtomicWrite>()], _rules, _store);
         return call.PersistenceId is not { } id
             ? null

@@ -12,8 +12,8 @@ internal sealed class WriteCall
     private readonly PluginTelemetry _telemetry;
     private readonly RecoveredWriter? _writer;
     private readonly List<AppendRequest> _writes = new(1);
-    private readonly IEnumerable<IPersistentEnvelope>? _batch;
-    private IActorRef?[]? _senders;
+    private readonly WriteMessages? _batch;
+    private CommandBounds? _commands;
     private Dictionary<int, Exception>? _rejections;
     private int _stored;
     private bool _isSplit;
@@ -29,7 +29,7 @@ internal sealed class WriteCall
         IEnumerable<AtomicWrite> writes,
         PluginStore store,
         RecoveredWriter? writer = null,
-        IEnumerable<IPersistentEnvelope>? batch = null)
+        WriteMessages? batch = null)
     {
         _batch = batch;
         _store = store;
@@ -120,14 +120,13 @@ internal sealed class WriteCall
             return null;
         }
 
-        // Akka.Persistence joins the PersistAsync calls of several commands, and only their senders tell them apart.
-        _senders ??= [.. _batch.OfType<AtomicWrite>().Select(SenderOf)];
-        AppendRequest before = _writes[index - 1];
-        if (!Equals(_senders[index - 1], _senders[index]) || before.Stream != _writes[index].Stream)
+        _commands ??= new CommandBounds(_batch);
+        if (!_commands.Continues(index))
         {
             return null;
         }
 
+        AppendRequest before = _writes[index - 1];
         return previous as EarlierEventRejectedException
             ?? new EarlierEventRejectedException(before.Stream, before.FirstSequenceNumber!.Value, previous);
     }
@@ -184,9 +183,6 @@ internal sealed class WriteCall
 
     private static AppendRequest Request(string stream, IReadOnlyList<StreamEvent> events, long? first, long? last) =>
         new(stream, events) { FirstSequenceNumber = first, LastSequenceNumber = last };
-
-    private static IActorRef? SenderOf(AtomicWrite write) =>
-        ((IImmutableList<IPersistentRepresentation>)write.Payload)[0].Sender;
 
     // An append is atomic and an event holds its writer's id, so one event shows whose append was applied.
     private static async Task<StoredEvent?> FindLastEventAsync(

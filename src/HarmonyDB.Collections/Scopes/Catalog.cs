@@ -38,6 +38,21 @@ internal sealed class Catalog
         ? last
         : _variant = new Catalog(_root, _indexes, policy);
 
+    /// <summary>An index whose selector does not fit the first entries of its dictionary; null for none.</summary>
+    public async Task<IndexDefinition?> FindOutdatedAsync(ICollectionReader reader)
+    {
+        var tx = new Transaction(reader, TransactionMode.ReadOnly);
+        foreach (IndexDefinition index in _indexes)
+        {
+            if (!await new IndexSample(Of(index.Collection), index, tx).IsIndexedAsync(null).ConfigureAwait(false))
+            {
+                return index;
+            }
+        }
+
+        return null;
+    }
+
     public bool Has(IndexDefinition index) => _indexes.Contains(index);
 
     public StoredCollection Of(CollectionDefinition definition) => _collections.GetOrAdd(

@@ -33,6 +33,9 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
     /// <summary>How far the previous version had got. The events up to there are closed.</summary>
     public long PreviousPosition { get; init; }
 
+    /// <summary>How far any version had got. In a new queue, the events up to there are closed too.</summary>
+    public long FurthestPosition { get; init; }
+
     /// <summary>Whether no version had used the queue before this transaction.</summary>
     public bool IsNew { get; private set; }
 
@@ -126,7 +129,8 @@ internal sealed class QueueLedger(Transaction tx, ProjectionKeys projection, str
         IsNew = summary is null && firstUse is null;
         summary ??= new Summary(0, [], []);
         summary = summary with { Versions = [.. summary.Versions.Union([projection.Version]).TakeLast(MaxVersions)] };
-        return await CloseAsync(summary, firstUse ?? position, token).ConfigureAwait(false);
+        long before = IsNew ? Math.Max(position, FurthestPosition + 1) : firstUse ?? position;
+        return await CloseAsync(summary, before, token).ConfigureAwait(false);
     }
 
     // It stops before events that another running version has yet to handle, and before too many parked ones.

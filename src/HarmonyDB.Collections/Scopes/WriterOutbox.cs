@@ -27,6 +27,9 @@ internal sealed class WriterOutbox(
     /// <inheritdoc cref="QueueLedger.PreviousPosition"/>
     public long PreviousPosition { get; init; }
 
+    /// <inheritdoc cref="QueueLedger.FurthestPosition"/>
+    public long FurthestPosition { get; init; }
+
     /// <summary>The queues that the batch has used, and whether it was the first of any version to do so.</summary>
     public IEnumerable<(string Name, bool IsNew)> Queues =>
         _ledgers.Select(used => (used.Key, used.Value.Ledger.IsNew));
@@ -58,7 +61,11 @@ internal sealed class WriterOutbox(
     {
         if (!_ledgers.TryGetValue(queue, out (QueueLedger Ledger, long) used))
         {
-            QueueLedger ledger = new(Transaction, projection, journal, queue) { PreviousPosition = PreviousPosition };
+            QueueLedger ledger = new(Transaction, projection, journal, queue)
+            {
+                PreviousPosition = PreviousPosition,
+                FurthestPosition = FurthestPosition,
+            };
             _ledgers[queue] = used = (ledger, _position);
         }
 

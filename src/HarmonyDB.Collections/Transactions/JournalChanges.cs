@@ -170,9 +170,7 @@ internal sealed class JournalChanges
     {
         if (RuleRunsIn.Value == this)
         {
-            throw new InvalidOperationException(
-                "A rule cannot append events or read them. Keep what it must know in a collection, and enqueue an "
-                + "item whose worker appends.");
+            throw new RuleMisuseException();
         }
     }
 

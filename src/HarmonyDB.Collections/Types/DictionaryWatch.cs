@@ -27,6 +27,11 @@ internal static class DictionaryWatch
         bool changesOnly,
         [EnumeratorCancellation] CancellationToken token)
     {
+        if (scope.Gate is { IsOpen: false } gate)
+        {
+            await gate.PassAsync(token).ConfigureAwait(false);
+        }
+
         var reader = new WatchReader(scope.Database);
         await foreach (ScannedEntry entry in InitialAsync().ConfigureAwait(false))
         {

@@ -20,12 +20,17 @@ internal static class FirstCheckpoint
                 .ConfigureAwait(false)
                 ?? await EndAtAsync(context.Streams, started, cancellationToken).ConfigureAwait(false)
             : 0;
+        long? previous = await PreviousPositionAsync(context, started, cancellationToken).ConfigureAwait(false);
+        long furthest = previous is null
+            ? 0
+            : await FurthestPositionAsync(context, started, cancellationToken).ConfigureAwait(false);
         var first = new ProjectionCheckpoint(context.Definition, clusterId)
         {
             Start = start,
             Position = start,
             IncludesInternalEvents = context.Projection.IncludesInternalEvents,
-            PreviousPosition = await PreviousPositionAsync(context, started, cancellationToken).ConfigureAwait(false),
+            PreviousPosition = previous,
+            FurthestPosition = furthest > previous ? furthest : null,
         };
         return new PutRequest(context.Keys.Checkpoint, ProjectionJson.Encode(first));
     }
@@ -73,6 +78,12 @@ internal static class FirstCheckpoint
             .ConfigureAwait(false) is { } reached
             ? Math.Min(reached, await EndAtAsync(context.Streams, started, token).ConfigureAwait(false))
             : null;
+
+    private static async Task<long> FurthestPositionAsync(
+        ProjectionContext context, DateTime started, CancellationToken token) => Math.Min(
+        await PreviousVersion.FurthestAsync(context.Database, context.Keys, context.Definition.Journal, token)
+            .ConfigureAwait(false),
+        await EndAtAsync(context.Streams, started, token).ConfigureAwait(false));
 
     // Nodes without the projection write while this one connects. Only their timestamps can show that.
     private static async Task<long> EndAtAsync(

@@ -20,8 +20,13 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
     private readonly LateUseDetector _lateUses = new(term.Log);
 
     /// <inheritdoc/>
-    public Task<ProjectionCheckpoint> StartAsync(
-        ProjectionCheckpoint checkpoint, CancellationToken cancellationToken) => Task.FromResult(checkpoint);
+    public async Task<ProjectionCheckpoint> StartAsync(
+        ProjectionCheckpoint checkpoint, CancellationToken cancellationToken) =>
+        await projection.Catalog.FindOutdatedAsync(new SnapshotReader(term.Database)).ConfigureAwait(false) is { } index
+            ? throw new InvalidOperationException(
+                $"The selector of the index {index} has changed, so its searches miss entries. Raise the projection's "
+                + "version.")
+            : checkpoint;
 
     /// <inheritdoc/>
     public async Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, CancellationToken cancellationToken)
@@ -52,6 +57,7 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
         var outbox = new WriterOutbox(_queues, term.QueueRunner, _reader.Observe(snapshot), projection.Keys, _journal)
         {
             PreviousPosition = term.Checkpoint.PreviousPosition ?? 0,
+            FurthestPosition = term.Checkpoint.FurthestPosition ?? 0,
         };
         var model = new WriterScope(handler.Catalog.With(term.Policy), _reader, outbox) { Used = _lateUses.Check };
         model.WatchOutsideWrites(handler.GetType());

@@ -49,8 +49,8 @@ internal sealed class RebuildGate(IHarmonyDb database, ProjectionKeys keys) : IR
         }
     }
 
-    private static bool IsBehindPrevious(ProjectionCheckpoint checkpoint) =>
-        !checkpoint.HasCaughtUp && checkpoint.Position < checkpoint.PreviousPosition;
+    private static bool IsBehindPrevious(ProjectionCheckpoint checkpoint) => !checkpoint.HasCaughtUp
+        && checkpoint.Position < (checkpoint.FurthestPosition ?? checkpoint.PreviousPosition);
 
     // Null if there is none, or if this program cannot read it. The projection's health check reports that.
     private async Task<ProjectionCheckpoint?> ReadAsync(CancellationToken token)

@@ -24,20 +24,19 @@ internal static class RuleExceptions
         NullReferenceException or ArgumentNullException or InvalidCastException or ArrayTypeMismatchException
             or IndexOutOfRangeException or DivideByZeroException or SwitchExpressionException or UnreachableException
             or NotImplementedException or ObjectDisposedException or TypeInitializationException or TypeLoadException
-            or MemberAccessException => true,
+            or MemberAccessException or RuleMisuseException => true,
 
         // Applications reject with these too, so it depends on who has thrown them.
         ArgumentException or InvalidOperationException or KeyNotFoundException or NotSupportedException =>
-            IsInLibrary(thrown.TargetSite?.DeclaringType),
+            IsThrowHelperOfRuntime(thrown.TargetSite),
         AggregateException several => several.InnerExceptions.Any(IsBug),
         _ => false,
     };
 
-    // A helper such as ArgumentOutOfRangeException.ThrowIfNegative throws on behalf of its caller.
-    private static bool IsInLibrary(Type? thrower) =>
-        thrower is not null && !thrower.IsAssignableTo(typeof(Exception)) && IsLibrary(thrower.Assembly);
-
-    private static bool IsLibrary(Assembly assembly) =>
-        assembly == typeof(HarmonyCollections).Assembly || assembly == typeof(JournalRule).Assembly
-        || assembly.FullName?.StartsWith("System.", StringComparison.Ordinal) == true;
+    // Only a method that does nothing but throw is certain: the JIT can inline a rule's code into any other. A helper
+    // such as ArgumentOutOfRangeException.ThrowIfNegative throws on behalf of its caller.
+    private static bool IsThrowHelperOfRuntime(MethodBase? site) => site?.DeclaringType is { } type
+        && site.Name.StartsWith("Throw", StringComparison.Ordinal)
+        && !type.IsAssignableTo(typeof(Exception))
+        && type.Assembly.FullName?.StartsWith("System.", StringComparison.Ordinal) == true;
 }

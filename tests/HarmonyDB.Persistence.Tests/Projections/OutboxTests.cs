@@ -192,6 +192,21 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     }
 
     [Fact]
+    public async Task NewQueue_AfterARollbackWithoutADrop_StartsWhereTheRunningOneHadGot()
+    {
+        await _plugins.WriteAsync("a", 1, "first");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+        await RunToEndAsync(Sender(2, (_, _) => Task.CompletedTask));
+        await _plugins.WriteAsync("a", 2, "second");
+        await RunToEndAsync(Sender(1, (_, _) => Task.CompletedTask));
+        await _plugins.WriteAsync("a", 3, "new");
+
+        await RunToEndAsync(Sender(3, SendAsync));
+
+        Assert.Equal(["new"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
     public async Task NewQueue_GetsTheNewProgramsEvents_ThatThePreviousVersionHasPassedAlready()
     {
         await _plugins.WriteAsync("a", 1, "old");

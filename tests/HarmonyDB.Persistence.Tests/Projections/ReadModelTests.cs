@@ -281,6 +281,8 @@ public class ReadModelTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         await Assert.ThrowsAsync<RequestTimeoutException>(() => Chain.ReadAsync(model));
         await Assert.ThrowsAsync<RequestTimeoutException>(
             () => model.Open(Rows, ReadConsistency.Local).ScanAsync().ToListAsync().AsTask());
+        await Assert.ThrowsAsync<RequestTimeoutException>(
+            () => model.Open(Rows).WatchAsync().FirstAsync().AsTask().WaitAsync(Plugins.Timeout));
 
         reads.Patience = Plugins.Timeout;
         Task<Link> waiting = Chain.ReadAsync(model);

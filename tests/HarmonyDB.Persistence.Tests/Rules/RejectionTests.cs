@@ -18,6 +18,41 @@ public sealed class RejectionTests(SharedNodes nodes)
     private readonly ConcurrentQueue<string> _log = [];
 
     [Fact]
+    public async Task CommandsWithoutASender_ShareARejection_OnlyWithinOneCommand()
+    {
+        var judged = new TaskCompletionSource();
+        (Shop shop, IActorRef actor) = await StartAsync(e => e.Event is "@slow" ? judged.Task : null);
+        var sent = new TaskCompletionSource();
+
+        // These gather in one batch while the first is judged.
+        foreach (string address in (string[])["@slow", "@taken", "@other"])
+        {
+            actor.Tell(new Action<Scripted>(self => self.PersistAsync(address, _log.Enqueue)));
+        }
+
+        Task done = RunAsync(actor, self =>
+        {
+            self.Persist("@taken", _log.Enqueue);
+            self.Persist("@confirmed", _log.Enqueue);
+            sent.SetResult();
+        });
+        await sent.Task;
+        judged.SetResult();
+        await done;
+
+        Assert.Equal(["@slow", "@other"], await shop.Plugins.PayloadsAsync("user-1"));
+    }
+
+    // The JIT inlines a hot rule into its caller, which then counts as the thrower.
+    [Fact]
+    public void ExceptionFromAMethodThatMayHaveInlinedTheRule_IsNoBug()
+    {
+        var inlined = Assert.Throws<ArgumentException>(() => Collections.Bounds.Prefix<(string, int)>(1));
+
+        Assert.False(RuleExceptions.IsBug(inlined));
+    }
+
+    [Fact]
     public async Task Rejection_CoversTheRestOfItsCommand_AndEachWriteSaysWhy()
     {
         (Shop shop, IActorRef actor) = await StartAsync();

@@ -43,6 +43,24 @@ internal static class PreviousVersion
         return await ReachedAsync(database, CheckpointOf(newest)!, token).ConfigureAwait(false);
     }
 
+    /// <summary>How far any version has got. After a rollback, an older one is further than the newest.</summary>
+    public static async Task<long> FurthestAsync(
+        IHarmonyDb database, ProjectionKeys keys, string journal, CancellationToken token)
+    {
+        var states = new RangeRequest(keys.StatesOfAllVersions, RangeEnd.OfPrefix(keys.StatesOfAllVersions));
+        long furthest = 0;
+        foreach (StoredProjection version in
+            StoredProjection.Split(await database.RangeAsync(states, token).ConfigureAwait(false)))
+        {
+            if (CheckpointOf(version) is { } checkpoint && checkpoint.Definition.Journal == journal)
+            {
+                furthest = Math.Max(furthest, await ReachedAsync(database, checkpoint, token).ConfigureAwait(false));
+            }
+        }
+
+        return furthest;
+    }
+
     /// <summary>Records a version in a drop, before its parked events are deleted. Safe to repeat.</summary>
     public static async Task RecordAsync(IHarmonyDb database, StoredProjection dropping, CancellationToken token)
     {

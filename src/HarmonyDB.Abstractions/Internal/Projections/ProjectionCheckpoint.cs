@@ -45,6 +45,9 @@ internal sealed record ProjectionCheckpoint(ProjectionDefinition Definition, ulo
     /// <summary>How far the <see cref="PreviousVersion"/> had got when it began; null if there was none.</summary>
     public long? PreviousPosition { get; init; }
 
+    /// <summary>How far an older version had got then, if that was further; otherwise null.</summary>
+    public long? FurthestPosition { get; init; }
+
     /// <inheritdoc cref="ProjectionStatus.Position"/>
     public long Position { get; init; }
 
