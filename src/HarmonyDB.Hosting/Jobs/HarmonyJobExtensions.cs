@@ -64,7 +64,7 @@ public static class HarmonyJobExtensions
                 $"\"{schedule.Expression}\" never occurs. Check its day and month.", nameof(schedule));
         }
 
-        return Add<TJob>(services, name, new(schedule.Expression, schedule.TimeZone), configure);
+        return Add<TJob>(services, name, new(schedule.StoredExpression, schedule.TimeZone), configure);
     }
 
     private static IServiceCollection Add<TJob>(

@@ -7,7 +7,7 @@ internal static class JobSchedules
 {
     public static Occurrence After(this JobSchedule schedule, DateTimeOffset time)
     {
-        DateTimeOffset? due = new CronSchedule(schedule.Expression, schedule.TimeZone).NextAfter(time);
+        DateTimeOffset? due = CronSchedule.FromStored(schedule.Expression, schedule.TimeZone).NextAfter(time);
         return new Occurrence(schedule, time, due?.ToUniversalTime() ?? DateTimeOffset.MaxValue);
     }
 }

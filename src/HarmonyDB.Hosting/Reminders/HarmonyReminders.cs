@@ -162,7 +162,7 @@ public sealed class ActorReminders
         // Applications register their schedules at every start, which must not drop an occurrence that is pending.
         HarmonyQueue<StoredReminder> queue = _scope.Open(_queue);
         if (await queue.PeekAsync(IdOf(name), cancellationToken).ConfigureAwait(false) is { Item: var old }
-            && (old.Cron?.Expression, old.Cron?.TimeZone) == (schedule.Expression, schedule.TimeZone))
+            && (old.Cron?.Expression, old.Cron?.TimeZone) == (schedule.StoredExpression, schedule.TimeZone))
         {
             if (old.Cron == reminder.Cron && old.Manifest == reminder.Manifest
                 && old.Message.AsSpan().SequenceEqual(reminder.Message))

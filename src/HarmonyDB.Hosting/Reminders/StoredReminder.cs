@@ -18,7 +18,7 @@ internal sealed record StoredReminder(
 
     // Release 0.3.0 would fire it once and delete it. With an unknown serializer it fails, and leaves it to others.
     public StoredReminder On(CronSchedule schedule) =>
-        this with { Serializer = int.MinValue, Cron = new(schedule.Expression, schedule.TimeZone, Serializer) };
+        this with { Serializer = int.MinValue, Cron = new(schedule.StoredExpression, schedule.TimeZone, Serializer) };
 
     public object Read(ActorSystem system) =>
         PayloadCodec.Of(system).Read(Cron?.Serializer ?? Serializer, Manifest, Message);
@@ -44,5 +44,5 @@ internal sealed record StoredReminder(
 /// <summary>A cron schedule, and the serializer of its reminder's message.</summary>
 internal sealed record StoredCron(string Expression, string TimeZone, int Serializer)
 {
-    public CronSchedule ToSchedule() => new(Expression, TimeZone);
+    public CronSchedule ToSchedule() => CronSchedule.FromStored(Expression, TimeZone);
 }
