@@ -58,6 +58,28 @@ public class DictionaryTests
     }
 
     [Fact]
+    public async Task EmptyContinuation_IsTheFirstPage_AndThatOfAnotherScanIsRefused()
+    {
+        await FillAsync(_new, 9);
+        var newest = new Bounds<int> { Descending = true, Limit = 2, Continuation = "" };
+
+        Page<KeyValuePair<int, User>> first = await Users.ScanPageAsync(newest);
+
+        Assert.Equal([8, 7], first.Items.Select(entry => entry.Key));
+        Bounds<int> next = newest with { Continuation = first.Continuation };
+        Assert.Equal([6], (await Users.ScanPageAsync(next with { Limit = 1 })).Items.Select(entry => entry.Key));
+        Func<Task>[] others =
+        [
+            () => Users.ScanPageAsync(next with { Descending = false }).AsTask(),
+            () => Users.ScanPageAsync(next.From(8)).AsTask(),
+            () => Users.ScanAsync(next.Before(3)).ToListAsync().AsTask(),
+            () => Users.FindPageAsync(_byCity, new() { Descending = true, Continuation = first.Continuation }).AsTask(),
+            () => Users.ScanPageAsync(next with { Continuation = "AAAA" }).AsTask(),
+        ];
+        await Assert.AllAsync(others, other => Assert.ThrowsAsync<ArgumentException>(other));
+    }
+
+    [Fact]
     public async Task TuplePrefix_SelectsOnlyEqualItems()
     {
         HarmonySet<(string, int)> set = _new.Open(new SetDefinition<(string, int)>(NewName()));

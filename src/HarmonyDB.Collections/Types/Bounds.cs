@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
@@ -22,7 +21,8 @@ public readonly record struct Bounds<T>
             : value;
     }
 
-    /// <summary>The <see cref="Page{T}.Continuation"/> of the previous page; null for the first.</summary>
+    /// <summary>The <see cref="Page{T}.Continuation"/> of the previous page; null or empty for the first.</summary>
+    /// <remarks>That page must have had the same collection, index, bounds and direction.</remarks>
     public string? Continuation { get; init; }
 
     /// <summary>Whether it asks for the entries that have no value in an index.</summary>
@@ -31,6 +31,9 @@ public readonly record struct Bounds<T>
     private byte[]? Start { get; init; }
 
     private byte[]? End { get; init; }
+
+    // The position of the last entry that the scan has returned.
+    private byte[]? Last { get; init; }
 
     /// <summary>Sets the lower bound to a key, inclusive.</summary>
     public Bounds<T> From(T key) => this with { Start = KeyEncoding.Encode(key) };
@@ -50,22 +53,34 @@ public readonly record struct Bounds<T>
 
     /// <summary>What is left after a scan has returned an entry; all for null.</summary>
     internal Bounds<T> Past(ScannedEntry? last) =>
-        last is { } entry ? this with { Continuation = Base64Url.EncodeToString(entry.Position.Span) } : this;
+        last is { } entry ? this with { Continuation = null, Last = entry.Position.ToArray() } : this;
+
+    /// <summary>The same bounds from their first page on.</summary>
+    internal Bounds<T> AllPages() => this with { Continuation = null, Last = null };
+
+    /// <summary>Checks the continuation, and turns it into a position.</summary>
+    /// <param name="order">The prefix of the index, or of the entries.</param>
+    internal Bounds<T> Resumed(byte[] order) => string.IsNullOrEmpty(Continuation)
+        ? this
+        : this with { Continuation = null, Last = Continuations.Read(Continuation, SelectionIn(order)) };
+
+    /// <summary>The continuation after a position.</summary>
+    internal string ContinuationIn(byte[] order, ReadOnlySpan<byte> position) =>
+        Continuations.Write(position, SelectionIn(order));
 
     /// <summary>The keys of the database that these bounds select under a prefix.</summary>
     internal KeyRange Under(byte[] prefix)
     {
         byte[] end = End is null ? KeyRange.Of(prefix).End : [.. prefix, .. End];
         var range = new KeyRange([.. prefix, .. Start ?? []], end);
-        if (Continuation is null)
-        {
-            return range;
-        }
-
-        return Base64Url.IsValid(Continuation)
-            ? range.Past([.. prefix, .. Base64Url.DecodeFromChars(Continuation)], Descending)
-            : throw new ArgumentException("The continuation is not one that a page returned.", nameof(Continuation));
+        return Resumed(prefix).Last is { } last ? range.Past([.. prefix, .. last], Descending) : range;
     }
+
+    private byte[] SelectionIn(byte[] order) =>
+    [
+        .. order, .. Start ?? [], .. End ?? [], (byte)(Start?.Length ?? 0), Convert.ToByte(Descending),
+        Convert.ToByte(IsNull),
+    ];
 }
 
 /// <summary>Creates the bounds of scans.</summary>

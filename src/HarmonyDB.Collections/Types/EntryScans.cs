@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
@@ -29,6 +28,7 @@ internal static class EntryScans
         KeyDemand? demand = null)
     {
         demand ??= KeyDemand.UpTo(bounds.Limit);
+        bounds = bounds.Resumed(stored.OrderOf(index));
 
         // The entries without a value are not in the index.
         bool usesIndex = index is not null && !bounds.IsNull;
@@ -76,7 +76,7 @@ internal static class EntryScans
         {
             if (items.Count == limit)
             {
-                return new Page<TItem>(items, Base64Url.EncodeToString(last.Span));
+                return new Page<TItem>(items, bounds.ContinuationIn(stored.OrderOf(index), last.Span));
             }
 
             items.Add(decode(entry));
@@ -85,6 +85,9 @@ internal static class EntryScans
 
         return new Page<TItem>(items, null);
     }
+
+    private static byte[] OrderOf(this StoredCollection stored, IndexDefinition? index) =>
+        index is null ? stored.Keys.Entries : stored.PrefixOf(index);
 
     // With an index, only the entries that have no value in it.
     private static ScanStep<ScannedEntry> ScanEntries(
@@ -137,7 +140,7 @@ internal static class EntryScans
         Bounds<T> bounds,
         Queue<ScannedEntry> matches)
     {
-        KeyRange allPages = (bounds with { Continuation = null }).Under(stored.PrefixOf(index));
+        KeyRange allPages = bounds.AllPages().Under(stored.PrefixOf(index));
         return () =>
         {
             while (matches.TryDequeue(out ScannedEntry match))
@@ -163,7 +166,7 @@ internal static class EntryScans
         Bounds<T> bounds,
         CancellationToken token)
     {
-        KeyRange allPages = (bounds with { Continuation = null }).Under(prefix);
+        KeyRange allPages = bounds.AllPages().Under(prefix);
         return async () =>
         {
             while (await cursor.NextAsync(token).ConfigureAwait(false) is { } hint)

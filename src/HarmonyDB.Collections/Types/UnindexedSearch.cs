@@ -11,7 +11,7 @@ internal static class UnindexedSearch
         this StoredCollection stored, Transaction tx, IndexDefinition index, Bounds<T> bounds, CancellationToken token)
     {
         byte[] prefix = stored.PrefixOf(index);
-        KeyRange allPages = (bounds with { Continuation = null }).Under(prefix);
+        KeyRange allPages = bounds.AllPages().Under(prefix);
         KeyRange rest = bounds.Under(prefix);
         var entries = new RangeCursor(tx, KeyRange.Of(stored.Keys.Entries), false, ScanGuards.Range, KeyDemand.All);
         List<ScannedEntry> matches = [];
