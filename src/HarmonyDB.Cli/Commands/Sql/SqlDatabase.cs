@@ -34,6 +34,7 @@ internal sealed class SqlDatabase : IDisposable
         _cancellationToken = cancellationToken;
         _shapes = new TableShapes(_connection);
         _connection.Open();
+        LetterCase.Register(_connection);
         _connection.CreateCollation(TimeText.InstantCollation, TimeText.CompareInstants);
         _connection.CreateCollation(TimeText.DurationCollation, TimeText.CompareDurations);
         _connection.CreateFunction<string?, double?>(TimeText.SecondsFunction, TimeText.Seconds, isDeterministic: true);
