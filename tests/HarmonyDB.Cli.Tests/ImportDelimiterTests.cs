@@ -68,7 +68,8 @@ public sealed class ImportDelimiterTests
                 ? $"{Encoding.UTF8.GetString(record.Key)} => {Encoding.UTF8.GetString(record.Value)}"
                 : $"{item}")];
         }
-        catch (CommandException refusal) when (refusal.Message.Contains("ambiguous", StringComparison.Ordinal))
+        catch (CommandException refusal) when (refusal.Message.Contains("ambiguous", StringComparison.Ordinal)
+            || refusal.Message == "line 1 looks like a header")
         {
             return null;
         }

@@ -50,7 +50,7 @@ public sealed partial class JournalTests
     [InlineData("utf-8", false)]
     [InlineData("utf-8", true)]
     [InlineData("utf-16", true)]
-    [InlineData("utf-16BE", false)]
+    [InlineData("utf-16BE", true)]
     public async Task Replace_TakesJsonAsEditorsSaveIt_AndItsUndoFileRestoresTheEvent(string name, bool hasMark)
     {
         using var folder = new TemporaryFolder();

@@ -41,9 +41,25 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
         Description = "Read double quotes as ordinary characters.",
     };
 
+    private readonly Option<bool> _multiline = new("--multiline")
+    {
+        Description = "Let a quoted field span lines that each look like a whole row.",
+    };
+
+    private readonly Option<bool> _allRows = new("--all-rows")
+    {
+        Description = "Import rows that look like a title, a header or totals.",
+    };
+
+    private readonly Option<long[]> _skipLine = new("--skip-line")
+    {
+        Description = "Leave out the table's row in this line, counted from 1. Can be repeated.",
+        HelpName = "N",
+    };
+
     private readonly Option<string?> _encoding = new("--encoding")
     {
-        Description = "Convert from this encoding, such as windows-1252. UTF-16 is detected.",
+        Description = "Convert from this encoding, such as windows-1252. A byte order mark overrides it.",
         HelpName = "NAME",
     };
 
@@ -93,7 +109,8 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
         _concurrency.Expect(concurrency => concurrency is >= 1 and <= 4096, "--concurrency must be 1 to 4096.");
         return new Command("import", "Write the records of a CSV or JSON file as keys.")
         {
-            _file, _keyField, _valueField, _header, _prefix, _delimiter, _noQuotes, _encoding, _concurrency,
+            _file, _keyField, _valueField, _header, _skipLine, _allRows, _prefix, _delimiter, _noQuotes, _multiline,
+            _encoding, _concurrency,
         };
     }
 
@@ -156,6 +173,9 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
         ValueField = arguments.GetValue(_valueField),
         HasHeader = arguments.GetValue(_header),
         NoQuotes = arguments.GetValue(_noQuotes),
+        IsMultiline = arguments.GetValue(_multiline),
+        TakesAllRows = arguments.GetValue(_allRows),
+        SkippedLines = arguments.GetValue(_skipLine) ?? [],
         Encoding = arguments.GetValue(_encoding) is { } name ? TextInput.FindEncoding(name) : null,
         Prefix = arguments.GetValue(_prefix) ?? "",
         Extension = ExtensionOf(arguments.GetRequiredValue(_file).ToLowerInvariant()),

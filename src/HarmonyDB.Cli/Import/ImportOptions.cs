@@ -20,6 +20,15 @@ internal sealed record ImportOptions
     /// <summary>Whether double quotes are ordinary characters.</summary>
     public bool NoQuotes { get; init; }
 
+    /// <summary>Whether quoted fields may span lines that each look like a row.</summary>
+    public bool IsMultiline { get; init; }
+
+    /// <summary>Whether rows that look like a title, a header or totals are data.</summary>
+    public bool TakesAllRows { get; init; }
+
+    /// <summary>The numbers of the lines whose rows are left out.</summary>
+    public IReadOnlyList<long> SkippedLines { get; init; } = [];
+
     /// <summary>The encoding of input without a byte order mark; null keeps its bytes.</summary>
     public Encoding? Encoding { get; init; }
 

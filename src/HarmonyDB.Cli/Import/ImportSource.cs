@@ -80,6 +80,11 @@ internal sealed class ImportSource(Func<Stream> open, ImportOptions options, Imp
                 "write each record as {\"key\": ..., \"value\": ...}, or give --delimiter to read a table");
         }
 
+        if (layout is not null && options.SkippedLines.Count > 0)
+        {
+            throw new CommandException(ExitCode.Usage, "the input is JSON, and has no rows", "leave --skip-line out");
+        }
+
         IEnumerable<ImportItem> items = layout is not null
             ? new JsonRecordReader(text, layout, options, warnings).Read()
             : new TableRecordReader(text, options, warnings).Read();

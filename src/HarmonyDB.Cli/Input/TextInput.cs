@@ -48,7 +48,7 @@ internal static class TextInput
     /// <param name="input">The bytes.</param>
     /// <param name="encoding">The encoding of text without a byte order mark; null keeps its bytes.</param>
     /// <param name="cancellationToken">Ends a waiting read.</param>
-    /// <exception cref="CommandException">The input is a workbook or an archive.</exception>
+    /// <exception cref="CommandException">The input is a workbook, an archive or other binary data.</exception>
     /// <remarks>
     /// Reads throw <see cref="InvalidDataException"/> for corrupt gzip data, and
     /// <see cref="DecoderFallbackException"/> for bytes that are invalid in the encoding.
@@ -70,27 +70,16 @@ internal static class TextInput
             [0xff, 0xfe, ..] => (2, FindEncoding("utf-16")),
             [0xfe, 0xff, ..] => (2, FindEncoding("utf-16BE")),
             _ when encoding is not null => (0, encoding),
-            _ when IsUtf16(head, highByte: 1) => (0, FindEncoding("utf-16")),
-            _ when IsUtf16(head, highByte: 0) => (0, FindEncoding("utf-16BE")),
+            _ when head.Contains((byte)0) => throw new CommandException(
+                ExitCode.Usage,
+                "the input has zero bytes, so it is no UTF-8 text; it may be UTF-16 without a byte order mark",
+                "save it as UTF-8; harmony import also takes --encoding, such as utf-16"),
             _ => (0, null),
         };
         input.Advance(markBytes);
         return source is null
             ? input
             : new InputBuffer(Encoding.CreateTranscodingStream(input, source, Encoding.UTF8), cancellationToken);
-    }
-
-    // Without a byte order mark, UTF-16 shows by its ASCII characters: every other byte is zero.
-    private static bool IsUtf16(ReadOnlySpan<byte> head, int highByte)
-    {
-        int ascii = 0;
-        for (int i = 0; i + 1 < head.Length; i += 2)
-        {
-            byte low = head[i + 1 - highByte];
-            ascii += head[i + highByte] == 0 && low is >= 0x20 or (>= 9 and <= 13) ? 1 : 0;
-        }
-
-        return head.Length >= 4 && ascii * 8 >= head.Length * 3;
     }
 
     private static void RejectBinaryFormats(ReadOnlySpan<byte> head)

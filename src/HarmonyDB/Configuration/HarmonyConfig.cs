@@ -107,7 +107,7 @@ public static class HarmonyConfig
     /// <exception cref="ConfigurationProblemException">
     /// The file, or one it includes, cannot be read, is not HOCON, or exceeds a limit.
     /// </exception>
-    public static Config Load(string path) => ReadFile(path, _ => { }).Config;
+    public static Config Load(string path) => ReadFile(path).Config;
 
     /// <summary>
     /// Reads a file that configures a node and nothing else, as <c>harmony start</c> does: like <see cref="Load"/>,
@@ -118,7 +118,7 @@ public static class HarmonyConfig
     /// Settings as <c>path=value</c>, applied in order after the file's substitutions. A value is plain text unless
     /// it begins with <c>[</c>, <c>{</c> or <c>"</c>; <c>[::1]:2379</c> is plain text too.
     /// </param>
-    /// <param name="warn">Receives a sentence for each ambiguous include and each key that nothing reads.</param>
+    /// <param name="warn">Receives a sentence for each key that nothing reads.</param>
     /// <returns>What the file and the overrides say, without defaults.</returns>
     /// <exception cref="ConfigurationProblemException">
     /// As for <see cref="Load"/>, or a setting is misplaced.
@@ -131,7 +131,7 @@ public static class HarmonyConfig
 
         (string Given, string Hocon)[] settings = ParseOverrides(overrides);
         var problems = new List<string>();
-        (Config config, HoconDocument document) = ReadFile(path, Warn);
+        (Config config, HoconDocument document) = ReadFile(path);
         SettingNames.CheckOutside(config, document.SubstitutedPaths, problems, Warn);
         return Override(config, settings, problems, Warn);
     }
@@ -168,11 +168,11 @@ public static class HarmonyConfig
         return problems.Count == 0 ? config : throw new ConfigurationProblemException(problems);
     }
 
-    private static (Config Config, HoconDocument Document) ReadFile(string path, Action<string> warn)
+    private static (Config Config, HoconDocument Document) ReadFile(string path)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         string fullPath = Path.GetFullPath(path);
-        var files = new HoconFiles(fullPath, warn);
+        var files = new HoconFiles(fullPath);
         var document = new HoconDocument(files);
         return (Read($"The configuration file '{fullPath}'", () => document.Read(files.ReadMain())), document);
     }

@@ -23,8 +23,9 @@ public sealed class HarmonyConfigTests : IDisposable
     [Fact]
     public void Load_Include_IsReadRelativeToTheFolderOfTheFile()
     {
-        _folder.Write("common/all.conf", "include \"common/more.conf\"\nraft.heartbeat-interval = 75ms");
+        _folder.Write("common/all.conf", "include \"more.conf\"\nraft.heartbeat-interval = 75ms");
         _folder.Write("common/more.conf", "name = n2");
+        _folder.Write("more.conf", "name = n3");
         Config config = HarmonyConfig.Load(
             _folder.Write("node.conf", "harmony {\n include \"common/all.conf\"\n data-dir = x\n}"));
         Assert.Equal("n2", config.GetString("harmony.name"));

@@ -47,7 +47,7 @@ internal static class DelimiterDetector
 
         return given;
 
-        TableSample Split(string delimiter) => new(text, isWhole, delimiter, options.NoQuotes);
+        TableSample Split(string delimiter) => new(text, isWhole, delimiter, options);
     }
 
     private static TableSample Choose(TableSample[] readings, ImportOptions options, ImportWarnings warnings)
@@ -67,12 +67,6 @@ internal static class DelimiterDetector
         ];
         TableSample[] left = evidence.Aggregate(readings, Narrow);
         TableSample[] best = Narrow(left, sample => !sample.IsPunctuation);
-        if (best is not [{ Delimiter: ";" }] && ReadingOfFirstRelease(readings, options) is { } semicolon)
-        {
-            WarnOfRival(semicolon, best.First(sample => sample != semicolon), warnings);
-            return semicolon;
-        }
-
         if (best is not [TableSample chosen])
         {
             throw Ambiguous(
@@ -101,24 +95,6 @@ internal static class DelimiterDetector
 
     private static bool IsNamedByExtension(TableSample sample, ImportOptions options) =>
         (options.Extension, sample.Delimiter) is (".tsv" or ".tab", "\t") or (".psv", "|");
-
-    // Release 0.1.0 split at semicolons. Its command lines keep working for lines such as "key;a,b".
-    private static TableSample? ReadingOfFirstRelease(TableSample[] readings, ImportOptions options)
-    {
-        if (options is not { ValueField: null, HasHeader: false }
-            || TableLayout.Number(options.KeyField ?? "1") is not int key
-            || readings is not [{ Delimiter: ";", IsPunctuation: false } semicolon, ..]
-            || readings.Any(sample => sample.Delimiter == "\t" || IsNamedByExtension(sample, options)))
-        {
-            return null;
-        }
-
-        byte[] rivals = [.. readings.Select(sample => (byte)sample.Delimiter[0]), (byte)'"'];
-        return semicolon.Rows.All(row =>
-            row.Fields.Length >= Math.Max(2, key) && !row.Fields[key - 1].AsSpan().ContainsAny(rivals))
-            ? semicolon
-            : null;
-    }
 
     // A character that most lines have, and that is unusual in a key.
     private static string? CommonSeparator(TableSample sample) => "=: ~^#"

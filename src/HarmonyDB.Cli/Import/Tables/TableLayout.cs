@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 
@@ -12,11 +11,6 @@ namespace HarmonyDB.Cli.Import.Tables;
 internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
 {
     private const int MaxNamesShown = 20;
-
-    private static readonly HashSet<string> CommonHeadings = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "key", "id", "name", "code", "value", "email", "description", "date", "type",
-    };
 
     /// <summary>Whether the table looks like the CSV of <c>harmony export</c>.</summary>
     public bool IsExport { get; private init; }
@@ -31,8 +25,8 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
             return new TableLayout(null, 0, null);
         }
 
-        // As harmony export writes it. Release 0.1.0 knew only semicolons, and no header.
-        if (options is { KeyField: null, ValueField: null, HasHeader: false } && sample.Delimiter != ";"
+        // As harmony export writes it.
+        if (options is { KeyField: null, ValueField: null, HasHeader: false, TakesAllRows: false }
             && sample.Rows[0].Names.SequenceEqual(["key", "value"], StringComparer.OrdinalIgnoreCase))
         {
             return new TableLayout(sample.Rows[0], 0, 1) { IsExport = true };
@@ -48,13 +42,10 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
                 warnings.Add($"line {header.LineNumber} is the header; the lines above it are skipped");
             }
         }
-        else if (LooksLikeHeader(first, sample))
+
+        if (!options.TakesAllRows)
         {
-            warnings.Add($"line {first.LineNumber} looks like a header but is imported as data; --header skips it");
-        }
-        else if (sample.TitleRows > 0)
-        {
-            warnings.Add($"line {sample.Rows[0].LineNumber} has fewer fields than the table, and is imported as data");
+            RowChecks.CheckBeginning(sample, header);
         }
 
         return new TableLayout(
@@ -127,18 +118,4 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
         var comparer = names.Contains(name.Trim()) ? StringComparer.Ordinal : StringComparer.OrdinalIgnoreCase;
         return [.. Enumerable.Range(0, names.Length).Where(i => comparer.Equals(names[i], name.Trim()))];
     }
-
-    // Either it has a common heading, or it has text above a column of numbers.
-    private static bool LooksLikeHeader(Row first, TableSample sample)
-    {
-        Row[] below = [.. sample.Rows.Skip(sample.TitleRows + 1)];
-        bool isPlainText = !first.Fields.Any(IsNumber) && !first.Text.Contains((byte)'\n');
-        return below.Length > 0 && isPlainText && first.Names.Index().Any(field =>
-            CommonHeadings.Contains(field.Item)
-            || (field.Item.Length > 0
-                && below.All(row => field.Index < row.Fields.Length && IsNumber(row.Fields[field.Index]))));
-    }
-
-    private static bool IsNumber(byte[] field) =>
-        double.TryParse(Encoding.UTF8.GetString(field), NumberStyles.Number, CultureInfo.InvariantCulture, out _);
 }

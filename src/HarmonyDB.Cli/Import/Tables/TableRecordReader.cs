@@ -22,25 +22,24 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
         // The last row of an incomplete sample may be cut off inside its quotes.
         foreach (Row row in input.IsComplete ? sample.Rows.Where(row => row.LineNumber > lastSkippedLine) : [])
         {
-            CheckQuotes(row, layout);
+            CheckQuotes(row, layout, sample);
         }
 
         var reader = new RowReader(input, sample.Delimiter, sample.IsCrALineBreak, options.NoQuotes)
         {
             SkipsPadding = layout.Header is { IsPadded: true, Fields.Length: > 1 },
         };
-        foreach (Row row in reader.Read().Skip(sample.HasSeparatorLine ? 1 : 0))
+        IEnumerable<Row> rows = reader.Read().Skip(sample.HasSeparatorLine ? 1 : 0)
+            .Where(row => row.LineNumber > lastSkippedLine && !options.SkippedLines.Contains(row.LineNumber));
+        foreach (Row row in options.TakesAllRows || layout.IsExport ? rows : RowChecks.CheckEnd(rows))
         {
-            if (row.LineNumber > lastSkippedLine)
-            {
-                yield return ToItem(row, layout, sample.Width);
-            }
+            CheckQuotes(row, layout, sample);
+            yield return ToItem(row, layout, sample.Width);
         }
     }
 
     private ImportItem ToItem(Row row, TableLayout layout, int usualWidth)
     {
-        CheckQuotes(row, layout);
         if (Problem(row, layout) is { } problem)
         {
             return new BadLine(row.LineNumber, problem);
@@ -98,21 +97,22 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
         };
     }
 
-    // Release 0.1.0 knew no quotes, so a file that needs none of the later options is still imported.
-    private void CheckQuotes(Row row, TableLayout layout)
+    private void CheckQuotes(Row row, TableLayout layout, TableSample sample)
     {
-        if (!row.HasBadQuotes)
-        {
-            return;
-        }
-
-        string problem = $"line {row.LineNumber} has a quote that is not closed, or text after a closing quote";
-        if (layout is not { Header: null, ValueField: null })
+        if (row.HasBadQuotes)
         {
             throw new CommandException(
-                ExitCode.Usage, problem, "correct the line, or use --no-quotes if quotes are ordinary characters");
+                ExitCode.Usage,
+                $"line {row.LineNumber} has a quote that is not closed, or text after a closing quote",
+                "correct the line, or use --no-quotes if quotes are ordinary characters");
         }
 
-        warnings.Add($"{problem}; its quotes are read as ordinary characters");
+        if (row.IsQuoted && !options.IsMultiline && !layout.IsExport && sample.MayBeSeveralRows(row))
+        {
+            throw new CommandException(
+                ExitCode.Usage,
+                $"a quote in line {row.LineNumber} is closed in a later line, but each of them looks like a whole row",
+                "--no-quotes if quotes are ordinary characters, or --multiline if the field has line breaks");
+        }
     }
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 using HarmonyDB.Cli.Input;
 
@@ -9,23 +10,31 @@ internal sealed partial class TableSample
     private const int MaxRows = 1000;
     private const int MaxTitleRows = 20;
 
+    // Whether a row shows that the file's writer uses quotes: it would fall apart without them.
+    private readonly bool _needsQuotes;
+
     /// <param name="text">The beginning of the input.</param>
     /// <param name="isWhole">Whether the input ends there. Otherwise its last row may be cut off.</param>
     /// <param name="delimiter">The field separator.</param>
-    /// <param name="noQuotes">Whether quotes are ordinary characters.</param>
-    public TableSample(byte[] text, bool isWhole, string delimiter, bool noQuotes)
+    /// <param name="options">What the user said about it.</param>
+    public TableSample(byte[] text, bool isWhole, string delimiter, ImportOptions options)
     {
         using var input = new InputBuffer(new MemoryStream(text), CancellationToken.None);
         IsCrALineBreak = LineReader.UsesCr(text);
         Delimiter = delimiter;
-        List<Row> rows = [.. new RowReader(input, delimiter, IsCrALineBreak, noQuotes).Read().Take(MaxRows)];
+        List<Row> rows = [.. new RowReader(input, delimiter, IsCrALineBreak, options.NoQuotes).Read().Take(MaxRows)];
         if (!isWhole && rows.Count > 1 && text is not [.., (byte)'\n'])
         {
             rows.RemoveAt(rows.Count - 1);
         }
 
         HasSeparatorLine = rows.Count > 0 && SeparatorLine(rows[0].Text) is not null;
-        Rows = [.. rows.Skip(HasSeparatorLine ? 1 : 0).Where(row => !row.IsTooLong)];
+        Rows =
+        [
+            .. rows.Skip(HasSeparatorLine ? 1 : 0)
+                .Where(row => !row.IsTooLong && !options.SkippedLines.Contains(row.LineNumber)),
+        ];
+        _needsQuotes = Rows.Any(row => row.IsQuoted && !SplitsWithoutQuotes(row));
         Width = Rows.CountBy(row => row.Width).OrderBy(width => (width.Value, width.Key)).LastOrDefault().Key;
 
         // Titles can outnumber the rows of a small table.
@@ -79,14 +88,25 @@ internal sealed partial class TableSample
     public bool SplitsAlike(int skippedRows) => Rows.Skip(skippedRows).All(row =>
         row.Fields.Length > 1 && row.Fields.Length == Rows[^1].Fields.Length && !row.HasBadQuotes);
 
+    /// <summary>Whether a row spans lines that would each be a row, if its quotes were ordinary characters.</summary>
+    public bool MayBeSeveralRows(Row row) =>
+        !_needsQuotes && row.Text.AsSpan().ContainsAny("\r\n"u8) && SplitsWithoutQuotes(row);
+
     /// <summary>The delimiter that a line such as <c>sep=;</c> names; null for any other line.</summary>
     public static string? SeparatorLine(ReadOnlySpan<byte> line)
     {
         line = line.Trim((byte)'"');
-        bool isHint = line.Length > 4 && System.Text.Ascii.EqualsIgnoreCase(line[..4], "sep="u8) && line[4] < 0x80;
+        bool isHint = line.Length > 4 && Ascii.EqualsIgnoreCase(line[..4], "sep="u8) && line[4] < 0x80;
         return isHint && !char.IsAsciiLetterOrDigit((char)line[4]) && !line[4..].ContainsAnyExcept(line[4], (byte)' ')
             ? ((char)line[4]).ToString()
             : null;
+    }
+
+    private bool SplitsWithoutQuotes(Row row)
+    {
+        string[] lines = Encoding.UTF8.GetString(row.Text).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
+        int[] widths = Array.ConvertAll(lines, line => line.Split(Delimiter).Length);
+        return widths.All(width => width == (lines.Length == 1 ? row.Fields.Length : widths[0]));
     }
 
     [GeneratedRegex(@"^[-+]?[0-9][0-9.]*,[0-9]+$")]

@@ -5,8 +5,7 @@ namespace HarmonyDB.Configuration.Hocon;
 
 /// <summary>Reads a configuration file and the files that it includes, within <see cref="HoconLimits"/>.</summary>
 /// <param name="mainPath">The full path of the first file.</param>
-/// <param name="warn">Receives warnings about includes.</param>
-internal sealed partial class HoconFiles(string mainPath, Action<string> warn)
+internal sealed partial class HoconFiles(string mainPath)
 {
     private int _bytes;
     private int _includes;
@@ -21,19 +20,12 @@ internal sealed partial class HoconFiles(string mainPath, Action<string> warn)
             throw position.Error($"More than {HoconLimits.MaxIncludes} includes; does a file include itself?");
         }
 
-        // HOCON looks beside the including file. Release 0.1.0 looked beside the main file, so that comes first.
-        string[] nearMain = Find(name, mainPath);
-        string[] nearIncluding = Find(name, position.Source.Path!);
-        if (nearMain.Length > 0 && nearIncluding.Length > 0 && nearMain[0] != nearIncluding[0])
-        {
-            warn($"include \"{name}\" reads '{nearMain[0]}', not '{nearIncluding[0]}' ({position}).");
-        }
-
-        string[] found = nearMain.Length > 0 ? nearMain : nearIncluding;
+        string[] found = Find(name, position.Source.Path!);
         if (found.Length == 0)
         {
             // HOCON skips a missing file, but the node would then run without its settings, such as the archive.
-            throw position.Error($"The include \"{name}\" does not exist; create that file, or remove the line");
+            throw position.Error(
+                $"The include \"{name}\" does not exist beside the file that names it; create it, or remove the line");
         }
 
         return found.Select(Read);

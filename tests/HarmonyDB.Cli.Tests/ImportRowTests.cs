@@ -1,0 +1,61 @@
+using System.Text;
+using HarmonyDB.Cli.Errors;
+using Xunit;
+
+namespace HarmonyDB.Cli.Tests;
+
+/// <summary>Rows that may be no data, and quotes that may be ordinary characters.</summary>
+public sealed class ImportRowTests
+{
+    private const string InchMark = "t1\ta\t1\nt2\t\"b\t2\nt3\t12\"\t3\n";
+    private const string TwoHeaders = "Person,,Pay\nid,name,rate\ne1,Ida,21\ne2,Tom,19\n";
+    private const string Totals = "id,rate\ne1,21\ne2,19\nTotal,40\n";
+
+    private readonly FakeCluster _cluster = new();
+
+    [Theory]
+    [InlineData(InchMark, "--value-field 2", "line 2", "--no-quotes", "t1=a|t2=\"b|t3=12\"")]
+    [InlineData("p,\"a\nb,c\"\n", "--value-field 2", "line 1", "--multiline", "p=a\nb,c")]
+    [InlineData("\"p\nq\nr\"\ns\n", "", "line 1", "--no-quotes", "\"p=\"p|q=q|r\"=r\"|s=s")]
+    [InlineData(TwoHeaders, "--header --value-field 3", "line 2", "--skip-line 2", "e1=21|e2=19")]
+    [InlineData("id,rate\n-,EUR\ne1,21\ne2,19\n", "--value-field rate", "line 2", "--skip-line 2", "e1=21|e2=19")]
+    [InlineData(Totals, "--value-field rate", "line 4", "--skip-line 4", "e1=21|e2=19")]
+    [InlineData(Totals, "--value-field rate", "line 4", "--all-rows", "Total=40|e1=21|e2=19")]
+    [InlineData("id,rate\ne1,21\n", "--value-field 2", "line 1", "--header", "e1=21")]
+    [InlineData("Staff\ne1,21\ne2,19\n", "--value-field 2", "line 1", "--skip-line 1", "e1=21|e2=19")]
+    [InlineData("p\0,\01\0\n\0", "--value-field 2", "zero bytes", "--encoding", null)]
+    public async Task AmbiguousFile_IsRefused_AndTheNamedFlagImportsIt(
+        string text, string options, string place, string flag, string? keys)
+    {
+        CommandRun refused = await ImportAsync(text, options);
+
+        Assert.Equal((ExitCode.Usage, ""), (refused.ExitCode, _cluster.Content()));
+        Assert.Contains(place, refused.Error, StringComparison.Ordinal);
+        Assert.Contains(flag, refused.Error, StringComparison.Ordinal);
+        CommandRun run = await ImportAsync(text, $"{options} {flag} {(keys is null ? "utf-16" : "")}");
+        Assert.Equal((ExitCode.Success, keys ?? "p=1"), (run.ExitCode, _cluster.Content()));
+    }
+
+    [Theory]
+    [InlineData(TwoHeaders, "--key-field id --value-field rate", "e1=21|e2=19")]
+    [InlineData("sun,2\ntotal,5\ntree,1\n", "--value-field 2", "sun=2|total=5|tree=1")]
+    [InlineData("p,\"a\nb,c\"\nq,\"d,e\"\n", "--value-field 2", "p=a\nb,c|q=d,e")]
+    [InlineData("key,value\np,\"a\nb,c\"\ntotal,5\n", "", "p=a\nb,c|total=5")]
+    public async Task SimilarFile_ThatIsClear_IsImported(string text, string options, string keys)
+    {
+        CommandRun run = await ImportAsync(text, options);
+
+        Assert.Equal((ExitCode.Success, keys), (run.ExitCode, _cluster.Content()));
+    }
+
+    private async Task<CommandRun> ImportAsync(string text, string options)
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory();
+        string file = Path.Combine(directory.FullName, "rows");
+        await File.WriteAllBytesAsync(file, Encoding.UTF8.GetBytes(text));
+        CommandRun run = await CommandRun.OfAsync(
+            _cluster, ["import", file, .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
+        directory.Delete(recursive: true);
+        return run;
+    }
+}
