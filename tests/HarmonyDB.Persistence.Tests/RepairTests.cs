@@ -176,11 +176,11 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         Assert.Equal(1024, await Repairs.ListAsync().Select(record => record.Events).SumAsync());
         RepairResult[] results = await Task.WhenAll(Task.Run(() => RewriteAsync(0)), Task.Run(() => RewriteAsync(0)));
 
-        Assert.Equal(3000 - 1024, results.Sum(result => result.Events));
+        Assert.Equal([3000, 3000], results.Select(result => result.Events));
         Assert.Equal(Texts(0, 3000).Select(text => $"e{text}"), await _plugins.PayloadsAsync("a"));
         Assert.Equal(["e-other"], await _plugins.PayloadsAsync("b"));
         await _plugins.WriteAsync("b", 2, Plugins.Tag("e-new", "old"));
-        Assert.Equal(0, (await RewriteAsync(failsAt: calls + 1)).Events);
+        Assert.Equal(3000, (await RewriteAsync(failsAt: calls + 1)).Events);
         Assert.Equal(3000, (await Repairs.ListAsync().SingleAsync()).Events);
     }
 
@@ -193,7 +193,8 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         await Repairs.RewritePayloadsAsync(
             "mask", null, null, payload => payload.Bytes.Length < 5 ? Replace(payload, "e", "*") : payload, Why);
 
-        Assert.Equal(0, (await RewriteAsync("th")).Events);
+        Assert.Equal(1, (await RewriteAsync("th")).Events);
+        Assert.Equal(["*", "other"], await _plugins.PayloadsAsync("a"));
         Assert.True(await Repairs.ForgetRewriteAsync("mask"));
         Assert.Equal(1, (await RewriteAsync("th")).Events);
     }
@@ -232,7 +233,7 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 
         RepairResult continued = await RewriteAsync(fails: false);
         ProjectionStatus seen = Assert.Single(continued.PassedProjections!);
-        Assert.Equal((0, 1024, 1), (continued.Events, seen.RepairedEvents, seen.RepairedPosition));
+        Assert.Equal((1024, 1024, 1), (continued.Events, seen.RepairedEvents, seen.RepairedPosition));
         Assert.Equal(ProjectionState.Running, seen.State);
         Assert.Single((await RewriteAsync(fails: false)).PassedProjections!);
         Assert.Empty((await Repairs.UnskipAsync(await ReadAsync("a", 7), Why)).PassedProjections!);

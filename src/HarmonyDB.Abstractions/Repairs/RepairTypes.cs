@@ -90,7 +90,7 @@ public sealed record EventReplacement(ReadOnlyMemory<byte> Data)
     public IReadOnlyList<string>? Tags { get; init; }
 }
 
-/// <summary>The result of a repair. For a rewrite, the counts are those of this call's finished steps.</summary>
+/// <summary>The result of a repair. For a rewrite, the counts include earlier calls with its name.</summary>
 /// <param name="Outcome">How it has ended.</param>
 public sealed record RepairResult(RepairOutcome Outcome)
 {

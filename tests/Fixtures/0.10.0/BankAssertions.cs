@@ -38,10 +38,9 @@ internal static class BankAssertions
             [(1, "duplicate", "", 1), (2, "test", "", 1), (5, "kept", "kept", 4), (8, "forgotten", "", 4)],
             await repairs.ListAsync().Select(record => (record.Number, record.Reason, record.Rewrite, record.Events))
                 .ToArrayAsync());
-        Assert.Equal(0, (await RewriteAsync("kept")).Events);
-        Assert.Equal(4, (await RewriteAsync("forgotten")).Events);
-
-        Task<RepairResult> RewriteAsync(string name) =>
-            repairs.RewriteAsync(name, "transfer", old => new(old.Data) { Tags = ["transfer"] }, new("again"));
+        await repairs.RewriteAsync("kept", "transfer", _ => throw new InvalidOperationException(), new("again"));
+        RepairResult forgotten = await repairs.RewriteAsync(
+            "forgotten", "transfer", old => new(old.Data) { Tags = ["transfer"] }, new("again"));
+        Assert.Equal(4, forgotten.Events);
     }
 }

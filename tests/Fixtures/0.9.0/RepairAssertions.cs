@@ -68,14 +68,14 @@ internal static class RepairAssertions
     {
         var repairs = new JournalRepairs(database, journal);
         IEventStreams streams = database.Streams(journal);
-        foreach (int left in (int[])[UnfinishedEvents - EventsPerStep, 0])
+        for (int call = 0; call < 2; call++)
         {
             RepairResult finished =
                 await repairs.RewriteAsync(Finished, Finished, AddPlus, NewUnit with { KeepsMeaning = true });
             RepairResult continued = await repairs.RewriteAsync(Unfinished, Unfinished, AddPlus, NewUnit);
 
-            Assert.Equal((RepairOutcome.Done, 0), (finished.Outcome, finished.Events));
-            Assert.Equal((RepairOutcome.Done, left), (continued.Outcome, continued.Events));
+            Assert.Equal((RepairOutcome.Done, FinishedEvents), (finished.Outcome, finished.Events));
+            Assert.Equal((RepairOutcome.Done, UnfinishedEvents), (continued.Outcome, continued.Events));
             Assert.Equal(Rewritten(FinishedEvents, FinishedEvents), await TextsAsync(streams, Finished));
             Assert.Equal(Rewritten(UnfinishedEvents, UnfinishedEvents), await TextsAsync(streams, Unfinished));
         }

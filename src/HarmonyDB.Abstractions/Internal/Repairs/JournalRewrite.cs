@@ -29,6 +29,7 @@ internal sealed class JournalRewrite(
     private readonly IRepairableStreams _streams = (IRepairableStreams)new SharedBarrier().Share(source);
     private RepairResult _result = new(RepairOutcome.Done);
     private long _lastRecord;
+    private long? _beforeOwnRecords;
     private long? _end;
     private long _journalPosition;
     private TimeSpan _pause;
@@ -40,6 +41,7 @@ internal sealed class JournalRewrite(
     public async Task<RepairResult> RunAsync(string? tag, IProgress<RepairResult>? progress, CancellationToken token)
     {
         long end = await Retries.IdempotentAsync(() => BeginAsync(token), token).ConfigureAwait(false);
+        await CountRecordedAsync(token).ConfigureAwait(false);
         var events = new EventQuery { Tag = tag, Through = end, IncludeSkipped = true, IncludeHeld = true };
         while (_result.Outcome == RepairOutcome.Done && _result.Position < end)
         {
@@ -54,6 +56,7 @@ internal sealed class JournalRewrite(
             await Retries.IdempotentAsync(() => TryFinishAsync(end, token), token).ConfigureAwait(false);
         }
 
+        await CountRecordedAsync(token).ConfigureAwait(false);
         return await projections.ListAsync(_result, OldEffects.IdOf(name), token).ConfigureAwait(false);
     }
 
@@ -71,6 +74,28 @@ internal sealed class JournalRewrite(
         }
 
         return _end ?? _journalPosition;
+    }
+
+    // The records also count the steps of other calls, and those whose response was lost.
+    private async Task CountRecordedAsync(CancellationToken token)
+    {
+        if (options.IsDryRun)
+        {
+            return;
+        }
+
+        List<RepairRecord> records = await Retries.IdempotentAsync(
+            () => source.ListRepairsAsync(_beforeOwnRecords ?? 0, token).Where(record => record.Rewrite == name)
+                .ToListAsync(token).AsTask(),
+            token).ConfigureAwait(false);
+        if (records is [_, ..])
+        {
+            _result = _result with
+            {
+                Events = records.Sum(record => record.Events),
+                DeletedSnapshots = records.Sum(record => record.DeletedSnapshots),
+            };
+        }
     }
 
     // Without this record, a later call would pass the events after the last changed one to its function again.
@@ -206,6 +231,7 @@ internal sealed class JournalRewrite(
             _lastRecord = record.Number;
             if (record.Rewrite == name)
             {
+                _beforeOwnRecords ??= record.Number - 1;
                 _end ??= record.RewriteThrough;
                 _isFinished |= record.LastPosition >= _end;
                 _result = _result with { Position = Math.Max(_result.Position, record.LastPosition) };
