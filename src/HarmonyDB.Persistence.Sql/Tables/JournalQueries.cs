@@ -51,12 +51,17 @@ internal sealed class JournalQueries(DataConnection connection)
             rows.Max(row => row.SequenceNumber),
             rows.Min(row => row.Deleted ? null : (long?)row.SequenceNumber),
             rows.Max(row => row.Deleted ? null : (long?)row.SequenceNumber),
-            new JournalFigures(rows.Max(row => row.Ordering), rows.LongCount(), rows.LongCount(row => !row.Deleted))));
+            new JournalFigures(
+                rows.Max(row => row.Ordering),
+                rows.Sum(row => Functions.One()),
+                rows.Sum(row => row.Deleted ? 0 : Functions.One()))));
 
     /// <summary>One row of figures that change with every write and delete; none for an empty table.</summary>
     public static IQueryable<JournalFigures> Figures(IQueryable<JournalRow> part) =>
         part.GroupBy(row => 1).Select(rows => new JournalFigures(
-            rows.Max(row => row.Ordering), rows.LongCount(), rows.LongCount(row => !row.Deleted)));
+            rows.Max(row => row.Ordering),
+            rows.Sum(row => Functions.One()),
+            rows.Sum(row => row.Deleted ? 0 : Functions.One())));
 
     /// <summary>The ids that have a writer whose numbers are not consecutive.</summary>
     public static IQueryable<string> WithInterruptedWriters(IQueryable<JournalRow> part) => part

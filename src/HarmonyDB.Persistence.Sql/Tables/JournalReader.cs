@@ -84,11 +84,19 @@ internal sealed partial class JournalReader
         List<T> all = [];
         await foreach (IQueryable<JournalRow> part in _queries.PartsAsync(_cancellationToken).ConfigureAwait(false))
         {
-            all.AddRange(await query(part).ToListAsync(_cancellationToken).ConfigureAwait(false));
+            all.AddRange(await _connection
+                .ReadAsync(() => query(part).ToListAsync(_cancellationToken), _cancellationToken)
+                .ConfigureAwait(false));
         }
 
         return all;
     }
+
+    /// <summary>The sequence numbers of an id's events that are not deleted.</summary>
+    public Task<List<long>> LiveNumbersAsync(string id) => _connection.ReadAsync(
+        () => _queries.Rows.Where(row => row.PersistenceId == id && !row.Deleted).Select(row => row.SequenceNumber)
+            .ToListAsync(_cancellationToken),
+        _cancellationToken);
 
     /// <summary>Whether the database finds an id under another spelling.</summary>
     public async Task<bool> IgnoresCaseAsync(IEnumerable<string> ids)
@@ -127,7 +135,10 @@ internal sealed partial class JournalReader
         }
     }
 
-    private async Task<List<SqlEvent>> ReadPageAsync(long after, long through, int count)
+    private Task<List<SqlEvent>> ReadPageAsync(long after, long through, int count) =>
+        _connection.ReadAsync(() => ReadPageOnceAsync(after, through, count), _cancellationToken);
+
+    private async Task<List<SqlEvent>> ReadPageOnceAsync(long after, long through, int count)
     {
         List<JournalRow> rows = new(count);
         long bytes = 0;

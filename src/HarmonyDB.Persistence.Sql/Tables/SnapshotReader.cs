@@ -39,7 +39,8 @@ internal sealed class SnapshotReader(
     /// <summary>Lists all snapshots, without their payloads.</summary>
     public async Task<HashSet<SnapshotHead>> ListAsync()
     {
-        List<SizedSnapshot> all = await Sizes.ToListAsync(cancellationToken).ConfigureAwait(false);
+        List<SizedSnapshot> all = await connection
+            .ReadAsync(() => Sizes.ToListAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
         _bytesOfIds = all.AggregateBy(each => each.Head.Id, 0L, (sum, each) => sum + (each.Bytes ?? 0)).ToDictionary();
         await Spellings.RequireDistinctAsync(_bytesOfIds.Keys).ConfigureAwait(false);
         return [.. all.Select(each => each.Head)];
@@ -54,12 +55,15 @@ internal sealed class SnapshotReader(
     {
         foreach (IQueryable<SnapshotRow> batch in BatchesOf(listed))
         {
-            yield return await SqlDatabase.ReadLarge(connection, batch)
-                .Select(row => new SqlSnapshot(
-                    new SnapshotHead(row.PersistenceId, row.SequenceNumber, row.Created),
-                    serializers.PayloadOf(table.Plugin, row.SerializerId, row.Manifest, row.Payload)))
-                .ToListAsync(token).ConfigureAwait(false);
+            yield return await connection.ReadAsync(() => ReadBatchAsync(batch), token).ConfigureAwait(false);
         }
+
+        Task<List<SqlSnapshot>> ReadBatchAsync(IQueryable<SnapshotRow> batch) => SqlDatabase
+            .ReadLarge(connection, batch)
+            .Select(row => new SqlSnapshot(
+                new SnapshotHead(row.PersistenceId, row.SequenceNumber, row.Created),
+                serializers.PayloadOf(table.Plugin, row.SerializerId, row.Manifest, row.Payload)))
+            .ToListAsync(token).AsTask();
     }
 
     private IEnumerable<IQueryable<SnapshotRow>> BatchesOf(IEnumerable<SnapshotHead> listed)

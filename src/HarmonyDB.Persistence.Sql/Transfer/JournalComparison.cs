@@ -204,8 +204,8 @@ internal sealed class JournalComparison(
             counters = await store.StatisticsAsync(context.Token).ConfigureAwait(false);
         }
 
-        // Those that a projection holds stay.
-        long events = counters.Holds is []
+        // The counter includes skipped events, and those that a projection holds.
+        long events = counters.Holds is [] && counters.Events == figures.Events
             ? counters.Events
             : await store.PagesAsync(new EventQuery(), context.Token)
                 .Select(page => (long)page.Count).SumAsync(context.Token).ConfigureAwait(false);

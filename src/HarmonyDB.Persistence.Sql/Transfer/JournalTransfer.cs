@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using HarmonyDB.Client;
+using LinqToDB;
 using LinqToDB.Async;
 using static HarmonyDB.Persistence.Sql.MoveOutput;
 
@@ -95,6 +96,14 @@ internal sealed class JournalTransfer : Transfer
     /// <inheritdoc/>
     public override async Task<string> CheckAsync(PluginStore? store)
     {
+        if (!_context.IsLastRun && SqlDatabase.Is(Connection, ProviderName.SQLite)
+            && _tables.Shape?[_tables.Columns.Ordering] is { IsAutoIncrement: not true })
+        {
+            throw new MoveException(
+                $"{_tables.Name} has no AUTOINCREMENT, so new events can get the orderings of deleted ones, and a "
+                + "later run could not continue this one. Stop the application, and move in one run with --last-run.");
+        }
+
         if (await _reader.IgnoresCaseAsync(Numbers.Keys).ConfigureAwait(false))
         {
             _context.Output.Line(
@@ -151,6 +160,8 @@ internal sealed class JournalTransfer : Transfer
         }
 
         await CopyNumbersAsync(store).ConfigureAwait(false);
+        await new DeletedEvents(_reader, store, _context)
+            .SkipAsync(Numbers.Values.Where(id => _stored.ContainsKey(id.Id))).ConfigureAwait(false);
         return await CompareAsync(store, keepsOffsets: true).ConfigureAwait(false);
     }
 

@@ -38,10 +38,9 @@ public sealed partial class MoveRuleTests
 
     [Theory]
     [InlineData(LateEvent, "'late' goes up to event 1 in SQL, and to 0")]
-    [InlineData("DELETE FROM journal WHERE ordering = 3", "'a' has 2 events in SQL, and 3")]
     [InlineData(
         "INSERT INTO journal VALUES (7, 0, 'gap', 2, 1, '', x'00', 1, '')", "SQL has 7 events, and HarmonyDB 6")]
-    public async Task LastRun_NoticesALateCommitAndADeletedRow(string sql, string difference)
+    public async Task LastRun_NoticesALateCommit(string sql, string difference)
     {
         SqlPlace source = await SqliteAsync(MoreEvents + """
             INSERT INTO journal VALUES (6, 0, 'gap', 1, 1, '', x'00', 1, ''), (8, 0, 'gap', 3, 1, '', x'00', 1, '')
@@ -53,6 +52,44 @@ public sealed partial class MoveRuleTests
 
         Assert.Contains(difference, text, StringComparison.Ordinal);
         Assert.Contains("--journal sql=NAME", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("UPDATE journal SET deleted = 1 WHERE ordering = 3", 2, "1,3")]
+    [InlineData("DELETE FROM journal WHERE ordering = 3", 2, "1,3")]
+    [InlineData("UPDATE journal SET deleted = 1 WHERE ordering = 4", 3, "1,2")]
+    public async Task EventDeletedBetweenRuns_IsNamed_AndTheLastRunSkipsIt(string sql, int number, string left)
+    {
+        SqlPlace source = await SqliteAsync(MoreEvents);
+        await MoveAsync(source, 0);
+        await source.RunAsync($"{sql}; INSERT INTO journal VALUES (6, 0, 'b', 2, 1, '', x'00', 1, '')");
+
+        string text = await MoveAsync(source, 3, "", "--last-run");
+
+        Assert.Matches($"event {number} of 'a'.* --last-run --skip deleted-events", text);
+        await MoveAsync(source, 0, "", "--last-run", "--skip", "deleted-events");
+        await MoveAsync(source, 0, "", "--last-run");
+        await MoveAsync(source, 0, "", "verify", "--after-switch");
+        await WithStreamsAsync(async streams => Assert.Equal(
+            left,
+            string.Join(',', await streams.ReadAsync(new() { Stream = "a" }).SelectMany(page => page)
+                .Select(stored => stored.SequenceNumber).ToListAsync())));
+    }
+
+    [Fact]
+    public async Task SqliteTableThatReusesOrderings_IsMovedInOneRun()
+    {
+        SqlPlace source = await SqliteAsync("""
+            ALTER TABLE journal RENAME TO old;
+            CREATE TABLE journal (
+              ordering INTEGER PRIMARY KEY, deleted BIT, persistence_id TEXT, sequence_number BIGINT, created BIGINT,
+              tags TEXT, message BLOB, identifier INT, manifest TEXT);
+            INSERT INTO journal SELECT * FROM old; DROP TABLE old;
+            """);
+
+        Assert.Matches("no AUTOINCREMENT.*--last-run", await MoveAsync(source, 3, "", "--dry-run"));
+        Assert.Matches("no AUTOINCREMENT.*--last-run", await MoveAsync(source, 3));
+        Assert.Contains("journal.sql: 2 events", await MoveAsync(source, 0, "", "--last-run"));
     }
 
     [Fact]

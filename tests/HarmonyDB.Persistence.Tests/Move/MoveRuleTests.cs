@@ -13,8 +13,8 @@ public sealed partial class MoveRuleTests(SqlServers servers) : IClassFixture<Sq
 {
     private const string SqliteTables = """
         CREATE TABLE journal (
-          ordering INTEGER PRIMARY KEY, deleted BIT, persistence_id TEXT, sequence_number BIGINT, created BIGINT,
-          tags TEXT, message BLOB, identifier INT, manifest TEXT);
+          ordering INTEGER PRIMARY KEY AUTOINCREMENT, deleted BIT, persistence_id TEXT, sequence_number BIGINT,
+          created BIGINT, tags TEXT, message BLOB, identifier INT, manifest TEXT);
         CREATE TABLE snapshot (
           persistence_id TEXT, sequence_number BIGINT, created BIGINT, snapshot BLOB, manifest TEXT, serializer_id INT);
         INSERT INTO journal VALUES

@@ -46,11 +46,12 @@ public sealed partial class SqlServerStatementTests
             TextOf(queries.Tags(1, 2)));
         Assert.Equal(
             "SELECT [PersistenceId], MAX([SequenceNr]), MIN(IIF([IsDeleted] = 1, NULL, [SequenceNr])), "
-            + "MAX(IIF([IsDeleted] = 1, NULL, [SequenceNr])), MAX([Ordering]), COUNT(*), "
-            + "COUNT(IIF([IsDeleted] = 0, 1, NULL)) FROM [dbo].[EventJournal] GROUP BY [PersistenceId]",
+            + "MAX(IIF([IsDeleted] = 1, NULL, [SequenceNr])), MAX([Ordering]), SUM(CAST(1 AS BIGINT)), "
+            + "SUM(IIF([IsDeleted] = 1, 0, CAST(1 AS BIGINT))) FROM [dbo].[EventJournal] GROUP BY [PersistenceId]",
             TextOf(JournalQueries.Numbers(queries.Rows)));
         Assert.Equal(
-            "SELECT MAX([Ordering]), COUNT(*), COUNT(IIF([IsDeleted] = 0, 1, NULL)) FROM [dbo].[EventJournal]",
+            "SELECT MAX([Ordering]), SUM(CAST(1 AS BIGINT)), SUM(IIF([IsDeleted] = 1, 0, CAST(1 AS BIGINT))) "
+            + "FROM [dbo].[EventJournal]",
             TextOf(JournalQueries.Figures(queries.Rows)));
         Assert.Equal("SELECT [PersistenceId], [SequenceNr] FROM [dbo].[Metadata]", TextOf(queries.MetadataRows));
         Assert.Equal(
