@@ -23,6 +23,13 @@ public interface IArchiveStore
     /// <param name="cancellationToken">Cancels the listing.</param>
     IAsyncEnumerable<ArchiveObject> ListAsync(string prefix, CancellationToken cancellationToken);
 
+    /// <summary>The same, for a store whose pages can be empty. A listing that shows no progress times out.</summary>
+    /// <param name="prefix">Empty, or ends in '/'.</param>
+    /// <param name="pageRead">To be called for each page, also for an empty one.</param>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    IAsyncEnumerable<ArchiveObject> ListAsync(string prefix, Action pageRead, CancellationToken cancellationToken) =>
+        ListAsync(prefix, cancellationToken);
+
     /// <summary>Deletes an object, if it exists.</summary>
     Task DeleteAsync(string name, CancellationToken cancellationToken);
 }

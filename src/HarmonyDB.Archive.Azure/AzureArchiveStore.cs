@@ -77,28 +77,34 @@ public sealed class AzureArchiveStore : IArchiveStore
     }
 
     /// <inheritdoc/>
-    public async IAsyncEnumerable<ArchiveObject> ListAsync(
-        string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        IAsyncEnumerator<BlobItem> blobs = _container
-            .GetBlobsAsync(BlobTraits.Metadata, BlobStates.None, _root + prefix, cancellationToken)
-            .GetAsyncEnumerator(cancellationToken);
-        await using ConfiguredAsyncDisposable disposal = blobs.ConfigureAwait(false);
-        while (await RequestAsync(() => blobs.MoveNextAsync().AsTask(), [], cancellationToken).ConfigureAwait(false))
-        {
-            if (blobs.Current.Metadata?.ContainsKey("hdi_isfolder") == true)
-            {
-                continue;
-            }
+    public IAsyncEnumerable<ArchiveObject> ListAsync(string prefix, CancellationToken cancellationToken) =>
+        ListAsync(prefix, () => { }, cancellationToken);
 
-            BlobItemProperties found = blobs.Current.Properties;
-            yield return new(blobs.Current.Name[_root.Length..], found.ContentLength ?? 0, found.LastModified!.Value);
+    /// <inheritdoc/>
+    public async IAsyncEnumerable<ArchiveObject> ListAsync(
+        string prefix, Action pageRead, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        IAsyncEnumerator<Page<BlobItem>> pages = _container
+            .GetBlobsAsync(BlobTraits.Metadata, BlobStates.None, _root + prefix, cancellationToken)
+            .AsPages()
+            .GetAsyncEnumerator(cancellationToken);
+        await using ConfiguredAsyncDisposable disposal = pages.ConfigureAwait(false);
+        while (await RequestAsync(() => pages.MoveNextAsync().AsTask(), [], cancellationToken).ConfigureAwait(false))
+        {
+            pageRead();
+            foreach (BlobItem blob in pages.Current.Values.Where(b => b.Metadata?.ContainsKey("hdi_isfolder") != true))
+            {
+                BlobItemProperties found = blob.Properties;
+                yield return new(blob.Name[_root.Length..], found.ContentLength ?? 0, found.LastModified!.Value);
+            }
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>Deletes an object with its snapshots, if it exists.</summary>
     public Task DeleteAsync(string name, CancellationToken cancellationToken) => RequestAsync(
-        () => Blob(name).DeleteAsync(cancellationToken: cancellationToken), ["BlobNotFound"], cancellationToken);
+        () => Blob(name).DeleteAsync(DeleteSnapshotsOption.IncludeSnapshots, cancellationToken: cancellationToken),
+        ["BlobNotFound"],
+        cancellationToken);
 
     private static BlobServiceClient Connect(Uri? endpoint)
     {

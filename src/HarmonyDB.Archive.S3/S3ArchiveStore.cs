@@ -82,8 +82,12 @@ public sealed class S3ArchiveStore : IArchiveStore
         });
 
     /// <inheritdoc/>
+    public IAsyncEnumerable<ArchiveObject> ListAsync(string prefix, CancellationToken cancellationToken) =>
+        ListAsync(prefix, () => { }, cancellationToken);
+
+    /// <inheritdoc/>
     public async IAsyncEnumerable<ArchiveObject> ListAsync(
-        string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string prefix, Action pageRead, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _root + prefix };
         do
@@ -96,6 +100,7 @@ public sealed class S3ArchiveStore : IArchiveStore
                 : throw new ArchiveStoreException(
                     $"{Errors.Place} sent an incomplete listing. Use an endpoint with ListObjectsV2.",
                     isTransient: false);
+            pageRead();
             foreach (S3Object found in page.S3Objects ?? [])
             {
                 yield return new(found.Key[_root.Length..], found.Size ?? 0, found.LastModified!.Value);

@@ -23,6 +23,7 @@ internal static partial class SystemCalls
     private const int InvalidArgument = 22;
     private const int TooManyOpenFilesOfAll = 23;
     private const int TooManyOpenFiles = 24;
+    private const int NoSuchControl = 25;
     private const int NoSpaceLeft = 28;
     private const int IllegalSeek = 29;
     private const int ReadOnlyFileSystem = 30;
@@ -32,6 +33,7 @@ internal static partial class SystemCalls
     private const int LinuxNeedsCleaning = 117;
     private const int LinuxQuotaExceeded = 122;
     private const int LinuxMemoryBroken = 133;
+    private const int AppleNotSupported = 45;
     private const int AppleQuotaExceeded = 69;
     private const int LinuxCloseOnExec = 0x80000;
     private const int AppleCloseOnExec = 0x1000000;
@@ -75,10 +77,15 @@ internal static partial class SystemCalls
             return FlushFileBuffers(file) ? 0 : Marshal.GetLastPInvokeError();
         }
 
-        // On Apple systems fsync stops at the drive's cache; only F_FULLFSYNC goes through it.
-        var result = OperatingSystem.IsLinux() ? FileDataSync(file) : FileControl(file, AppleFullFlush);
-        return result == -1 ? Marshal.GetLastPInvokeError() : 0;
+        return OperatingSystem.IsLinux() ? ErrorOf(FileDataSync(file)) : FlushOnApple(file);
     }
+
+    /// <summary>
+    /// Flushes on Apple systems, where only F_FULLFSYNC passes the drive's cache. A network share refuses that call,
+    /// and has only fsync. Any other error may be the report of lost data, which a second call would hide.
+    /// </summary>
+    internal static int FlushOnApple(Func<int> fullFlush, Func<int> flush) =>
+        fullFlush() is var error && error is AppleNotSupported or NoSuchControl ? flush() : error;
 
     /// <summary>Flushes a directory's entries.</summary>
     public static int FlushDirectory(string path)
@@ -95,7 +102,7 @@ internal static partial class SystemCalls
         }
 
         using var directory = new SafeFileHandle(descriptor, ownsHandle: true);
-        return FileSync(directory) == -1 ? Marshal.GetLastPInvokeError() : 0;
+        return OperatingSystem.IsLinux() ? ErrorOf(FileSync(directory)) : FlushOnApple(directory);
     }
 
     /// <summary>Allocates blocks for a range of a file, and extends the file to its end.</summary>
@@ -336,6 +343,11 @@ internal static partial class SystemCalls
 
         return error is not (BadAddress or LinuxMemoryBroken);
     }
+
+    private static int FlushOnApple(SafeFileHandle file) =>
+        FlushOnApple(() => ErrorOf(FileControl(file, AppleFullFlush)), () => ErrorOf(FileSync(file)));
+
+    private static int ErrorOf(int result) => result == -1 ? Marshal.GetLastPInvokeError() : 0;
 
     private static unsafe bool TryAdvise(ReadOnlySpan<nint> pages, int pageBytes, int advice)
     {

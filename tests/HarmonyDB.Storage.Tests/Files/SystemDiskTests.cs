@@ -14,6 +14,20 @@ public sealed class SystemDiskTests : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
+    // ENOTSUP from an SMB share, and EIO.
+    [Theory]
+    [InlineData(0, 0, false)]
+    [InlineData(45, 0, true)]
+    [InlineData(5, 5, false)]
+    public void FlushOnApple_FallsBackOnlyIfAFullFlushIsUnsupported(int fullFlushError, int expected, bool fallsBack)
+    {
+        int flushes = 0;
+
+        int error = SystemCalls.FlushOnApple(() => fullFlushError, () => 0 * ++flushes);
+
+        Assert.Equal((expected, fallsBack), (error, flushes == 1));
+    }
+
     [Fact]
     public void File_WrittenFlushedAndReopened_HasTheBytes()
     {

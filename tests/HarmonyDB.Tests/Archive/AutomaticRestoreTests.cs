@@ -50,6 +50,26 @@ public sealed class AutomaticRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task EmptyVolume_BesideAnEmptyArchiveAndItsOwnBackup_ServesNothing()
+    {
+        using var folder = new TemporaryFolder();
+        string archive = HoconPath.Quote(Directory.CreateDirectory(folder.File("archive")).FullName);
+        await File.WriteAllTextAsync(folder.File("n1-0123456789abcdef-20270101T000000Z.snapshot"), "");
+        await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });
+        await WipeAsync(cluster);
+
+        TestNode node = await cluster.StartNodeAsync("n1", $$"""
+            harmony.archive { url = {{archive}}, store-class = "" }
+            harmony.backup.dir = {{HoconPath.Quote(folder.FullPath)}}
+            """);
+
+        await Poll.UntilAsync(
+            "the node names its backup",
+            () => HealthOf(node).IfNotReadable is { Level: HealthLevel.Unhealthy } health
+                && health.Text!.Contains("20270101T000000Z.snapshot", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task EmptyVolume_ThatCannotBeSureOfTheArchive_ServesNothing()
     {
         await using TestCluster cluster = await _scenario.StartAsync(new() { Members = 1 });

@@ -31,6 +31,23 @@ public sealed class StoreRequestsTests
     }
 
     [Fact]
+    public async Task Listing_WhosePageTakesTwoMinutes_Succeeds()
+    {
+        Task<int> listing = new StoreRequests(TimeSpan.Zero, null, _time).ListAsync(
+            "list",
+            async attempt =>
+            {
+                await Task.Delay(TimeSpan.FromMinutes(2), _time, attempt.Token);
+                return 7;
+            },
+            default);
+
+        await AdvanceUntilAsync(listing);
+
+        Assert.Equal(7, await listing);
+    }
+
+    [Fact]
     [Trait("Speed", "Slow")]
     public async Task TransientFailure_IsRetriedForTheWholeTime_AndAPermanentOneNot()
     {

@@ -147,9 +147,8 @@ internal sealed class ArchiveObjects
     /// <summary>The result of a query over the objects under a prefix.</summary>
     public Task<List<T>> ListAsync<T>(
         string prefix, Func<IAsyncEnumerable<ArchiveObject>, IAsyncEnumerable<T>> query, CancellationToken token) =>
-        _requests.RunAsync(
+        _requests.ListAsync(
             prefix.Length == 0 ? "list its objects" : $"list {prefix}",
-            bytes: 0,
             attempt => query(EnumerateAsync(prefix, attempt)).ToListAsync(attempt.Token).AsTask(),
             token);
 
@@ -216,7 +215,8 @@ internal sealed class ArchiveObjects
 
     private async IAsyncEnumerable<ArchiveObject> EnumerateAsync(string prefix, StoreRequests.Attempt attempt)
     {
-        await foreach (ArchiveObject found in _store.ListAsync(prefix, attempt.Token).ConfigureAwait(false))
+        await foreach (ArchiveObject found in
+            _store.ListAsync(prefix, attempt.Renew, attempt.Token).ConfigureAwait(false))
         {
             attempt.Renew();
             if (ObjectNames.IsValid(found.Name))

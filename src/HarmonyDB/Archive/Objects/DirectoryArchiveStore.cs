@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-using System.Text;
 using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Archive;
@@ -7,8 +5,6 @@ namespace HarmonyDB.Archive;
 /// <summary>An archive in a directory. It never creates the root: a missing one may be an unmounted volume.</summary>
 internal sealed class DirectoryArchiveStore(string root) : IArchiveStore
 {
-    private const int AlreadyExists = 17;
-
     public Task<bool> CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
         Task.Run(() => Create(name, content.Span), cancellationToken);
 
@@ -38,32 +34,6 @@ internal sealed class DirectoryArchiveStore(string root) : IArchiveStore
         return Task.CompletedTask;
     }
 
-    // File.Move looks for the target first and then renames, so two callers can both succeed. A hard link is atomic.
-    private static bool TryPublish(string temporary, string path)
-    {
-        if (!OperatingSystem.IsWindows())
-        {
-            bool isLinked = Link(Encoding.UTF8.GetBytes(temporary + '\0'), Encoding.UTF8.GetBytes(path + '\0')) == 0;
-            if (isLinked || Marshal.GetLastPInvokeError() == AlreadyExists)
-            {
-                return isLinked;
-            }
-        }
-
-        try
-        {
-            File.Move(temporary, path);
-            return true;
-        }
-        catch (IOException) when (File.Exists(path))
-        {
-            return false;
-        }
-    }
-
-    [DllImport("libc", EntryPoint = "link", SetLastError = true)]
-    private static extern int Link(byte[] existing, byte[] created);
-
     private bool Create(string name, ReadOnlySpan<byte> content)
     {
         // A new one each time, since a disk rejects everything after a failed flush.
@@ -80,7 +50,7 @@ internal sealed class DirectoryArchiveStore(string root) : IArchiveStore
                 file.Flush();
             }
 
-            bool isCreated = TryPublish(temporary, path);
+            bool isCreated = ExclusiveNames.TryPublish(temporary, path);
             disk.FlushDirectory(Path.GetDirectoryName(path)!);
             return isCreated;
         }

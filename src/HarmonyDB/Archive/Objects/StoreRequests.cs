@@ -19,6 +19,7 @@ internal sealed class StoreRequests(TimeSpan retryTime, Action<string>? notice, 
     private const int MaxAbandoned = 32;
 
     private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PageTime = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromSeconds(30);
@@ -36,7 +37,16 @@ internal sealed class StoreRequests(TimeSpan retryTime, Action<string>? notice, 
     /// <param name="request">Makes one attempt.</param>
     /// <param name="token">Cancels it.</param>
     /// <exception cref="ArchiveException">It has failed for good.</exception>
-    public async Task<T> RunAsync<T>(string action, int bytes, Func<Attempt, Task<T>> request, CancellationToken token)
+    public Task<T> RunAsync<T>(string action, int bytes, Func<Attempt, Task<T>> request, CancellationToken token) =>
+        RunAsync(action, timeouts => DeadlineOf(bytes, timeouts), request, token);
+
+    /// <summary>The same for a listing, of which one page can take minutes behind a bucket's delete markers.</summary>
+    public Task<T> ListAsync<T>(string action, Func<Attempt, Task<T>> request, CancellationToken token) =>
+        RunAsync(
+            action, timeouts => timeouts < RetriesAfterTimeouts ? DeadlineOf(0, timeouts) : PageTime, request, token);
+
+    private async Task<T> RunAsync<T>(
+        string action, Func<int, TimeSpan> deadlineAfter, Func<Attempt, Task<T>> request, CancellationToken token)
     {
         long began = time.GetTimestamp();
         TimeSpan pause = FirstPause;
@@ -44,7 +54,7 @@ internal sealed class StoreRequests(TimeSpan retryTime, Action<string>? notice, 
         {
             try
             {
-                T result = await AttemptAsync(request, DeadlineOf(bytes, timeouts), token).ConfigureAwait(false);
+                T result = await AttemptAsync(request, deadlineAfter(timeouts), token).ConfigureAwait(false);
                 _hasResponded = true;
                 return result;
             }
