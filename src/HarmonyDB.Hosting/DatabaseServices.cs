@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
+using HarmonyDB.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
@@ -16,6 +17,7 @@ internal static class DatabaseServices
     /// <summary>Registers the services, except those that the application has registered itself.</summary>
     public static void Register(IServiceCollection services)
     {
+        BuildCheck.Run();
         services.TryAddSingleton(provider => Resolve(provider, null).Database);
         services.TryAddSingleton(provider => ResolveMember(provider, null));
         services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, key) => Resolve(provider, $"{key}").Database);

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>Starts and stops a node with its host.</summary>
+/// <summary>Starts a node with its host. <see cref="HostStop"/> stops it.</summary>
 internal sealed class HarmonyDbHostedService : IHostedService
 {
     private readonly HarmonyDbHost _host;
@@ -29,7 +29,7 @@ internal sealed class HarmonyDbHostedService : IHostedService
     }
 
     /// <inheritdoc/>
-    public Task StopAsync(CancellationToken cancellationToken) => _host.StopAsync().WaitAsync(cancellationToken);
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Stops the host, with an exit code, when the node fails.</summary>
     public static void StopOnFailure(HarmonyDb node, IHostApplicationLifetime? lifetime) =>

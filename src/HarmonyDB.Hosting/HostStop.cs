@@ -1,14 +1,19 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Hosting;
 
 /// <summary>
-/// Notes that the host has begun to stop its services. <c>StopApplication</c> only asks for that, and nothing responds
-/// unless <c>Main</c> is in <c>RunAsync</c> or <c>WaitForShutdownAsync</c>.
+/// Stops the databases after all of the host's services, in whatever order those were added.
 /// </summary>
-internal sealed class HostStop : IHostedLifecycleService
+/// <remarks>
+/// It also notes that the host has begun to stop. <c>StopApplication</c> only asks for that, and nothing responds
+/// unless <c>Main</c> is in <c>RunAsync</c> or <c>WaitForShutdownAsync</c>.
+/// </remarks>
+internal sealed class HostStop(IServiceProvider provider) : IHostedLifecycleService
 {
     private volatile bool _hasBegun;
+    private Func<Task>? _stopSystem;
 
     /// <summary>Whether the host may be stopping the application's services, which may need the database.</summary>
     public static bool MayBeRunning(IHostedService[] services)
@@ -29,12 +34,24 @@ internal sealed class HostStop : IHostedLifecycleService
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         _hasBegun = true;
+        _stopSystem ??= AkkaStop.TakeOver(provider);
         return Task.CompletedTask;
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public async Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        if (_stopSystem is not null)
+        {
+            await _stopSystem().ConfigureAwait(false);
+        }
+
+        if (provider.GetService<HarmonyDbHost>() is { } host)
+        {
+            await host.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     private static bool IsApplications(IHostedService service) =>
         service is not (HostStop or HostedWorker)

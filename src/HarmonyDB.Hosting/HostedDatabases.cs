@@ -37,6 +37,7 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     private HostedDatabases(AkkaConfigurationBuilder builder)
     {
+        BuildCheck.Run();
         _builder = builder;
         Defaults = new SystemSettings(builder);
         var setup = new HostSetup(Prepare, ShutdownOrder.StopDatabases);

@@ -118,9 +118,9 @@ public sealed class HostConfigurationTests : IAsyncLifetime
     public async Task ConnectionString_ThatCodeHasEdited_Starts()
     {
         IHost host = Build(
-            ["ConnectionStrings:harmony=Endpoints=http://127.0.0.1:1;User=shop"],
+            ["ConnectionStrings:harmony=Endpoints=http://127.0.0.1:1;Username=shop"],
             (akka, _) => akka.WithHarmonyDb(
-                db => db.RequireConnectionString("endpoints=http://127.0.0.1:1;user=shop;Password=secret")));
+                db => db.RequireConnectionString("endpoints=http://127.0.0.1:1;username=shop;Password=secret")));
 
         Assert.Null(await Record.ExceptionAsync(() => host.StartAsync()));
     }

@@ -30,6 +30,7 @@ internal static class NodeRequirements
     /// <exception cref="ConfigurationProblemException">With every problem. Nothing was changed.</exception>
     public static NodeLog Prepare(ExtendedActorSystem system, DatabaseSetup setup, ILoggerFactory? loggers)
     {
+        BuildCheck.Run();
         HarmonySettings settings = setup.Settings;
         if (ProblemsOf(system, setup) is [_, ..] problems)
         {

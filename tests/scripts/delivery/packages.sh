@@ -91,7 +91,8 @@ for name in "${libraries[@]}"; do
   grep -qF "lib/net10.0/$name.pdb" "$feed/$name.$version.snupkg" || fail "the package $name has no symbols"
   ! grep '<dependency id="HarmonyDB' "$package"/*.nuspec | grep -vF "version=\"[$version]\"" ||
     fail "the package $name accepts other versions of our packages"
-  ! grep '<dependency id="Akka' "$package"/*.nuspec | grep -vF '1.6.0)' || fail "the package $name accepts Akka.NET 1.6"
+  ! grep '<dependency id="Akka' "$package"/*.nuspec | grep -vF '1.6.0-0)' ||
+    fail "the package $name accepts Akka.NET 1.6"
   while read -r id lowest; do
     [ "$lowest" = "$(oldest_of "$id")" ] ||
       fail "the package $name needs $id $lowest, which is not in the group Oldest of Directory.Packages.props"

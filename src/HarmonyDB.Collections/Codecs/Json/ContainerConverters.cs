@@ -2,9 +2,11 @@ using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Collections.ObjectModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
 namespace HarmonyDB.Collections;
 
@@ -35,6 +37,22 @@ internal sealed class ContainerConverters : JsonConverterFactory
             ? stored
             : null;
 
+    // System.Text.Json creates these by reflection, and the trimmer removes what the application does not call.
+    [DynamicDependency(PublicMethods, typeof(ImmutableArray))]
+    [DynamicDependency(PublicMethods, typeof(ImmutableList))]
+    [DynamicDependency(PublicMethods, typeof(ImmutableQueue))]
+    [DynamicDependency(PublicMethods, typeof(ImmutableHashSet))]
+    [DynamicDependency(PublicMethods, typeof(ImmutableSortedSet))]
+    [DynamicDependency(PublicMethods, typeof(ImmutableDictionary))]
+    [DynamicDependency(PublicMethods, typeof(ImmutableSortedDictionary))]
+    [DynamicDependency(PublicConstructors, typeof(Queue<>))]
+    [DynamicDependency(PublicConstructors, typeof(LinkedList<>))]
+    [DynamicDependency(PublicConstructors, typeof(SortedSet<>))]
+    [DynamicDependency(PublicConstructors, typeof(SortedList<,>))]
+    [DynamicDependency(PublicConstructors, typeof(SortedDictionary<,>))]
+    [DynamicDependency(PublicConstructors, typeof(OrderedDictionary<,>))]
+    [DynamicDependency(PublicConstructors, typeof(Collection<>))]
+    [DynamicDependency(PublicConstructors, typeof(ObservableCollection<>))]
     public override bool CanConvert(Type typeToConvert) =>
         typeToConvert.IsGenericType && Builders.ContainsKey(typeToConvert.GetGenericTypeDefinition());
 
