@@ -70,7 +70,7 @@ public sealed partial class DocsTests
     [Fact]
     public void Assumptions_AboutAkka_NameTestsThatExist()
     {
-        string tests = string.Concat(Files("tests", "*Tests.cs").Select(Read));
+        string tests = string.Concat(Files("tests", "*Tests*.cs").Select(Read));
         string[] named =
         [
             .. from row in Read("docs/internals/dependency-assumptions.md").Split('\n')

@@ -11,7 +11,8 @@ internal static class DatabaseTraces
     /// <exception cref="DataFolderException">The node has no data, and no peer that could send it any.</exception>
     public static EarlierDatabase? Find(HarmonySettings settings)
     {
-        EarlierDatabase? found = FindAwaitedRestore(settings) ?? (settings.Archive is null ? FindBackup(settings) : null);
+        EarlierDatabase? found = FindAwaitedRestore(settings)
+            ?? (settings.Archive is null ? FindBackup(settings) : null);
         bool isAlone = settings.Members.Count == 1 && !settings.Discovery.IsOn;
 
         // Before any file is created, so that a restore finds the directory empty.

@@ -25,11 +25,9 @@ public sealed class RejectionTests(SharedNodes nodes)
         var sent = new TaskCompletionSource();
 
         // These gather in one batch while the first is judged.
-        foreach (string address in (string[])["@slow", "@taken", "@other"])
-        {
-            actor.Tell(new Action<Scripted>(self => self.PersistAsync(address, _log.Enqueue)));
-        }
-
+        Array.ForEach(
+            ["@slow", "@taken", "@other"],
+            address => actor.Tell(new Action<Scripted>(self => self.PersistAsync(address, _log.Enqueue))));
         Task done = RunAsync(actor, self =>
         {
             self.Persist("@taken", _log.Enqueue);
