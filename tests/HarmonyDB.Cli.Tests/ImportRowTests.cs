@@ -38,6 +38,7 @@ public sealed class ImportRowTests
 
     [Theory]
     [InlineData(TwoHeaders, "--key-field id --value-field rate", "e1=21|e2=19")]
+    [InlineData("id,rate\ne1,n/a\ne2,19\ne3,21\n", "--value-field rate", "e1=n/a|e2=19|e3=21")]
     [InlineData("sun,2\ntotal,5\ntree,1\n", "--value-field 2", "sun=2|total=5|tree=1")]
     [InlineData("p,\"a\nb,c\"\nq,\"d,e\"\n", "--value-field 2", "p=a\nb,c|q=d,e")]
     [InlineData("key,value\np,\"a\nb,c\"\ntotal,5\n", "", "p=a\nb,c|total=5")]

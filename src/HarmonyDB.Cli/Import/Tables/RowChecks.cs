@@ -75,9 +75,19 @@ internal static class RowChecks
     private static CommandException Refusal(Row row, string problem, string flag) => new(
         ExitCode.Usage, $"line {row.LineNumber} {problem}", $"{flag} to leave it out, or --all-rows if it is data");
 
-    // Below a header, one sign alone is more likely to be data, unless the header has the gaps of merged cells.
-    private static bool ContinuesHeader(Row header, Row row, Row[] below) => below.Length > 0 && IsPlainText(row)
-        && (HeadingsOf(row) > (header.Names.Contains("") ? 0 : 1) || (below.Length > 1 && IsAboveNumbers(row, below)));
+    // Below a header, one sign alone is more likely to be data, such as "n/a" for a number. So it takes two.
+    private static bool ContinuesHeader(Row header, Row row, Row[] below)
+    {
+        if (below is [] || !IsPlainText(row))
+        {
+            return false;
+        }
+
+        bool hasMergedCells = header.Names.Contains("");
+        bool hasUnits = row.Names.Any(name => name is "" or "-" or ['(' or '[', ..]);
+        int signs = HeadingsOf(row) + (IsAboveNumbers(row, below) ? 1 : 0);
+        return signs > (hasMergedCells || hasUnits ? 0 : 1);
+    }
 
     private static bool LooksLikeTotals(Row row) =>
         Array.Find(row.Fields, field => field.Length > 0) is { Length: < 32 } label
