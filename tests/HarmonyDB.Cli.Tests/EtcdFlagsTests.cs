@@ -206,6 +206,7 @@ public sealed class EtcdFlagsTests : IDisposable
     [InlineData("client-transport-security:\n  trusted-ca: f", 1, "not a known security setting")]
     [InlineData("{a: ", 2000, "is not YAML")]
     [InlineData("# ", 100_000, "larger than")]
+    [InlineData("\n", 2, "It is empty")]
     public async Task ConfigFile_ThatIsWrong_IsAnErrorThatNamesTheCause(string text, int times, string cause)
     {
         string file = await WriteAsync(string.Concat(Enumerable.Repeat(text, times)));

@@ -123,10 +123,7 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
         var source = new ImportSource(file == "-" ? host.OpenInput : () => TextInput.OpenFile(file), options, warnings);
         using HarmonyDbClient client = globals.Connect(arguments);
 
-        // Pipes and devices have no length, and can be read only once.
-        long length = file != "-" && File.Exists(file) && new FileInfo(file) is { LinkTarget: null } info
-            ? info.Length
-            : 0;
+        long length = LengthOf(file);
         if (length > 0)
         {
             await ProgressDisplay.RunAsync(
@@ -148,6 +145,14 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
 
         return summary.BadLineCount == 0 ? ExitCode.Success : ExitCode.Failed;
     }
+
+    // Pipes and devices have no length, and can be read only once.
+    private static long LengthOf(string file) =>
+        file != "-" && File.Exists(file) && !file.StartsWith("/dev/", StringComparison.Ordinal)
+        && (File.ResolveLinkTarget(Path.GetFullPath(file), returnFinalTarget: true) ?? new FileInfo(file))
+            is FileInfo { Exists: true } info
+            ? info.Length
+            : 0;
 
     private static bool IsNoField(string? field) => string.IsNullOrWhiteSpace(field) || TableLayout.Number(field) < 1;
 

@@ -23,6 +23,12 @@ internal static class EtcdConfigFile
                 throw new IOException("It is larger than 64 KiB.");
             }
 
+            // It may have been truncated, and the node would start on the default data directory.
+            if (text.AsSpan(0, length).IsWhiteSpace())
+            {
+                throw new IOException("It is empty.");
+            }
+
             using var reader = new StringReader(new string(text, 0, length));
             return Parse(new Parser(reader));
         }

@@ -7,6 +7,16 @@ namespace HarmonyDB.Cli.Import.Tables;
 /// <summary>Refuses rows that may be no data: titles, headers and totals.</summary>
 internal static class RowChecks
 {
+    private const int MaxFooterRows = 20;
+    private const int MaxLabelBytes = 48;
+
+    // A spreadsheet's errors, such as #DIV/0!, count too.
+    private static readonly HashSet<string> MissingNumbers =
+        new(["", "-", "?", "n/a", "na", "null", "none"], StringComparer.OrdinalIgnoreCase);
+
+    private static readonly HashSet<string> SubtotalLabels =
+        new(["subtotal", "sub-total", "zwischensumme", "sous-total"], StringComparer.OrdinalIgnoreCase);
+
     private static readonly HashSet<string> CommonHeadings = new(StringComparer.OrdinalIgnoreCase)
     {
         "key", "id", "name", "code", "value", "email", "description", "date", "type",
@@ -27,7 +37,7 @@ internal static class RowChecks
             Row[] rows = [.. sample.Rows.Where(row => row.LineNumber > header.LineNumber)];
             if (rows is [var second, .. var rest] && ContinuesHeader(header, second, rest))
             {
-                throw Refusal(second, "looks like a second row of the header", $"--skip-line {second.LineNumber}");
+                throw Refusal("looks like a second row of the header", second);
             }
 
             return;
@@ -35,47 +45,69 @@ internal static class RowChecks
 
         Row first = sample.Rows[sample.TitleRows];
         Row[] below = [.. sample.Rows.Skip(sample.TitleRows + 1)];
-        if (below.Length > 0 && IsPlainText(first) && (HeadingsOf(first) > 0 || IsAboveNumbers(first, below)))
+        if (below.Length > 0 && IsPlainText(first) && HeadingsOf(first) + TextsAboveNumbers(first, below) > 0)
         {
-            throw Refusal(first, "looks like a header", "--header");
+            throw Refusal("looks like a header", first, "--header");
         }
 
         if (sample.TitleRows > 0)
         {
-            Row title = sample.Rows[0];
-            throw Refusal(title, "has fewer fields than the table, like a title", $"--skip-line {title.LineNumber}");
+            throw Refusal("has fewer fields than the table, like a title", [.. sample.Rows.Take(sample.TitleRows)]);
         }
     }
 
-    /// <summary>Passes rows on. One that may be the totals waits until another one follows.</summary>
-    /// <exception cref="CommandException">The last one looks like the totals of the others.</exception>
-    public static IEnumerable<Row> CheckEnd(IEnumerable<Row> rows)
+    /// <summary>Passes rows on. One that may be the totals waits until a row follows that is no footer.</summary>
+    /// <exception cref="CommandException">One repeats the header, or looks like the totals of others.</exception>
+    public static IEnumerable<Row> CheckRest(IEnumerable<Row> rows, Row? header)
     {
-        Row? held = null;
+        List<Row> held = [];
         foreach ((int index, Row row) in rows.Index())
         {
-            if (held is not null)
+            if (header is { Fields.Length: > 1 } && row.Text.AsSpan().SequenceEqual(header.Text))
             {
-                yield return held;
+                throw Refusal("repeats the header", row);
             }
 
-            held = index > 0 && LooksLikeTotals(row) ? row : null;
-            if (held is null)
+            if (held.Count is > 0 and <= MaxFooterRows && row.Width == 1)
             {
-                yield return row;
+                held.Add(row);
+                continue;
             }
+
+            foreach (Row data in held)
+            {
+                yield return data;
+            }
+
+            held.Clear();
+            string? label = index > 0 ? LabelOf(row) : null;
+            if (label is not null && SubtotalLabels.Contains(label))
+            {
+                throw Refusal("looks like a row of subtotals", row);
+            }
+
+            if (label is not null && TotalLabels.Contains(label))
+            {
+                held.Add(row);
+                continue;
+            }
+
+            yield return row;
         }
 
-        if (held is not null)
+        if (held is [_, ..])
         {
-            throw Refusal(held, "looks like a row of totals", $"--skip-line {held.LineNumber}");
+            throw Refusal("looks like a row of totals", [.. held]);
         }
     }
 
-    private static CommandException Refusal(Row row, string problem, string flag) => new(
-        ExitCode.Usage, $"line {row.LineNumber} {problem}", $"{flag} to leave it out, or --all-rows if it is data");
+    private static CommandException Refusal(string problem, params Row[] rows) =>
+        Refusal(problem, rows[0], string.Join(' ', rows.Select(row => $"--skip-line {row.LineNumber}")));
 
-    // Below a header, one sign alone is more likely to be data, such as "n/a" for a number. So it takes two.
+    private static CommandException Refusal(string problem, Row row, string flags) => new(
+        ExitCode.Usage, $"line {row.LineNumber} {problem}", $"{flags} to leave it out, or --all-rows if it is data");
+
+    // Below a header, one sign alone is more likely to be data, such as a word for a number. So it takes two.
     private static bool ContinuesHeader(Row header, Row row, Row[] below)
     {
         if (below is [] || !IsPlainText(row))
@@ -84,22 +116,25 @@ internal static class RowChecks
         }
 
         bool hasMergedCells = header.Names.Contains("");
-        bool hasUnits = row.Names.Any(name => name is "" or "-" or ['(' or '[', ..]);
-        int signs = HeadingsOf(row) + (IsAboveNumbers(row, below) ? 1 : 0);
-        return signs > (hasMergedCells || hasUnits ? 0 : 1);
+        bool hasUnits = row.Names[0] is "" or "-" || row.Names.Any(name => name is ['(' or '[', ..]);
+        int aboveNumbers = below.Length > 1 ? TextsAboveNumbers(row, below) : 0;
+        return HeadingsOf(row) + aboveNumbers > (hasMergedCells || hasUnits ? 0 : 1);
     }
 
-    private static bool LooksLikeTotals(Row row) =>
-        Array.Find(row.Fields, field => field.Length > 0) is { Length: < 32 } label
-        && TotalLabels.Contains(Encoding.UTF8.GetString(label).Trim(' ', ':'))
-        && row.Text.AsSpan().ContainsAnyInRange((byte)'0', (byte)'9');
+    // The first text of a row with a number, without a remark in parentheses.
+    private static string? LabelOf(Row row) =>
+        Array.Find(row.Fields, field => field.Length > 0) is { Length: < MaxLabelBytes } label
+        && row.Text.AsSpan().ContainsAnyInRange((byte)'0', (byte)'9')
+            ? Encoding.UTF8.GetString(label).Split('(')[0].Trim(' ', ':')
+            : null;
 
     private static bool IsPlainText(Row row) =>
         !row.HasBadQuotes && !row.Fields.Any(IsNumber) && !row.Text.AsSpan().ContainsAny("\r\n"u8);
 
     private static int HeadingsOf(Row row) => row.Names.Count(CommonHeadings.Contains);
 
-    private static bool IsAboveNumbers(Row row, Row[] below) => row.Names.Index().Any(field => field.Item.Length > 0
+    private static int TextsAboveNumbers(Row row, Row[] below) => row.Names.Index().Count(field =>
+        !MissingNumbers.Contains(field.Item) && field.Item is not ['#', _, ..]
         && below.All(other => field.Index < other.Fields.Length && IsNumber(other.Fields[field.Index])));
 
     private static bool IsNumber(byte[] field) =>

@@ -26,7 +26,7 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
         }
 
         // As harmony export writes it.
-        if (options is { KeyField: null, ValueField: null, HasHeader: false, TakesAllRows: false }
+        if (options is { KeyField: null, ValueField: null, HasHeader: false }
             && sample.Rows[0].Names.SequenceEqual(["key", "value"], StringComparer.OrdinalIgnoreCase))
         {
             return new TableLayout(sample.Rows[0], 0, 1) { IsExport = true };

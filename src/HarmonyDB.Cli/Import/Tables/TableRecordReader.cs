@@ -19,10 +19,13 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
         var layout = TableLayout.Detect(sample, options, warnings);
         long lastSkippedLine = layout.Header?.LineNumber ?? 0;
 
+        // People type that header too, but only harmony export quotes every field.
+        bool isExact = layout.IsExport && sample.Rows.Skip(1).All(row => row.Text is [(byte)'"', ..]);
+
         // The last row of an incomplete sample may be cut off inside its quotes.
         foreach (Row row in input.IsComplete ? sample.Rows.Where(row => row.LineNumber > lastSkippedLine) : [])
         {
-            CheckQuotes(row, layout, sample);
+            CheckQuotes(row, sample, isExact);
         }
 
         var reader = new RowReader(input, sample.Delimiter, sample.IsCrALineBreak, options.NoQuotes)
@@ -31,9 +34,9 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
         };
         IEnumerable<Row> rows = reader.Read().Skip(sample.HasSeparatorLine ? 1 : 0)
             .Where(row => row.LineNumber > lastSkippedLine && !options.SkippedLines.Contains(row.LineNumber));
-        foreach (Row row in options.TakesAllRows || layout.IsExport ? rows : RowChecks.CheckEnd(rows))
+        foreach (Row row in options.TakesAllRows || isExact ? rows : RowChecks.CheckRest(rows, layout.Header))
         {
-            CheckQuotes(row, layout, sample);
+            CheckQuotes(row, sample, isExact);
             yield return ToItem(row, layout, sample.Width);
         }
     }
@@ -97,7 +100,7 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
         };
     }
 
-    private void CheckQuotes(Row row, TableLayout layout, TableSample sample)
+    private void CheckQuotes(Row row, TableSample sample, bool isExact)
     {
         if (row.HasBadQuotes)
         {
@@ -107,7 +110,7 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
                 "correct the line, or use --no-quotes if quotes are ordinary characters");
         }
 
-        if (row.IsQuoted && !options.IsMultiline && !layout.IsExport && sample.MayBeSeveralRows(row))
+        if (row.IsQuoted && !options.IsMultiline && !isExact && sample.MayBeSeveralRows(row))
         {
             throw new CommandException(
                 ExitCode.Usage,

@@ -10,8 +10,9 @@ internal sealed partial class TableSample
     private const int MaxRows = 1000;
     private const int MaxTitleRows = 20;
 
-    // Whether a row shows that the file's writer uses quotes: it would fall apart without them.
-    private readonly bool _needsQuotes;
+    // Whether a field has a line break that cannot be the end of a row.
+    private readonly bool _hasMultilineFields;
+    private readonly int _mostFields;
 
     /// <param name="text">The beginning of the input.</param>
     /// <param name="isWhole">Whether the input ends there. Otherwise its last row may be cut off.</param>
@@ -34,7 +35,8 @@ internal sealed partial class TableSample
             .. rows.Skip(HasSeparatorLine ? 1 : 0)
                 .Where(row => !row.IsTooLong && !options.SkippedLines.Contains(row.LineNumber)),
         ];
-        _needsQuotes = Rows.Any(row => row.IsQuoted && !SplitsWithoutQuotes(row));
+        _mostFields = Rows.Select(row => row.Fields.Length).DefaultIfEmpty().Max();
+        _hasMultilineFields = Rows.Any(row => row.IsQuoted && SpansLines(row) && !HasWholeLines(row));
         Width = Rows.CountBy(row => row.Width).OrderBy(width => (width.Value, width.Key)).LastOrDefault().Key;
 
         // Titles can outnumber the rows of a small table.
@@ -89,8 +91,7 @@ internal sealed partial class TableSample
         row.Fields.Length > 1 && row.Fields.Length == Rows[^1].Fields.Length && !row.HasBadQuotes);
 
     /// <summary>Whether a row spans lines that would each be a row, if its quotes were ordinary characters.</summary>
-    public bool MayBeSeveralRows(Row row) =>
-        !_needsQuotes && row.Text.AsSpan().ContainsAny("\r\n"u8) && SplitsWithoutQuotes(row);
+    public bool MayBeSeveralRows(Row row) => !_hasMultilineFields && SpansLines(row) && HasWholeLines(row);
 
     /// <summary>The delimiter that a line such as <c>sep=;</c> names; null for any other line.</summary>
     public static string? SeparatorLine(ReadOnlySpan<byte> line)
@@ -102,12 +103,11 @@ internal sealed partial class TableSample
             : null;
     }
 
-    private bool SplitsWithoutQuotes(Row row)
-    {
-        string[] lines = Encoding.UTF8.GetString(row.Text).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
-        int[] widths = Array.ConvertAll(lines, line => line.Split(Delimiter).Length);
-        return widths.All(width => width == (lines.Length == 1 ? row.Fields.Length : widths[0]));
-    }
+    private static bool SpansLines(Row row) => row.Text.AsSpan().ContainsAny("\r\n"u8);
+
+    private bool HasWholeLines(Row row) => Encoding.UTF8.GetString(row.Text)
+        .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
+        .All(line => line.Split(Delimiter).Length == _mostFields);
 
     [GeneratedRegex(@"^[-+]?[0-9][0-9.]*,[0-9]+$")]
     private static partial Regex DecimalNumber();
