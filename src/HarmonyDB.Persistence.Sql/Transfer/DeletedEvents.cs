@@ -15,9 +15,14 @@ internal sealed class DeletedEvents(JournalReader reader, PluginStore store, Mov
     private static readonly RepairOptions Options =
         new("It was deleted in SQL during the move.") { Snapshots = RepairSnapshots.Keep };
 
+    private readonly List<EventChange> _found = [];
+
+    /// <summary>Whether there are any.</summary>
+    public bool Exist => _found.Count > 0;
+
     /// <param name="numbers">The ids of which an earlier run has copied events.</param>
     /// <exception cref="MoveException">There are such events, and this run may not skip them.</exception>
-    public async Task SkipAsync(IEnumerable<IdNumbers> numbers)
+    public async Task FindAsync(IEnumerable<IdNumbers> numbers)
     {
         foreach (IdNumbers id in numbers.Where(id => id.HasGaps || id.LastLive < id.Highest))
         {
@@ -26,25 +31,34 @@ internal sealed class DeletedEvents(JournalReader reader, PluginStore store, Mov
             await foreach (StoredEvent copy in store.PagesAsync(rest, context.Token).SelectMany(page => page)
                 .Where(copy => !live.Contains(copy.SequenceNumber)).ConfigureAwait(false))
             {
-                await SkipAsync(copy).ConfigureAwait(false);
+                Add(copy);
             }
         }
     }
 
-    private async Task SkipAsync(StoredEvent copy)
+    /// <summary>Skips them. A repair takes a position, so no further row can be copied afterwards.</summary>
+    public async Task SkipAsync()
     {
-        string name = $"event {copy.SequenceNumber} of '{copy.Stream}'";
+        foreach (EventChange change in _found)
+        {
+            await ((IRepairableStreams)store.Streams)
+                .RepairAsync(new RepairStep(RepairKind.Skip, [change], Options), context.Token).ConfigureAwait(false);
+        }
 
-        // A repair takes a position, after which no more rows can be copied.
+        context.Output.Line(
+            $"Skipped {MoveOutput.Count(_found.Count, "event")} that SQL has deleted. No further run can copy events.");
+    }
+
+    private void Add(StoredEvent copy)
+    {
         if (!context.IsLastRun || !context.Skipped.Contains(SkipName))
         {
             throw new MoveException(
-                $"HarmonyDB has {name}, which was deleted in SQL since an earlier run. To skip such events here too, "
-                + $"run this with --last-run --skip {SkipName} while the application is stopped.");
+                $"HarmonyDB has event {copy.SequenceNumber} of '{copy.Stream}', which was deleted in SQL since an "
+                + $"earlier run. To skip such events here too, run this with --last-run --skip {SkipName} once the "
+                + "application has stopped for good: no further run can copy events.");
         }
 
-        var step = new RepairStep(RepairKind.Skip, [new(copy.Position, EventRepairRules.HashOf(copy), null)], Options);
-        await ((IRepairableStreams)store.Streams).RepairAsync(step, context.Token).ConfigureAwait(false);
-        context.Output.Line($"Skipped {name}, which was deleted in SQL.");
+        _found.Add(new EventChange(copy.Position, EventRepairRules.HashOf(copy), null));
     }
 }

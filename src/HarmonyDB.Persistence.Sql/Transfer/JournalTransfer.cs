@@ -24,6 +24,7 @@ internal sealed class JournalTransfer : Transfer
     private readonly Dictionary<string, long> _lastNewNumbers = [];
     private readonly List<string> _erased = [];
     private Dictionary<string, StreamInfo> _stored = [];
+    private DeletedEvents? _deleted;
     private JournalFigures _figures;
     private long _position;
     private long _countedThrough;
@@ -101,7 +102,8 @@ internal sealed class JournalTransfer : Transfer
         {
             throw new MoveException(
                 $"{_tables.Name} has no AUTOINCREMENT, so new events can get the orderings of deleted ones, and a "
-                + "later run could not continue this one. Stop the application, and move in one run with --last-run.");
+                + "later run could not continue this one. Stop the application, and move in one run with --last-run. "
+                + "Before that, --dry-run --last-run checks the tables.");
         }
 
         if (await _reader.IgnoresCaseAsync(Numbers.Keys).ConfigureAwait(false))
@@ -160,8 +162,11 @@ internal sealed class JournalTransfer : Transfer
         }
 
         await CopyNumbersAsync(store).ConfigureAwait(false);
-        await new DeletedEvents(_reader, store, _context)
-            .SkipAsync(Numbers.Values.Where(id => _stored.ContainsKey(id.Id))).ConfigureAwait(false);
+        if (_deleted is { Exist: true } && !await HasChangedAsync().ConfigureAwait(false))
+        {
+            await _deleted.SkipAsync().ConfigureAwait(false);
+        }
+
         return await CompareAsync(store, keepsOffsets: true).ConfigureAwait(false);
     }
 
@@ -252,6 +257,8 @@ internal sealed class JournalTransfer : Transfer
                 + $"ids ({_erased.Count}) here too, add --skip {ErasedIds}");
         }
 
+        _deleted = new DeletedEvents(_reader, store, _context);
+        await _deleted.FindAsync(Numbers.Values.Where(id => _stored.ContainsKey(id.Id))).ConfigureAwait(false);
         return position;
     }
 

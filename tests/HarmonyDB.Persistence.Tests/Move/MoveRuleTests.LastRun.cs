@@ -67,7 +67,7 @@ public sealed partial class MoveRuleTests
         string text = await MoveAsync(source, 3, "", "--last-run");
 
         Assert.Matches($"event {number} of 'a'.* --last-run --skip deleted-events", text);
-        await MoveAsync(source, 0, "", "--last-run", "--skip", "deleted-events");
+        Assert.Contains("Not compared", await MoveAsync(source, 0, "", "--last-run", "--skip", "deleted-events"));
         await MoveAsync(source, 0, "", "--last-run");
         await MoveAsync(source, 0, "", "verify", "--after-switch");
         await WithStreamsAsync(async streams => Assert.Equal(
