@@ -1,7 +1,6 @@
 using System.Reflection;
 using Akka.Actor;
 using Akka.Hosting;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Hosting;
@@ -14,9 +13,9 @@ internal static class AkkaStop
 
     /// <summary>Makes that service's stop do nothing, as it does before its start.</summary>
     /// <returns>What the caller must run instead; null if no started system of Akka.Hosting has a database.</returns>
-    public static Func<Task>? TakeOver(IServiceProvider provider)
+    public static Func<Task>? TakeOver(IEnumerable<IHostedService> services)
     {
-        if (provider.GetServices<IHostedService>().OfType<AkkaHostedService>().FirstOrDefault() is not { } service
+        if (services.OfType<AkkaHostedService>().FirstOrDefault() is not { } service
             || Shutdown?.GetValue(service) is not CoordinatedShutdown shutdown
             || !DatabaseRegistry.StartedIn(shutdown.System).Any())
         {

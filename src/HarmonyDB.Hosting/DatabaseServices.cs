@@ -26,6 +26,7 @@ internal static class DatabaseServices
         Register(services, HostedReminders.Reminders);
         RegisterJobs(services);
         services.AddHostedService<HostStop>();
+        LastStop.Register(services);
 
         // That package is optional and references this one, so its services are found by name.
         foreach (string name in (string[])["HarmonyProjections", "HarmonyEvents"])

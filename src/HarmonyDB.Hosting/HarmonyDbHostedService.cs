@@ -2,7 +2,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>Starts a node with its host. <see cref="HostStop"/> stops it.</summary>
+/// <summary>Starts a node with its host. <see cref="LastStop"/> stops it.</summary>
 internal sealed class HarmonyDbHostedService : IHostedService
 {
     private readonly HarmonyDbHost _host;

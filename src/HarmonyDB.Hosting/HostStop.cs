@@ -1,19 +1,14 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Hosting;
 
 /// <summary>
-/// Stops the databases after all of the host's services, in whatever order those were added.
-/// </summary>
-/// <remarks>
-/// It also notes that the host has begun to stop. <c>StopApplication</c> only asks for that, and nothing responds
+/// Notes that the host has begun to stop its services. <c>StopApplication</c> only asks for that, and nothing responds
 /// unless <c>Main</c> is in <c>RunAsync</c> or <c>WaitForShutdownAsync</c>.
-/// </remarks>
-internal sealed class HostStop(IServiceProvider provider) : IHostedLifecycleService
+/// </summary>
+internal sealed class HostStop : IHostedLifecycleService
 {
     private volatile bool _hasBegun;
-    private Func<Task>? _stopSystem;
 
     /// <summary>Whether the host may be stopping the application's services, which may need the database.</summary>
     public static bool MayBeRunning(IHostedService[] services)
@@ -34,26 +29,14 @@ internal sealed class HostStop(IServiceProvider provider) : IHostedLifecycleServ
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         _hasBegun = true;
-        _stopSystem ??= AkkaStop.TakeOver(provider);
         return Task.CompletedTask;
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public async Task StoppedAsync(CancellationToken cancellationToken)
-    {
-        if (_stopSystem is not null)
-        {
-            await _stopSystem().ConfigureAwait(false);
-        }
-
-        if (provider.GetService<HarmonyDbHost>() is { } host)
-        {
-            await host.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-    }
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     private static bool IsApplications(IHostedService service) =>
-        service is not (HostStop or HostedWorker)
+        service is not (HostStop or LastStop or HostedWorker)
         && service.GetType().Namespace?.Split('.') is not (["Microsoft", ..] or ["Akka", "Hosting"]);
 }

@@ -126,6 +126,16 @@ public sealed class HostConfigurationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ConnectionString_WhoseLoginCodeHasDropped_FailsTheStart()
+    {
+        IHost host = Build(
+            ["ConnectionStrings:harmony=Endpoints=http://127.0.0.1:1;Username=shop;Password=secret"],
+            (akka, _) => akka.WithHarmonyDb(db => db.RequireConnectionString("Endpoints=http://127.0.0.1:1")));
+
+        Assert.StartsWith("ConnectionStrings:harmony has no", await ProblemOfAsync(host), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task TwoConnectionStrings_OrAMissingSection_FailTheStart()
     {
         string[] two = ["Harmony:ConnectionString=localhost:1", "ConnectionStrings:harmony=localhost:2"];

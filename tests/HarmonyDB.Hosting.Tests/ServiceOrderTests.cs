@@ -25,7 +25,7 @@ public sealed class ServiceOrderTests : IAsyncLifetime
         IHost host = _hosts.BuildWith(services =>
         {
             services.Configure<HostOptions>(options => options.ServicesStopConcurrently = stopsConcurrently);
-            services.AddHostedService(provider => new Writer(provider, revisions));
+            services.AddHostedService(provider => new Writer(provider, revisions, !stopsConcurrently));
             _ = addsServicesFirst ? services.AddHarmonyDb() : services;
             services.AddAkka("shop", akka => { akka.WithHarmonyDb(_hosts.In("a")); });
             _ = addsServicesFirst ? services : services.AddHarmonyDb();
@@ -34,12 +34,22 @@ public sealed class ServiceOrderTests : IAsyncLifetime
         await host.StartAsync();
         await host.StopAsync();
 
-        Assert.Equal([2, 3], revisions);
+        Assert.Equal(stopsConcurrently ? [2, 3] : [2, 3, 4], revisions);
         Assert.True(host.Services.GetRequiredService<HarmonyDb>().Completion.IsCompleted);
     }
 
-    private sealed class Writer(IServiceProvider services, List<long> revisions) : IHostedService
+    private sealed class Writer(IServiceProvider services, List<long> revisions, bool writesWhenStopped)
+        : IHostedLifecycleService
     {
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppedAsync(CancellationToken cancellationToken) =>
+            revisions.Count == 2 && writesWhenStopped ? StartAsync(cancellationToken) : Task.CompletedTask;
+
         public async Task StartAsync(CancellationToken cancellationToken)
         {
             PutResult put = await services.GetRequiredService<IHarmonyDb>()

@@ -23,7 +23,7 @@ internal static class ConnectionStrings
     public static bool IsInForce(Config config) =>
         Of(config) is not null && !new SettingsReader(config).Switch("harmony.temporary");
 
-    /// <summary>Whether a string names the servers of another one, as after code has added a password.</summary>
+    /// <summary>Whether a string has all values of another one, as after code has added a password.</summary>
     public static bool Extends(string? text, string given)
     {
         if (text is null || text.Contains(given, StringComparison.Ordinal))
@@ -35,8 +35,7 @@ internal static class ConnectionStrings
         {
             var whole = new DbConnectionStringBuilder { ConnectionString = text };
             var part = new DbConnectionStringBuilder { ConnectionString = given };
-            return part.TryGetValue("Endpoints", out object? named)
-                && whole.TryGetValue("Endpoints", out object? used) && named.Equals(used);
+            return part.Keys.Cast<string>().All(key => whole.TryGetValue(key, out var used) && used.Equals(part[key]));
         }
         catch (ArgumentException)
         {
