@@ -26,12 +26,16 @@ internal interface ICollectionReader
 /// <summary>Reads of keys for any <see cref="ICollectionReader"/>.</summary>
 internal static class CollectionReaders
 {
+    private static readonly ReadAhead Alone = ReadAhead.Of([], PartSizer.MinBytes);
+
     /// <summary>Reads a key, and the first of those that follow, in one request.</summary>
     /// <returns>Their versions, in order; null for a missing one.</returns>
     public static async ValueTask<KeyValue?[]> GetAheadAsync(
         this ICollectionReader reader, byte[] key, ReadAhead following, CancellationToken token)
     {
-        var request = new RangeRequest(key) { Ahead = following.Keys.Count > 0 ? following : null };
+        // A lone key is a part too, so that it waits for room at the server as the rest of its read does.
+        ReadAhead? alone = reader.ReadsAhead ? Alone : null;
+        var request = new RangeRequest(key) { Ahead = following.Keys.Count > 0 ? following : alone };
         RangeResult result = await reader.RangeAsync(request, token).ConfigureAwait(false);
         return [result.KeyValues is [var found] ? found : null, .. result.Ahead];
     }

@@ -50,6 +50,21 @@ public sealed class PartSizeTests(PartSizeTests.Data data) : IClassFixture<PartS
         Assert.Equal(0, link.Memory.Bytes);
     });
 
+    [Fact]
+    public Task LoneKeyOfARead_WaitsForRoom() => Task.Run(() =>
+    {
+        var link = SimulatedLink.To(data.Database, Fast, LargeHeap);
+        (link.ServerRoom, link.Latency) = (1, TimeSpan.FromMilliseconds(50));
+
+        Task<KeyValue?[][]> reads = Task.WhenAll(Enumerable.Range(0, 2).Select(_ => new SnapshotReader(link.Database)
+            .GetAheadAsync(Key(), ReadAhead.Of([]), default).AsTask()));
+        link.Run(reads);
+
+        Assert.All(reads.GetAwaiter().GetResult(), found => Assert.NotNull(Assert.Single(found)));
+
+        static byte[] Key() => new CollectionKeys(CollectionKeys.Root, Definitions[0].Name).Definition;
+    });
+
     [Theory]
     [InlineData(nameof(Read.Scan), 3)]
     [InlineData(nameof(Read.Page), 2)]
