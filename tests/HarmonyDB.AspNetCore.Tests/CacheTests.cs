@@ -148,7 +148,7 @@ public class CacheTests(SharedCluster cluster) : IClassFixture<SharedCluster>
         await cache.SetAsync("report", [1]);
 
         var e = await Assert.ThrowsAsync<InvalidRequestException>(() => cache.SetAsync("report", new byte[2 << 20]));
-        Assert.Matches("report has 2097152 bytes.*max-request-bytes.*1572864", e.Message);
+        Assert.Matches("^A cache entry has 2097152 bytes.*max-request-bytes.*1572864", e.Message);
         await Assert.ThrowsAnyAsync<ArgumentException>(() => cache.SetAsync("\ud800", [2]));
         Assert.Equal([1], await cache.GetAsync("report"));
 

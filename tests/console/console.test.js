@@ -775,7 +775,7 @@ describe('web console', () => {
       await row('payments #2').getByText('PaymentReceived', { exact: true }).waitFor();
       await open('journal', samples.shop);
       await row(/till-\d+ #5/).filter({ hasText: 'Sold' }).getByRole('button').click();
-      assert.deepEqual(JSON.parse(await page.getByLabel('Value').textContent()), { $type: 'Shop.Sold', Item: item });
+      assert.deepEqual(JSON.parse(await page.getByLabel('Value').textContent()), { Item: item });
       await picture('sample-events');
     });
 

@@ -43,9 +43,15 @@ public sealed class ArchiveObjectsTests
         public Task<bool> CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
         {
             Assert.True(MemoryMarshal.TryGetArray(content, out ArraySegment<byte> buffer));
+            if (name == "held")
+            {
+                // It arrives on another thread, at any time.
+                return Held.Task;
+            }
+
             HasSeenReuse |= ReferenceEquals(Last.Target, buffer.Array);
             Last.Target = buffer.Array;
-            return name == "held" ? Held.Task : _inner.CreateAsync(name, content, cancellationToken);
+            return _inner.CreateAsync(name, content, cancellationToken);
         }
 
         public Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken) =>

@@ -12,8 +12,8 @@ from sandbox import WORK, check, eventually, request
 ALERTS = Path("deploy/prometheus/alerts.yml").resolve()
 DASHBOARD = json.loads(Path("deploy/grafana/dashboard.json").read_text())
 
-# The shop has no jobs, queues, scheduled backups or certificates, and its disk has never been full.
-UNUSED = re.compile(r"harmonydb_(job_|queue_|backup_|disk_full_|peer_certificate_)")
+# The shop has no jobs, queues, scheduled backups or certificates. It deletes no events, and its disk was never full.
+UNUSED = re.compile(r"harmonydb_(job_|queue_|backup_|disk_full_|peer_certificate_|store_held_)")
 
 
 def query(expression):
