@@ -399,13 +399,11 @@ public interface IHarmonyDb
     /// <exception cref="RequestTimeoutException">No leader took it before the deadline; nothing happened.</exception>
     /// <exception cref="OutcomeUnknownException">The leader failed meanwhile: the version may have risen.</exception>
     /// <exception cref="NotSupportedException">This implementation does not offer it.</exception>
-    Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} cannot finalize an upgrade.");
+    Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default);
 
     /// <summary>The event streams of a journal, with this instance's timeout for each request.</summary>
     /// <param name="journal">At most 64 bytes of UTF-8. A database holds up to 1,024 journals.</param>
     /// <exception cref="InvalidRequestException">The name is too long, or is not valid Unicode.</exception>
     /// <exception cref="NotSupportedException">This implementation does not offer them.</exception>
-    IEventStreams Streams(string journal = "") =>
-        throw new NotSupportedException($"{GetType().Name} has no event streams.");
+    IEventStreams Streams(string journal = "");
 }

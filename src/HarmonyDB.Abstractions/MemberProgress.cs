@@ -11,7 +11,7 @@ namespace HarmonyDB.Client;
 public sealed record MemberProgress(
     ulong MemberId, long? Lag, TimeSpan? LastContact, bool IsDown, int SupportedClusterVersion)
 {
-    /// <summary>The snapshot that it is receiving; null if there is none, or if it runs release 0.2.0.</summary>
+    /// <summary>The snapshot that it is receiving; null if there is none.</summary>
     public SnapshotProgress? Snapshot { get; init; }
 
     /// <summary>Whether its store awaits a repair. Its own <see cref="NodeStatus.Damage"/> has the next step.</summary>

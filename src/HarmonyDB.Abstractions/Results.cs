@@ -221,7 +221,7 @@ public sealed record NodeStatus
 
     /// <summary>
     /// The leader's report on each member, itself included. It is renewed twice a second and sent to the followers.
-    /// Empty while this node knows no leader or has no report from it; leaders of release 0.1.0 send none.
+    /// Empty while this node knows no leader or has no report from it.
     /// </summary>
     public IReadOnlyList<MemberProgress> MemberProgress { get; init; } = [];
 }

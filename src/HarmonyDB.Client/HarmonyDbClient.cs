@@ -15,7 +15,7 @@ namespace HarmonyDB.Server.Client;
 /// when it is unavailable and nothing was written. Reads copy; <see cref="ReadConsistency.Serializable"/> ones may come
 /// from another node each time.
 /// </remarks>
-public sealed class HarmonyDbClient : IHarmonyDb, IReadsAhead, IDisposable
+public sealed class HarmonyDbClient : IHarmonyDb, IOwnDatabase, IDisposable
 {
     private readonly EtcdClient _etcd;
 
@@ -33,7 +33,18 @@ public sealed class HarmonyDbClient : IHarmonyDb, IReadsAhead, IDisposable
     }
 
     /// <inheritdoc/>
-    PartSizer IReadsAhead.Parts => field ??= new(_etcd.Transport.Link, _etcd.RequestTimeout);
+    PartSizer IOwnDatabase.Parts => field ??= new(_etcd.Transport.Link, _etcd.RequestTimeout);
+
+    TimeSpan IOwnDatabase.RequestTimeout => _etcd.RequestTimeout;
+
+    EndlessCalls IOwnDatabase.EndlessCalls => EndlessCalls.Unhosted;
+
+    IMirror? IOwnDatabase.Mirror => null;
+
+    IVersionGate? IOwnDatabase.Versions => null;
+
+    Task<ulong> IOwnDatabase.SetMarkAsync(string name, CancellationToken cancellationToken) =>
+        throw new ArgumentException("Only an embedded database can set a mark.");
 
     /// <inheritdoc/>
     public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default) =>

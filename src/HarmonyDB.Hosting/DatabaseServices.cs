@@ -25,6 +25,7 @@ internal static class DatabaseServices
         Register(services, HostedCollections.Collections);
         Register(services, HostedReminders.Reminders);
         RegisterJobs(services);
+        services.AddHealthChecks();
         services.AddHostedService<HostStop>();
         LastStop.Register(services);
 

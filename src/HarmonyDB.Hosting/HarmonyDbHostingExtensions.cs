@@ -116,7 +116,6 @@ public static class HarmonyDbHostingExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(builder);
         DatabaseServices.Register(services);
-        services.AddHealthChecks();
         return AkkaHostingExtensions.AddAkka(services, actorSystemName, (akka, provider) =>
         {
             builder(akka, provider);

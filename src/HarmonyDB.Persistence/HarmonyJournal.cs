@@ -6,6 +6,7 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
+using HarmonyDB.Streams;
 
 namespace HarmonyDB.Persistence;
 
@@ -48,7 +49,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         SharedBarrier barrier = _recovering.Value?.Barrier ?? new();
         return _store.CallAsync("read_highest", persistenceId, ReadAsync, cancellationToken);
 
-        async Task<long> ReadAsync(IFencedStreams streams)
+        async Task<long> ReadAsync(EventStreams streams)
         {
             await _store.Move.CheckAsync(streams.Behind(barrier), cancellationToken).ConfigureAwait(false);
             (StreamVersion version, StreamOrigin origin) = await streams.Behind(barrier)

@@ -6,6 +6,7 @@ using Akka.Persistence.Snapshot;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
+using HarmonyDB.Streams;
 
 namespace HarmonyDB.Persistence;
 
@@ -40,7 +41,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
         IActorRef actor = _caller.Find() ?? ActorRefs.Nobody;
         return _store.CallAsync("load_snapshot", persistenceId, ReadAsync, cancellationToken);
 
-        async Task<SelectedSnapshot?> ReadAsync(IFencedStreams streams)
+        async Task<SelectedSnapshot?> ReadAsync(EventStreams streams)
         {
             // Off this actor: a large snapshot would hold up all others.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

@@ -19,7 +19,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
     public required Func<bool> MayUseNewForms { get; init; }
 
     /// <summary>Whether the next payload is to be compressed.</summary>
-    public Func<bool> Compresses { get; init; } = () => false;
+    public bool Compresses { get; init; }
 
     /// <summary>The journal's name, for the advice in an exception.</summary>
     public string Journal { get; init; } = "";
@@ -106,7 +106,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         }
     }
 
-    private byte[] Encode(StoredPayload payload) => Compresses() ? payload.Compress() : payload.Encode();
+    private byte[] Encode(StoredPayload payload) => Compresses ? payload.Compress() : payload.Encode();
 
     private StoredPayload Serialize(object value) => value is RawPayload raw
         ? new StoredPayload(raw.SerializerId, raw.SerializerManifest, raw.Bytes)

@@ -5,6 +5,7 @@ using Akka.Persistence;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
+using HarmonyDB.Streams;
 
 namespace HarmonyDB.Persistence;
 
@@ -18,7 +19,7 @@ internal sealed class PluginStore
     private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly PluginSettings _settings;
-    private readonly Lazy<(IFencedStreams Calls, IEventStreams Probe)> _streams;
+    private readonly Lazy<(EventStreams Calls, IEventStreams Probe)> _streams;
     private readonly Lazy<ValueForms> _forms;
     private readonly CallDeadline _deadline;
     private readonly WriteGate _gate;
@@ -42,12 +43,12 @@ internal sealed class PluginStore
         _deadline = new CallDeadline(
             settings, () => database.IsValueCreated && RestoreState.IsAwaitedBy(database.Value), TimeProvider.System);
         open ??= timeout => database.Value.WithTimeout(timeout).Streams(settings.JournalName);
-        _streams = new(() => (((IFencedStreams)open(settings.CallTimeout)).Unordered(), open(HealthTimeout)));
+        _streams = new(() => (((EventStreams)open(settings.CallTimeout)).Unordered(), open(HealthTimeout)));
         _forms = new(() => new ValueForms(database.Value.WithTimeout(settings.CallTimeout)));
         Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer)
         {
             MayUseNewForms = () => _forms.Value.AreNew is true,
-            Compresses = () => settings.Compress && ClusterFeatures.HasCompression(system, settings.Database),
+            Compresses = settings.Compress,
             Journal = settings.JournalName,
         };
         Telemetry = new PluginTelemetry(settings.PluginId);
@@ -55,7 +56,7 @@ internal sealed class PluginStore
     }
 
     /// <summary>The streams, whose requests wait as long as a call may.</summary>
-    public IFencedStreams Streams => _streams.Value.Calls;
+    public EventStreams Streams => _streams.Value.Calls;
 
     /// <summary>The database's name; null for the unnamed one.</summary>
     public string? Database => _settings.Database;
@@ -65,9 +66,6 @@ internal sealed class PluginStore
 
     /// <inheritdoc cref="PluginSettings.CallTimeout"/>
     public TimeSpan CallTimeout => _settings.CallTimeout;
-
-    /// <summary>Whether writes can name the version that they expect.</summary>
-    public VersionFence Fence { get; } = new();
 
     /// <summary>Checks that no move from SQL has left the journal half filled.</summary>
     public UnfinishedMove Move { get; }
@@ -91,7 +89,7 @@ internal sealed class PluginStore
     public async Task<T> CallAsync<T>(
         string operation,
         string persistenceId,
-        Func<IFencedStreams, Task<T>> call,
+        Func<EventStreams, Task<T>> call,
         CancellationToken cancellationToken,
         bool hasTimeLimit = false)
     {
@@ -104,7 +102,7 @@ internal sealed class PluginStore
             using CallOrder.Turn turn = _order.Enter(persistenceId);
             await (isEndless || !_settings.HasDefaultTimeout ? turn.Earlier : AwaitInTimeAsync(turn.Earlier, started))
                 .ConfigureAwait(false);
-            IFencedStreams streams = Streams;
+            EventStreams streams = Streams;
 
             // Not a RetryLoop, which would add a state machine to every write.
             for (int attempt = 1; ; attempt++)
@@ -172,7 +170,7 @@ internal sealed class PluginStore
         bool isLive,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        IFencedStreams streams = Streams;
+        EventStreams streams = Streams;
         long started = _deadline.Start();
         var retry = new RetryLoop { While = _ => isLive || _deadline.HasTime(started), Pause = PauseAsync };
         (IAsyncEnumerator<T> items, bool hasItem) = await retry.BeginReadAsync(

@@ -111,24 +111,18 @@ internal sealed class RecoveredWriter
         bool isInJournal = store.Database == _journal.Database && store.JournalName == _journal.JournalName;
         try
         {
-            await store.Fence.WriteAsync(isInJournal ? version : null, WriteAsync).ConfigureAwait(false);
+            if (!isInJournal)
+            {
+                await ThrowIfLostAsync(version, cancellationToken).ConfigureAwait(false);
+            }
+
+            await change(isInJournal ? store.Streams.BuiltOn(version, _snapshotDrops) : store.Streams)
+                .ConfigureAwait(false);
         }
         catch (HistoryLostException e)
         {
             _journal.Telemetry.CountConflict();
             throw new WriterConflictException(persistenceId, version.HighestSequenceNumber, e.HighestSequenceNumber);
-        }
-
-        async Task<bool> WriteAsync(StreamVersion? expected)
-        {
-            if (expected is null)
-            {
-                await ThrowIfLostAsync(version, cancellationToken).ConfigureAwait(false);
-            }
-
-            await change(expected is null ? store.Streams : store.Streams.BuiltOn(version, _snapshotDrops))
-                .ConfigureAwait(false);
-            return true;
         }
     }
 

@@ -145,10 +145,9 @@ internal sealed class WriteCall
             RejectIfAfterRejection(_stored);
             int count = _isSplit || _stored > 0 ? 1 : _writes.Count;
             AppendRequest request = count == 1 ? _writes[_stored] : Join(_writes);
-            StreamVersion? expected = VersionOf(request.Stream);
 
             // Without a version, a stream that has used the first sequence number is still a conflict.
-            request = _store.Fence.IsAvailable ? request with { ExpectedVersion = expected } : request;
+            request = request with { ExpectedVersion = VersionOf(request.Stream) };
             try
             {
                 AppendResult result = await streams.AppendAsync(request, cancellationToken).ConfigureAwait(false);
@@ -157,10 +156,6 @@ internal sealed class WriteCall
                     : await ResolveConflictAsync(streams, request, result.HighestSequenceNumber, cancellationToken)
                         .ConfigureAwait(false);
                 Advance(count, request, position);
-            }
-            catch (ClusterVersionException) when (request.ExpectedVersion is not null)
-            {
-                _store.Fence.Rejected();
             }
             catch (InvalidRequestException) when (count > 1)
             {

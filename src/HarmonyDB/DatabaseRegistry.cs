@@ -88,12 +88,12 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         OnShutdown(_ => node.StopAsync());
         var database = new DatalessDatabase(node, settings.Limits.RequestTimeout);
         var shortage = new MemberShortage(system, setup, knowsCluster: () => true);
-        return new OpenDatabase(database, settings, factory, shortage, () => node.KnownVersion);
+        return new OpenDatabase(database, settings, factory, shortage);
     }
 
     private OpenDatabase Start(DatabaseSetup setup, ILoggerFactory? loggers, ILoggerFactory factory, NodeLog log)
     {
-        (IHarmonyDb started, Func<long, ResponseHeader> header, Func<int> version) =
+        (IHarmonyDb started, Func<long, ResponseHeader> header) =
             setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
         var shortage = new MemberShortage(
             system, setup, () => header(0).ClusterId != 0 || started is HarmonyDb { Readiness.KnowsDatabase: true });
@@ -112,10 +112,10 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         }
 
         shortage.Remind(log);
-        return new OpenDatabase(started, setup.Settings, factory, shortage, version);
+        return new OpenDatabase(started, setup.Settings, factory, shortage);
     }
 
-    private (IHarmonyDb, Func<long, ResponseHeader>, Func<int>) StartMember(
+    private (IHarmonyDb, Func<long, ResponseHeader>) StartMember(
         DatabaseSetup setup, ILoggerFactory? loggers)
     {
         var node = LocalNode.Start(system, loggers, setup);
@@ -138,10 +138,10 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
             node.Completion.ContinueWith(_ => server.Tell(PoisonPill.Instance), TaskScheduler.Default);
         }
 
-        return (database, node.Header, () => node.Versions.KnownVersion);
+        return (database, node.Header);
     }
 
-    private (IHarmonyDb, Func<long, ResponseHeader>, Func<int>) StartDataless(
+    private (IHarmonyDb, Func<long, ResponseHeader>) StartDataless(
         DatabaseSetup setup, ILoggerFactory? loggers)
     {
         HarmonySettings settings = setup.Settings;
@@ -152,7 +152,7 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         var paths = new ActorPaths(system, settings.DatabaseName);
         var node = DatalessNode.Join(system, settings, new PeerTransport(Contacts, paths.RemoteServer, advice), log);
         OnShutdown(_ => node.StopAsync());
-        return (new DatalessDatabase(node, settings.Limits.RequestTimeout), node.Header, () => node.KnownVersion);
+        return (new DatalessDatabase(node, settings.Limits.RequestTimeout), node.Header);
 
         IEnumerable<string> Contacts() => cluster is null
             ? setup.Contacts
@@ -186,7 +186,5 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 /// <param name="Settings">The settings that it runs with.</param>
 /// <param name="Loggers">Where it logs.</param>
 /// <param name="Shortage">The members that it is waiting for.</param>
-/// <param name="KnownVersion">A cluster version that it has surely reached.</param>
 internal sealed record OpenDatabase(
-    IHarmonyDb Database, HarmonySettings Settings, ILoggerFactory Loggers, MemberShortage Shortage,
-    Func<int> KnownVersion);
+    IHarmonyDb Database, HarmonySettings Settings, ILoggerFactory Loggers, MemberShortage Shortage);

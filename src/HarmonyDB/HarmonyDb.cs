@@ -24,8 +24,7 @@ namespace HarmonyDB;
 /// <remarks>
 /// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
 /// </remarks>
-public sealed class HarmonyDb
-    : IExtension, IHarmonyDb, IMemberDatabase, IInPlaceDatabase, IMarkWriter, IReadsAhead
+public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
@@ -126,9 +125,13 @@ public sealed class HarmonyDb
     internal ReplicaView View => _node.View;
 
     /// <inheritdoc/>
-    EndlessCalls IEmbeddedDatabase.EndlessCalls => _endless;
+    EndlessCalls IOwnDatabase.EndlessCalls => _endless;
 
-    int IEmbeddedDatabase.KnownVersion => _node.Versions.KnownVersion;
+    IVersionGate IOwnDatabase.Versions => _node.Versions;
+
+    TimeSpan IOwnDatabase.RequestTimeout => _options.Timeout;
+
+    IMirror? IOwnDatabase.Mirror => null;
 
     /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(
@@ -201,10 +204,7 @@ public sealed class HarmonyDb
     /// <summary>Registers a session for the caller of <see cref="OnBehalfOf"/>.</summary>
     internal async Task<(ulong Cluster, ulong Session)> OpenSessionAsync(CancellationToken cancellationToken)
     {
-        // At version 1 the gateway would leave out the caller.
-        await _node.Versions.RequireAsync(ClusterVersion.V7, _options.Timeout, cancellationToken).ConfigureAwait(false);
-        bool outlastsLogin = _node.Versions.KnownVersion >= ClusterVersion.V8;
-        var register = new Command { SessionRegister = new() { OutlastsLogin = outlastsLogin } };
+        var register = new Command { SessionRegister = new() { OutlastsLogin = true } };
         CommandResult result = await _node.Gateway
             .WriteAsync(register, _options with { UsesSession = false }, cancellationToken).ConfigureAwait(false);
         return (_node.View.Identity.ClusterId, result.SessionId);
@@ -478,7 +478,6 @@ public sealed class HarmonyDb
     /// <param name="cancellationToken">Cancels the wait; the transfer may still happen.</param>
     /// <returns>After the target leads.</returns>
     /// <exception cref="MembershipException">The target cannot lead, or did not take over in time.</exception>
-    /// <exception cref="ClusterVersionException">The cluster is at version 1.</exception>
     /// <exception cref="OutcomeUnknownException">The leader failed meanwhile.</exception>
     public async Task TransferLeadershipAsync(ulong memberId, CancellationToken cancellationToken = default)
     {
@@ -539,11 +538,10 @@ public sealed class HarmonyDb
 
     /// <inheritdoc/>
     public IEventStreams Streams(string journal = "") =>
-        new EventStreams(
-            ((IMemberDatabase)this).StreamTransport with { KnownVersion = () => _node.Versions.KnownVersion }, journal);
+        new EventStreams(((IMemberDatabase)this).StreamTransport, journal);
 
     /// <inheritdoc/>
-    PartSizer IReadsAhead.Parts => PartSizer.Local;
+    PartSizer IOwnDatabase.Parts => PartSizer.Local;
 
     /// <inheritdoc/>
     KeyEntry IInPlaceDatabase.ReadBeside(scoped in KeyEntry entry, ReadOnlySpan<byte> key)
@@ -574,10 +572,6 @@ public sealed class HarmonyDb
     Task<ReadHeader> IMemberDatabase.ProveAsync(
         FeedRequest mirror, ReadConsistency consistency, CancellationToken token) =>
         new MirrorSource(_node, _guard, mirror, _options.Timeout).ProveAsync(consistency, token);
-
-    /// <inheritdoc/>
-    Task IEmbeddedDatabase.RequireVersionAsync(int version, CancellationToken cancellationToken) =>
-        _node.Versions.RequireAsync(version, _options.Timeout, cancellationToken);
 
     /// <inheritdoc/>
     async Task<VoterSets> IMemberDatabase.ConfirmVotersAsync(CancellationToken cancellationToken)
@@ -621,12 +615,12 @@ public sealed class HarmonyDb
         }
     }
 
-    Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
+    Task<ulong> IOwnDatabase.SetMarkAsync(string name, CancellationToken cancellationToken) =>
         Settings.IsTemporary
             ? throw new ArchiveException(
                 ArchiveFailure.Unavailable,
                 "A temporary database has no archive, so it cannot set a mark. To test marks, turn Temporary off.")
-            : _writes.MarkAsync(mark, cancellationToken);
+            : ArchiveMarks.SetAsync(_writes.MarkAsync, name, cancellationToken);
 
     private NodeStatus Status()
     {

@@ -4,6 +4,7 @@ using HarmonyDB.Collections;
 using HarmonyDB.Fixtures;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Streams;
 using Xunit;
 using static HarmonyDB.Fixtures.BankAssertions;
 using static HarmonyDB.Fixtures.ReleasedBank;
@@ -143,7 +144,7 @@ public abstract partial class ReleasedSiteTests
         public async Task DroppedSnapshot_IsCounted_AndItsActorRecoversFromTheEarlierOne(string source)
         {
             ActorSystem system = await StartBankAsync(source);
-            var streams = (IFencedStreams)HarmonyDb.Connect(system).Streams(Bank);
+            var streams = (EventStreams)HarmonyDb.Connect(system).Streams(Bank);
 
             Assert.Equal(1, (await streams.GetVersionAndOriginAsync("savings", default)).Origin.SnapshotDrops);
             Assert.Equal(["snapshot 1", "paid in"], await AskAsync<string[]>(system, "savings", "read"));

@@ -294,7 +294,7 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
         await actor.PersistAsync("one");
         await actor.SnapshotAsync();
 
-        await ((IRepairableStreams)_plugins.Streams).DropSnapshotsAsync("a", 0, 1, default);
+        await _plugins.Streams.Own().DropSnapshotsAsync("a", 0, 1, default);
 
         await actor.Ask<DeleteMessagesFailure>(new Recorder.DeleteAll(), Plugins.Timeout);
         IActorRef next = _plugins.Start("a");
@@ -329,7 +329,7 @@ public class RepairTests(ProjectionHost host) : IClassFixture<ProjectionHost>
 
         // Only the command itself, as if its caller had died.
         var change = new EventChange(2, EventRepairRules.HashOf(await ReadAsync("a", 2)));
-        await ((IRepairableStreams)_plugins.Streams).RepairAsync(new(RepairKind.Skip, [change], Why), default);
+        await _plugins.Streams.Own().RepairAsync(new(RepairKind.Skip, [change], Why), default);
         opened.SetResult();
 
         Assert.Empty((await Repairs.SkipAsync(await ReadAsync("a", 2), Why)).PassedProjections!);

@@ -9,6 +9,7 @@ using Akka.Streams.Dsl;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Hosting;
+using HarmonyDB.Streams;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -90,7 +91,7 @@ public class RestoreTests : IAsyncLifetime
         string backup = await SaveAsync();
         await app.WriteAsync("a", 2, "lost");
         await app.SaveAsync("a", 2, "kept, lost");
-        var streams = (IFencedStreams)app.Streams;
+        var streams = (EventStreams)app.Streams;
         IEventStreams checkedBefore = streams.BuiltOn(await streams.GetVersionAsync("a"));
         using Inbox recovering = Inbox.Create(app.System);
         PersistenceExtension persistence = Akka.Persistence.Persistence.Instance.Apply(app.System);

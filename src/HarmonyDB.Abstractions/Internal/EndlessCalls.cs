@@ -2,20 +2,6 @@ using System.Runtime.CompilerServices;
 
 namespace HarmonyDB.Client;
 
-/// <summary>A database that stops with the application's host.</summary>
-internal interface IEmbeddedDatabase
-{
-    /// <summary>The endless calls on the node, through any of its handles.</summary>
-    EndlessCalls EndlessCalls { get; }
-
-    /// <summary>A cluster version that is known to be committed. The cluster may be at a newer one.</summary>
-    int KnownVersion { get; }
-
-    /// <summary>Completes if the cluster is at this version or a newer one.</summary>
-    /// <exception cref="ClusterVersionException">It is not, as a leader has confirmed.</exception>
-    Task RequireVersionAsync(int version, CancellationToken cancellationToken);
-}
-
 /// <summary>
 /// The application's calls that need never return, such as watches. A host cancels them at its stop's deadline.
 /// </summary>
@@ -35,7 +21,7 @@ internal sealed class EndlessCalls
     public int Open => Volatile.Read(ref _open);
 
     /// <summary>Those of a database.</summary>
-    public static EndlessCalls Of(IHarmonyDb database) => (database as IEmbeddedDatabase)?.EndlessCalls ?? Unhosted;
+    public static EndlessCalls Of(IHarmonyDb database) => (database as IOwnDatabase)?.EndlessCalls ?? Unhosted;
 
     /// <summary>Cancels the running calls, and limits the time of all later ones.</summary>
     public void Cancel() => _ = _ended.CancelAsync();

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Client;
 
 /// <summary>A database whose store is in this process, so that one zero-copy read can cover several keys.</summary>
-internal interface IInPlaceDatabase : IHarmonyDb
+internal interface IInPlaceDatabase : IOwnDatabase
 {
     /// <summary>As <see cref="IHarmonyDb.ReadAsync"/> of a scope's key. The reader must stay in the scope.</summary>
     ValueTask<TResult> ReadInScopeAsync<TState, TResult>(

@@ -156,10 +156,6 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         return true;
     }
 
-    /// <summary>Makes a projection read its events again from its checkpoint. No earlier batch commits.</summary>
-    internal Task RestartAsync(ProjectionKeys keys, CancellationToken cancellationToken) =>
-        InterruptAsync(keys, new DeleteRangeRequest(keys.Deferred), cancellationToken);
-
     /// <summary>A status for periodic callers, which writes nothing. Lag that a deferral explains is zero.</summary>
     internal async Task<ProjectionStatus> SampleAsync(ProjectionKeys keys, CancellationToken cancellationToken)
     {
@@ -259,9 +255,10 @@ public sealed class ProjectionCatalog(IHarmonyDb database)
         var barrier = new SharedBarrier();
         try
         {
-            if (database.Streams(journal) is IFencedStreams streams)
+            if (database.Streams(journal) is IOwnStreams streams && streams.Behind(barrier) is var behind
+                && behind != streams)
             {
-                await streams.Behind(barrier).StatisticsAsync(cancellationToken).ConfigureAwait(false);
+                await behind.StatisticsAsync(cancellationToken).ConfigureAwait(false);
             }
         }
         catch (AuthException e) when (e.Reason == AuthRefusal.PermissionDenied)

@@ -14,7 +14,7 @@ namespace HarmonyDB.Client;
 /// </remarks>
 public sealed class JournalRepairs
 {
-    private readonly IRepairableStreams _streams;
+    private readonly IOwnStreams _streams;
     private readonly IHarmonyDb _database;
 
     /// <summary>Creates the repairs of one journal. It does no I/O.</summary>
@@ -24,8 +24,7 @@ public sealed class JournalRepairs
     public JournalRepairs(IHarmonyDb database, string journal = "")
     {
         ArgumentNullException.ThrowIfNull(database);
-        _streams = database.Streams(journal) as IRepairableStreams
-            ?? throw new NotSupportedException($"The streams of {database.GetType().Name} cannot be repaired.");
+        _streams = database.Streams(journal).Own();
         _database = database;
         Journal = journal;
     }
@@ -214,7 +213,7 @@ public sealed class JournalRepairs
         }
 
         var changed = ChangedEvent.Of(seen, step.Kind, step.Changes[0].Replacement, step.Options.KeepsMeaning);
-        await projections.AddAsync(result, [changed], cancellationToken).ConfigureAwait(false);
+        await projections.AddAsync([changed], cancellationToken).ConfigureAwait(false);
         return new RepairResult(RepairOutcome.Done)
         {
             Events = IsAsRequested(seen, step) ? 0 : 1,

@@ -6,7 +6,7 @@ namespace HarmonyDB.Client;
 /// </summary>
 /// <remarks>
 /// Thread-safe. A write completes once it is durable on a majority, and is applied exactly once across failovers. Every
-/// read sees all writes that completed before it began. Writes need cluster version 2. Any member can fail as
+/// read sees all writes that completed before it began. Any member can fail as
 /// <see cref="IHarmonyDb"/>'s do: with <see cref="RequestTimeoutException"/>, <see cref="TooManyRequestsException"/>,
 /// <see cref="DiskSpaceException"/> or <see cref="ClusterVersionException"/> if nothing was written, and with
 /// <see cref="OutcomeUnknownException"/> if that is not known. A stream's name or a tag has 1 to 1,024 bytes of UTF-8.
@@ -61,8 +61,7 @@ public interface IEventStreams
     Task<StreamInfo> GetAsync(string stream, CancellationToken cancellationToken = default);
 
     /// <summary>The stream's version, for <see cref="AppendRequest.ExpectedVersion"/>.</summary>
-    async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default) =>
-        new((await GetAsync(stream, cancellationToken).ConfigureAwait(false)).HighestSequenceNumber, null);
+    Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Finds out whether a restore or a recovery of the database has lost a position. A reader that saved it has seen
@@ -73,8 +72,7 @@ public interface IEventStreams
     /// <returns>
     /// Null if the position is not lost. Otherwise, continue reading after <see cref="PositionLoss.KeptThrough"/>.
     /// </returns>
-    Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default) =>
-        Task.FromResult<PositionLoss?>(null);
+    Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Reads events in order, in pages that are not empty, no faster than they are enumerated. It continues across
@@ -120,8 +118,7 @@ public interface IEventStreams
 
     /// <summary>
     /// The names of all journals of the database that have streams, in no particular order. The default journal's is
-    /// empty. A member of release 0.2.0 names none.
+    /// empty.
     /// </summary>
-    Task<IReadOnlyList<string>> ListJournalsAsync(CancellationToken cancellationToken = default) =>
-        Task.FromResult<IReadOnlyList<string>>([]);
+    Task<IReadOnlyList<string>> ListJournalsAsync(CancellationToken cancellationToken = default);
 }

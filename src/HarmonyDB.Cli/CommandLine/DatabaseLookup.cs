@@ -87,7 +87,7 @@ internal sealed class DatabaseLookup(IReadOnlyList<Uri> endpoints, Func<Uri, Etc
         {
             throw new CommandException(
                 ExitCode.Failed,
-                $"{node.Authority} does not list its databases: it runs HarmonyDB 0.6.0 or older, or etcd",
+                $"{node.Authority} does not list its databases: it runs etcd, or HarmonyDB before 0.10.0",
                 "--endpoints with the port of the database",
                 e);
         }

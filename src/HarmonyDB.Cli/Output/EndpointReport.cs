@@ -21,7 +21,7 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
         _ => Status.Leader == Status.Header.MemberId ? "leader" : "follower",
     };
 
-    /// <summary>The cluster version as the member knows it. Release 0.1.0 reports none and is at 1.</summary>
+    /// <summary>The cluster version as the member knows it. etcd reports none.</summary>
     public uint ClusterVersion => Math.Max(1, Status?.ClusterVersion ?? 0);
 
     /// <summary>The newest cluster version that the member supports.</summary>

@@ -7,9 +7,12 @@ using static HarmonyDB.Server.Client.JournalConversions;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>A journal's event streams over the service <c>harmonydb.Journal</c>.</summary>
-internal sealed class RemoteEventStreams(JournalCaller caller, string journal) : IRepairableStreams, ICommitStreams
+internal sealed class RemoteEventStreams(JournalCaller caller, string journal) : IOwnStreams
 {
     private readonly string _journal = Checked(journal);
+
+    /// <inheritdoc/>
+    public IOwnStreams Behind(SharedBarrier barrier) => this;
 
     /// <inheritdoc/>
     public async Task<AppendResult> AppendAsync(AppendRequest request, CancellationToken cancellationToken = default)
@@ -35,7 +38,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         catch (HarmonyException e) when (e is { MayHaveHappened: false, InnerException: EtcdException call }
             && call.IsUnknownMethod)
         {
-            throw CommitStreams.TooOld();
+            throw ClusterVersionException.TooOld();
         }
     }
 
@@ -88,7 +91,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             write.ImportSkipped = write.Import;
         }
 
-        WriteResponse response = await WriteNewActionAsync(write, cancellationToken).ConfigureAwait(false);
+        WriteResponse response = await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         return new EventImportResult(response.Succeeded, response.Position);
     }
 
@@ -97,31 +100,28 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     {
         CheckSize(step.Changes.Sum(change => (long)(change.Replacement?.Data.Length ?? 0)));
         var write = new WriteRequest(Write(step.Stream)) { Repair = EventRepairConversions.ToMessage(step) };
-        WriteResponse response = await WriteNewActionAsync(write, cancellationToken).ConfigureAwait(false);
+        WriteResponse response = await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         RepairReport report = response.Repair;
-        return new((RepairOutcome)report.Outcome, report.DeletedSnapshots, report.RejectedPosition, response.Position)
-        {
-            CoversProjections = report.CoversProjections,
-        };
+        return new((RepairOutcome)report.Outcome, report.DeletedSnapshots, report.RejectedPosition, response.Position);
     }
 
     /// <inheritdoc/>
     public Task<bool> ForgetRewriteAsync(string name, CancellationToken cancellationToken) =>
-        WriteOfVersion9Async(new WriteRequest(Write("")) { ForgetRewrite = Checked(name) }, cancellationToken);
+        TryWriteAsync(new WriteRequest(Write("")) { ForgetRewrite = Checked(name) }, cancellationToken);
 
     /// <inheritdoc/>
     public Task<bool> DropSnapshotsAsync(string stream, long lowest, long highest, CancellationToken cancellationToken)
     {
         var range = new SnapshotFilter { MinSequenceNumber = lowest, MaxSequenceNumber = highest };
-        return WriteOfVersion9Async(new WriteRequest(Write(stream)) { DropSnapshots = range }, cancellationToken);
+        return TryWriteAsync(new WriteRequest(Write(stream)) { DropSnapshots = range }, cancellationToken);
     }
 
     /// <inheritdoc/>
-    public Task ImportRepairAsync(RepairRecord record, CancellationToken cancellationToken) => WriteNewActionAsync(
+    public Task ImportRepairAsync(RepairRecord record, CancellationToken cancellationToken) => caller.WriteAsync(
         new WriteRequest(Write("")) { ImportRepair = EventRepairConversions.ToMessage(record) }, cancellationToken);
 
     /// <inheritdoc/>
-    /// <remarks>Without repairs it makes no call that an older node or a proxy could reject.</remarks>
+    /// <remarks>Without repairs it makes no call that a proxy could reject.</remarks>
     public async IAsyncEnumerable<RepairRecord> ListRepairsAsync(
         long after, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -391,12 +391,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         }
     }
 
-    private Task<WriteResponse> WriteNewActionAsync(WriteRequest write, CancellationToken cancellationToken) =>
-        OlderMembers.WriteAsync(caller.WriteAsync(write, cancellationToken));
-
-    private async Task<bool> WriteOfVersion9Async(WriteRequest write, CancellationToken cancellationToken) =>
-        (await OlderMembers.WriteOfVersion9Async(caller.WriteAsync(write, cancellationToken)).ConfigureAwait(false))
-            .Succeeded;
+    private async Task<bool> TryWriteAsync(WriteRequest write, CancellationToken cancellationToken) =>
+        (await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false)).Succeeded;
 
     private WriteRequest Write(string stream) => new() { Journal = _journal, Stream = Checked(stream) };
 

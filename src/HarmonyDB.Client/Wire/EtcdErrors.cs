@@ -50,7 +50,7 @@ internal static class EtcdErrors
     /// clients end all watches of the stream. For any other text with this code they resume them, on another node if
     /// they know one.
     /// </summary>
-    /// <remarks>The client of release 0.1.0 recognizes this text, so it must not change.</remarks>
+    /// <remarks>Clients recognize this text, so it must not change.</remarks>
     public static readonly GrpcStatus WatchInterrupted = new(GrpcStatusCode.Unavailable,
         "etcdserver: this member makes its store anew");
 
@@ -205,10 +205,7 @@ internal static class EtcdErrors
     {
         // etcd's Go client never repeats these writes. It does repeat those of leases, unless it gets etcd's text.
         (null, EtcdMethods.Put or EtcdMethods.DeleteRange or EtcdMethods.Txn) => TooManyRequests,
-        (null or EtcdMethods.KnowsOverload, _) => Overloaded,
-
-        // With any other text, the .NET client of 0.6.0 or earlier would throw another exception.
-        _ => NoLeader,
+        _ => Overloaded,
     };
 
     private static GrpcStatus Invalid(string text) => new(GrpcStatusCode.InvalidArgument, $"etcdserver: {text}");

@@ -11,7 +11,7 @@ internal static class EtcdMethods
     /// </summary>
     public const string FailFastHeader = "harmony-fail-fast";
 
-    /// <summary>Its value in a client that knows <see cref="EtcdErrors.Overloaded"/>. Others send "true".</summary>
+    /// <summary>Its value. A server of release 0.10.0 sends <see cref="EtcdErrors.Overloaded"/> only for this.</summary>
     public const string KnowsOverload = "2";
 
     /// <summary>The header with the token of a login. <c>authorization</c> is accepted too.</summary>

@@ -34,13 +34,14 @@ internal sealed class ValueForms
     {
         get
         {
-            if (_areNew || _database is IEmbeddedDatabase { KnownVersion: >= NewSince })
+            if (_areNew || _database is IOwnDatabase { Versions.KnownVersion: >= NewSince })
             {
                 return _areNew = true;
             }
 
             long foundOldAt = Volatile.Read(ref _foundOldAt);
-            bool isCurrent = _database is IEmbeddedDatabase || Stopwatch.GetElapsedTime(foundOldAt) < StatusLifetime;
+            bool isCurrent = _database is IOwnDatabase { Versions: not null }
+                || Stopwatch.GetElapsedTime(foundOldAt) < StatusLifetime;
             return foundOldAt != 0 && isCurrent ? false : null;
         }
     }
@@ -63,9 +64,9 @@ internal sealed class ValueForms
     {
         try
         {
-            if (_database is IEmbeddedDatabase node)
+            if (_database is IOwnDatabase { Versions: { } versions } node)
             {
-                await node.RequireVersionAsync(NewSince, CancellationToken.None).ConfigureAwait(false);
+                await versions.RequireAsync(NewSince, node.RequestTimeout, CancellationToken.None).ConfigureAwait(false);
                 _areNew = true;
             }
             else if (await HasNewVersionAsync().ConfigureAwait(false))

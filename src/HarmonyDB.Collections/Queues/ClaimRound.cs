@@ -69,7 +69,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
             : head.More ? 0
             : long.MaxValue;
         bool isSpread = _contendedRounds > 0 && next == 0;
-        bool isTurn = due.Length == 0 && NextTurn(now) <= now;
+        bool isTurn = due.Length == 0 && NextTurn() <= now;
         due = isTurn ? await ReadTurnAsync(worker!, now, token).ConfigureAwait(false) : due;
         if (_descriptor is null)
         {
@@ -93,7 +93,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
             Skipped.Skip(lastSkipped.Key, DueOf(lastSkipped), plan.WakeAt);
         }
 
-        long wakeAt = Math.Min(Math.Min(plan.WakeAt, Skipped.Until), NextTurn(now));
+        long wakeAt = Math.Min(Math.Min(plan.WakeAt, Skipped.Until), NextTurn());
         next = Math.Min(next, wakeAt);
         _mayHaveSkippedItems = wakeAt < long.MaxValue;
         if (parts.Count == 0)
@@ -119,7 +119,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         return until > now;
     }
 
-    private long NextTurn(long now) => (worker?.Trickle.NextTurn()?.Time + worker?.TrickleLag(now)) ?? long.MaxValue;
+    private long NextTurn() => (worker?.Trickle.NextTurn()?.Time + worker?.TrickleLag()) ?? long.MaxValue;
 
     // Returns the skipped retry whose turn it is, if one read finds it.
     private async Task<KeyValue[]> ReadTurnAsync(WorkerRules rules, long now, CancellationToken token)
@@ -136,7 +136,7 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
             Consistency = store.Runner.Optimistic,
         };
         RangeResult read = await store.Runner.Database.RangeAsync(request, token).ConfigureAwait(false);
-        return rules.Trickle.Choose(Parse(read.KeyValues), read.More, now - rules.TrickleLag(now)) is { } index
+        return rules.Trickle.Choose(Parse(read.KeyValues), read.More, now - rules.TrickleLag()) is { } index
             ? [read.KeyValues[index]]
             : [];
     }

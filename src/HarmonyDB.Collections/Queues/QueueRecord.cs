@@ -65,11 +65,6 @@ internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Err
     public static QueueRecord ParseItem(string queue, CollectionKeys keys, KeyValue item) =>
         Parse(queue, IdOf(keys, item), item.Value);
 
-    /// <summary>Whether the value of an item says that it was ever claimed.</summary>
-    public static bool HasAttempts(ReadOnlySpan<byte> value) =>
-        value[(PlaceHeader.Read(value)?.Bytes ?? 0)..] is { Length: >= HeaderBytes } header
-        && BinaryPrimitives.ReadInt32BigEndian(header[AttemptsOffset..]) > 0;
-
     /// <summary>The encoded id in the key of an item.</summary>
     public static byte[] IdOf(CollectionKeys keys, KeyValue item) =>
         item.Key[Math.Min(item.Key.Length, keys.Due.Length + DueKeyBytes)..].ToArray();

@@ -30,14 +30,8 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
     public long Now => runner.Time.GetUtcNow().UtcTicks;
 
     /// <summary>The rules for a new worker of this queue.</summary>
-    public WorkerRules NewWorker(
-        int maxAttempts, TimeSpan claimFor, bool tricklesRetries = false, bool hasFreeFirstRetry = true) =>
-        new(stored.Name, maxAttempts, new Roster(WorkerId, claimFor), Held.Isolation)
-        {
-            // Without a limit there are no attempts to save.
-            TricklesRetries = tricklesRetries && maxAttempts < int.MaxValue,
-            HasFreeFirstRetry = hasFreeFirstRetry,
-        };
+    public WorkerRules NewWorker(int maxAttempts, TimeSpan claimFor) =>
+        new(stored.Name, maxAttempts, new Roster(WorkerId, claimFor), Held.Isolation);
 
     /// <summary>Stores an item, and returns its receipt.</summary>
     public byte[] Put(Transaction tx, QueueRecord record, Claim? renewed = null)

@@ -39,18 +39,6 @@ internal sealed class StoredRoster
         }
 
         _wakeup.Set(response.IsCreated ? 0 : long.MaxValue);
-
-        // Every attempt of this release names its worker in the receipt, which has the item's revision.
-        int attempts = Puts(keys.Due).Count(item => QueueRecord.HasAttempts(item.Span));
-        if (attempts > 0 && attempts > Puts(keys.Entries).Count(receipt => ItemNotes.Parse(receipt.Span).Worker != ""))
-        {
-            _roster.SawUnlistedWorker(_store.Now);
-        }
-
-        IEnumerable<ReadOnlyMemory<byte>> Puts(byte[] prefix) =>
-            from change in response.Events
-            where change.KeyValue.Key.Span.StartsWith(prefix)
-            select change.KeyValue.Value;
     }
 
     /// <summary>Waits until the list may need a change, and makes it.</summary>

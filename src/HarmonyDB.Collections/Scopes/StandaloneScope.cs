@@ -31,7 +31,7 @@ internal sealed class StandaloneScope(
 
     /// <summary>The database, if it supports <see cref="ReadAhead"/>, and no transaction runs.</summary>
     public IHarmonyDb? Remote =>
-        runner.Database is IReadsAhead && !UserTransaction.IsRunning && !IsClosed ? runner.Database : null;
+        runner.Database is IOwnDatabase && !UserTransaction.IsRunning && !IsClosed ? runner.Database : null;
 
     private bool IsClosed => Gate is { IsOpen: false };
 

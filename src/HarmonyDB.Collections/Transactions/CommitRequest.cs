@@ -7,7 +7,7 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal static class CommitRequest
 {
-    /// <summary>The most guards that a server before release 0.4.0 accepts.</summary>
+    /// <summary>The most guards that need no nested transaction, which etcd would count in full.</summary>
     public const int MaxPlainGuards = 96;
 
     private const int GroupSize = 128 - MaxPlainGuards;

@@ -26,7 +26,7 @@ internal sealed class EventFetch(EventQuery query)
 
     /// <summary>Reads pages until the last one, or one that may not be kept.</summary>
     public async Task ContinueAsync(
-        ICommitStreams source, ReadConsistency consistency, Func<GuardedPage, bool> tryKeep, CancellationToken token)
+        IOwnStreams source, ReadConsistency consistency, Func<GuardedPage, bool> tryKeep, CancellationToken token)
     {
         EventQuery rest = _rest with { OnAltered = () => IsAltered = true };
         await foreach (GuardedPage page in source.ReadGuardedAsync(rest, consistency, token).ConfigureAwait(false))
@@ -46,7 +46,7 @@ internal sealed class EventFetch(EventQuery query)
     {
         if (Guard is null)
         {
-            Guard = page.Guard ?? throw CommitStreams.TooOld();
+            Guard = page.Guard ?? throw ClusterVersionException.TooOld();
             Served = page.Served;
             _rest = _rest with
             {

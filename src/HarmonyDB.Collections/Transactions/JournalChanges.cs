@@ -23,7 +23,7 @@ internal sealed class JournalChanges
     {
         _tx = tx;
         Name = name;
-        Streams = CommitStreams.Of(database.Streams(name));
+        Streams = database.Streams(name).Own();
         Reader = new JournalReader(
             Streams, (SnapshotReader)tx.Reader, isMember: database is IInPlaceDatabase, tx.ReadsNewestEvents);
     }
@@ -31,7 +31,7 @@ internal sealed class JournalChanges
     public string Name { get; }
 
     /// <summary>Takes the commit.</summary>
-    public ICommitStreams Streams { get; set; }
+    public IOwnStreams Streams { get; set; }
 
     public JournalReader Reader { get; }
 

@@ -11,7 +11,7 @@ namespace HarmonyDB.Collections;
 /// <param name="keys">Reads the attempt's keys. The first read of either kind fixes their revision.</param>
 /// <param name="isMember">Whether the store is in this process, where only the first read needs a barrier.</param>
 /// <param name="readsNewest">Whether each read takes the newest state, which shortens the time for conflicts.</param>
-internal sealed class JournalReader(ICommitStreams streams, SnapshotReader keys, bool isMember, bool readsNewest)
+internal sealed class JournalReader(IOwnStreams streams, SnapshotReader keys, bool isMember, bool readsNewest)
 {
     private const int MaxConcurrentReads = 32;
 
@@ -19,7 +19,7 @@ internal sealed class JournalReader(ICommitStreams streams, SnapshotReader keys,
     private const int EventOverheadBytes = 96;
 
     private readonly Lock _counting = new();
-    private ICommitStreams? _behindBarrier;
+    private IOwnStreams? _behindBarrier;
     private bool _hasRead;
     private JournalPoint? _point;
     private StorePoint? _served;
@@ -98,8 +98,8 @@ internal sealed class JournalReader(ICommitStreams streams, SnapshotReader keys,
 
     private async Task FetchAsync(EventFetch[] fetches, CancellationToken token)
     {
-        ICommitStreams source =
-            isMember ? streams : _behindBarrier ??= (ICommitStreams)new SharedBarrier().Share(streams);
+        IOwnStreams source =
+            isMember ? streams : _behindBarrier ??= streams.Behind(new SharedBarrier());
         ReadConsistency consistency = _hasRead || (keys is { Revision: not 0, Consistency: ReadConsistency.Local })
             ? ReadConsistency.Serializable
             : keys.Consistency;

@@ -14,8 +14,8 @@ internal sealed class CollectionMirrors(IMirror mirror, IReadOnlySet<string> nam
 
     /// <summary>The mirrors that options name; null if there are none, or the database needs or has none.</summary>
     public static CollectionMirrors? Of(IHarmonyDb database, CollectionOptions options) =>
-        options.Mirrors.Count > 0 && database is IHasMirror node
-            ? new(node.Mirror, options.Mirrors.Select(definition => definition.Name).ToHashSet())
+        options.Mirrors.Count > 0 && database.Own("CollectionOptions.Mirrors").Mirror is { } mirror
+            ? new(mirror, options.Mirrors.Select(definition => definition.Name).ToHashSet())
             : null;
 
     /// <summary>Begins to load those of these collections that were named.</summary>
@@ -75,7 +75,7 @@ internal sealed class MirroredReader(
 
     public bool ReadsAhead => _snapshot is not null || !_hasBegun || Server.ReadsAhead;
 
-    public MemoryBudget Memory => ((IReadsAhead)database).Parts.Memory;
+    public MemoryBudget Memory => ((IOwnDatabase)database).Parts.Memory;
 
     private SnapshotReader Server => _server ??= new(database, consistency) { Revision = _snapshot?.Revision ?? 0 };
 

@@ -22,10 +22,10 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     /// <summary>Makes the reads of a burst wait; null if they all start at once.</summary>
     public TransactionAdmission? Admission { get; init; }
 
-    /// <remarks>Only the first read is a trial, which costs a round trip with etcd and with older members.</remarks>
-    public bool ReadsAhead => database is IReadsAhead && (_hasReadAhead ?? Revision == 0);
+    /// <remarks>Only the first read is a trial, which costs a round trip with etcd.</remarks>
+    public bool ReadsAhead => database is IOwnDatabase && (_hasReadAhead ?? Revision == 0);
 
-    public MemoryBudget Memory => (database as IReadsAhead)?.Parts.Memory ?? Budgets.ReadAhead;
+    public MemoryBudget Memory => (database as IOwnDatabase)?.Parts.Memory ?? Budgets.ReadAhead;
 
     public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {
@@ -34,7 +34,7 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
             .ConfigureAwait(false);
         if (request.Ahead is { Keys.Count: > 0 })
         {
-            // etcd and members before 0.9.0 do not read ahead. They return one key even if more would fit.
+            // etcd does not read ahead. It returns one key even if more would fit.
             bool isAloneAndSmall = result.Ahead.Count == 0 && SizeOf(result) < result.CutToBytes / 2;
             _smallLoneKeys = isAloneAndSmall ? _smallLoneKeys + 1 : 0;
             _hasReadAhead = result.Ahead.Count > 0 || (result.CutToBytes > 0 && _smallLoneKeys < 2);
@@ -45,7 +45,7 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
 
     // A member's own store has no round trip to hide. An admission takes one call at a time.
     public Task<RangeResult?>? StartRange(RangeRequest request, CancellationToken cancellationToken) =>
-        database is IReadsAhead and not IInPlaceDatabase && Revision != 0 && Admission is null
+        database is IOwnDatabase and not IInPlaceDatabase && Revision != 0 && Admission is null
             ? TryReadAsync(Pinned(request, local: true), cancellationToken)
             : null;
 

@@ -23,15 +23,6 @@ public sealed class HarmonyRemindersOptions
         }
     } = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// As <see cref="HarmonyWorkerOptions.TrickleRetries"/>. It applies only if the attempts are limited.
-    /// Default: true.
-    /// </summary>
-    public bool TrickleRetries { get; set; } = true;
-
-    /// <summary>As <see cref="HarmonyWorkerOptions.FreeFirstRetry"/>. Default: true.</summary>
-    public bool FreeFirstRetry { get; set; } = true;
-
     /// <summary>The most replies that this node awaits from one target; at least 1. Default: 256.</summary>
     /// <remarks>It sends fewer while they queue up at the receiver.</remarks>
     public int MaxConcurrentDeliveries

@@ -25,10 +25,6 @@ internal sealed class ReminderSender(
     // A message that stops each new receiver must back off, or it would block all others.
     protected override bool ReleasesAborted => !HasReceiverStopped;
 
-    protected override bool TricklesRetries => options.TrickleRetries;
-
-    protected override bool HasFreeFirstRetry => options.FreeFirstRetry;
-
     protected override int Limit => _window.CurrentSize();
 
     protected override TimeSpan LimitInterval => ReplyWindow.ProbeInterval / 2;

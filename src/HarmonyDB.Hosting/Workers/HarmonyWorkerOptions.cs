@@ -51,19 +51,6 @@ public sealed class HarmonyWorkerOptions
         set => field = value is { } limit ? Valid(limit, TimeSpan.FromMilliseconds(1), nameof(Timeout)) : null;
     }
 
-    /// <summary>
-    /// Whether a worker whose handler has thrown for eight items in a row takes only one retry a second, until a
-    /// handler returns. That keeps an outage from using up the attempts of a backlog. An item's first retry does not
-    /// wait if it leaves two attempts or more. Default: true.
-    /// </summary>
-    public bool TrickleRetries { get; set; } = true;
-
-    /// <summary>
-    /// Whether an item's first retry passes <see cref="TrickleRetries"/>, so that a sound item does not wait behind bad
-    /// ones. Without it, an outage costs each item of a backlog one attempt instead of two. Default: true.
-    /// </summary>
-    public bool FreeFirstRetry { get; set; } = true;
-
     private static TimeSpan Valid(TimeSpan value, TimeSpan least, string name)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(value, least, name);

@@ -36,12 +36,6 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
     /// <summary>The number of an item's last attempt.</summary>
     protected virtual int MaxAttempts => queue.Store.Retries.MaxAttempts;
 
-    /// <summary>Whether failures in a row slow down its retries.</summary>
-    protected abstract bool TricklesRetries { get; }
-
-    /// <inheritdoc cref="HarmonyWorkerOptions.FreeFirstRetry"/>
-    protected abstract bool HasFreeFirstRetry { get; }
-
     /// <summary>How many handled items may await their acknowledgement beyond <see cref="Limit"/>.</summary>
     protected virtual int MaxUnacknowledged => 0;
 
@@ -66,7 +60,7 @@ internal abstract class QueueConsumer<T>(HarmonyQueue<T> queue, TimeSpan claimFo
         queue.Store.Buried += OnBuried;
         while (!stopping.IsCancellationRequested)
         {
-            WorkerRules rules = queue.Store.NewWorker(MaxAttempts, claimFor, TricklesRetries, HasFreeFirstRetry);
+            WorkerRules rules = queue.Store.NewWorker(MaxAttempts, claimFor);
             using var claimer = new Claimer(queue.Store, rules);
             try
             {

@@ -15,10 +15,6 @@ internal abstract partial class ScopedConsumer<TItem, THandler>(
 
     protected ILogger Logger { get; } = HostLoggers.For<THandler>(services);
 
-    protected override bool TricklesRetries => options.TrickleRetries;
-
-    protected override bool HasFreeFirstRetry => options.FreeFirstRetry;
-
     /// <summary>Calls the handler. After its timeout it still waits, so that no retry overlaps the call.</summary>
     protected async Task InScopeAsync(string id, Func<THandler, CancellationToken, Task> call, CancellationToken token)
     {

@@ -41,7 +41,7 @@ internal sealed class DeletedEvents(JournalReader reader, PluginStore store, Mov
     {
         foreach (EventChange change in _found)
         {
-            await ((IRepairableStreams)store.Streams)
+            await store.Streams.Own()
                 .RepairAsync(new RepairStep(RepairKind.Skip, [change], Options), context.Token).ConfigureAwait(false);
         }
 

@@ -143,7 +143,7 @@ internal sealed class JournalTransfer : Transfer
             .ConfigureAwait(false);
         await WaitForCommitsAsync().ConfigureAwait(false);
         var importer = new EventImporter(store, (await store.StatisticsAsync(Token).ConfigureAwait(false)).Position);
-        bool compress = store.Serializer.Compresses();
+        bool compress = store.Serializer.Compresses;
         long copied = 0;
         await foreach (List<SqlEvent> page in NewEventsAsync(importer.Position).ConfigureAwait(false))
         {

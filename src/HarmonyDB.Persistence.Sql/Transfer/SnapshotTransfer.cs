@@ -123,7 +123,7 @@ internal sealed class SnapshotTransfer : Transfer
     private async Task SaveAsync(PluginStore store, SqlSnapshot snapshot, CancellationToken token)
     {
         (string id, long number, long timestamp) = snapshot.Head;
-        var stored = new StreamSnapshot(number, timestamp, snapshot.Payload.Encode(store.Serializer.Compresses()));
+        var stored = new StreamSnapshot(number, timestamp, snapshot.Payload.Encode(store.Serializer.Compresses));
         await store.CallAsync(StoreCalls.Operation, id, s => s.SaveSnapshotAsync(id, stored, token), token)
             .ConfigureAwait(false);
         if (!AreEqual(await store.LoadAsync(snapshot.Head, token).ConfigureAwait(false), snapshot))

@@ -212,7 +212,7 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
         await foreach (GuardedPage page in
             rules.Streams.ReadGuardedAsync(query, ReadConsistency.Linearizable, token).ConfigureAwait(false))
         {
-            guard ??= page.Guard ?? throw CommitStreams.TooOld();
+            guard ??= page.Guard ?? throw ClusterVersionException.TooOld();
             events.AddRange(page.Events);
             bytes += page.Events.Sum(e => (long)e.Data.Length);
             if (bytes >= MaxEventBytes)

@@ -40,7 +40,7 @@ internal sealed class RuleSet
 
     public PluginStore Store => Reader.Store;
 
-    public ICommitStreams Streams => CommitStreams.Of(Store.Streams);
+    public IOwnStreams Streams => Store.Streams.Own();
 
     /// <summary>What the rules write. There are none before the first rule.</summary>
     public HarmonyCollections Collections => _collections!;

@@ -3,6 +3,7 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
+using HarmonyDB.Streams;
 
 namespace HarmonyDB.Persistence;
 
@@ -31,7 +32,7 @@ internal sealed class RuledWriteCall(
     private bool _hasRunRules;
 
     /// <inheritdoc cref="WriteCall.StoreAsync"/>
-    public async Task<IImmutableList<Exception?>?> StoreAsync(IFencedStreams streams)
+    public async Task<IImmutableList<Exception?>?> StoreAsync(EventStreams streams)
     {
         // Only a rule's own run has a time limit. The requests around it wait out an outage.
         using var hang = new CancellationTokenSource();
@@ -73,14 +74,14 @@ internal sealed class RuledWriteCall(
 
     private static long BytesOf(AppendRequest write) => write.Events.Sum(e => (long)e.Data.Length);
 
-    private async Task<IImmutableList<Exception?>?> StoreAsync(IFencedStreams streams, CancellationToken token)
+    private async Task<IImmutableList<Exception?>?> StoreAsync(EventStreams streams, CancellationToken token)
     {
         await store.PassGateAsync(token).ConfigureAwait(false);
         while (call.Stored < call.Writes.Count)
         {
             try
             {
-                // A plain append needs no cluster version 9, and has no limit of one request.
+                // A plain append has no limit of one request.
                 _hasRunRules |= call.Writes.Any(write => rules.EnforcedFor(write.Stream).Length > 0);
                 await (_hasRunRules ? CommitAsync(streams, token) : call.StoreAsync(streams, token))
                     .ConfigureAwait(false);
@@ -94,7 +95,7 @@ internal sealed class RuledWriteCall(
         return call.Results;
     }
 
-    private async Task CommitAsync(IFencedStreams streams, CancellationToken token)
+    private async Task CommitAsync(EventStreams streams, CancellationToken token)
     {
         Attempt? last = null;
         try
@@ -128,7 +129,7 @@ internal sealed class RuledWriteCall(
     }
 
     private async Task<Attempt> AttemptAsync(
-        ICollectionScope collections, IFencedStreams streams, CancellationToken token)
+        ICollectionScope collections, EventStreams streams, CancellationToken token)
     {
         TransactionStreams running = collections.Streams(store.JournalName);
         Transaction tx = running.Scope.Transaction;
@@ -138,7 +139,7 @@ internal sealed class RuledWriteCall(
         rules.Declare(enforced, journal, tx.IsRetry);
 
         // Its requests wait as long as the call may, so the session resolves a failover.
-        journal.Streams = CommitStreams.Of(streams);
+        journal.Streams = streams.Own();
         List<AppendRequest> writes = [];
         long bytes = 0;
         Exception? previous = call.RejectionOf(call.Stored - 1);

@@ -28,31 +28,19 @@ internal sealed class MeterSeries
     /// <summary>The name in Prometheus: underscores for dots, with the unit and <c>_total</c> appended.</summary>
     public string Name { get; }
 
-    /// <summary>The name under which releases before 0.8.0 exported it as a gauge; null if they did not.</summary>
-    public string? GaugeName => Instrument is Counter<double> ? Name[..^"_total".Length] : null;
-
     public string Type { get; }
 
     public string Labels { get; }
 
-    /// <summary>Writes series under all their names.</summary>
+    /// <summary>Writes series, grouped by their names.</summary>
     public static void WriteFamilies(PrometheusText text, IEnumerable<MeterSeries> all)
     {
         foreach (IGrouping<string, MeterSeries> family in all.GroupBy(series => series.Name))
         {
-            WriteFamily(family, family.Key, family.First().Type);
-            if (family.First().GaugeName is { } name)
-            {
-                WriteFamily(family, name, PrometheusText.Gauge);
-            }
-        }
-
-        void WriteFamily(IGrouping<string, MeterSeries> family, string name, string type)
-        {
-            text.Family(name, type, family.First().Instrument.Description);
+            text.Family(family.Key, family.First().Type, family.First().Instrument.Description);
             foreach (MeterSeries series in family.DistinctBy(series => series.Labels))
             {
-                series.Write(text, name, series.Labels);
+                series.Write(text, family.Key, series.Labels);
             }
         }
     }

@@ -46,7 +46,7 @@ internal sealed class ClusterService
 
     public async Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancellationToken)
     {
-        var address = await RaftAddressAsync(request.PeerURLs, cancellationToken);
+        var address = RaftAddressOf(request.PeerURLs);
         var result = await _database.AddMemberAsync(new(address) { IsLearner = request.IsLearner }, cancellationToken);
         var response = new MemberAddResponse
         {
@@ -69,7 +69,7 @@ internal sealed class ClusterService
     public async Task<MemberUpdateResponse> MemberUpdateAsync(
         MemberUpdateRequest request, CancellationToken cancellationToken)
     {
-        var address = await RaftAddressAsync(request.PeerURLs, cancellationToken);
+        var address = RaftAddressOf(request.PeerURLs);
         var result = await _database.UpdateMemberAsync(request.ID, address, cancellationToken);
         var response = new MemberUpdateResponse { Header = WithoutRevision(result.Header) };
         response.Members.AddRange(result.Members.Select(ToWire));
@@ -88,7 +88,7 @@ internal sealed class ClusterService
     }
 
     // A member has one address here. Whatever the scheme, it is Akka.Remote that listens there.
-    private async Task<string> RaftAddressAsync(IReadOnlyList<string> peerUrls, CancellationToken cancellationToken)
+    private static string RaftAddressOf(IReadOnlyList<string> peerUrls)
     {
         if (peerUrls is not [var text] || !Uri.TryCreate(text, UriKind.Absolute, out var url))
         {
@@ -96,10 +96,7 @@ internal sealed class ClusterService
                 Db.MembershipRefusal.BadAddress, "A member has exactly one peer URL, such as tcp://10.0.0.4:4053.");
         }
 
-        // A node without data passes the address on, and members of earlier releases accept none with a scheme.
-        bool keepsScheme = url.Scheme is "http" or "https"
-            && (await _database.StatusAsync(cancellationToken)).ClusterVersion >= Messages.ClusterVersion.V3;
-        return keepsScheme ? $"{url.Scheme}://{AsWritten(url)}" : AsWritten(url);
+        return url.Scheme is "http" or "https" ? $"{url.Scheme}://{AsWritten(url)}" : AsWritten(url);
     }
 
     // Uri lowers the host's case and drops the scheme's default port, and callers compare the URL as text.

@@ -24,14 +24,21 @@ public static class ArchiveMarks
     /// It is not restorable after a minute, but may still become so. Or the database is temporary, or has a
     /// connection string.
     /// </exception>
-    /// <exception cref="HarmonyException">The node has stopped, or the cluster version is below 4.</exception>
+    /// <exception cref="HarmonyException">The node has stopped, or an upgrade is not finalized.</exception>
     public static async Task<ulong> MarkArchiveAsync(
         this IHarmonyDb database, string name, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, MaxNameLength, nameof(name));
-        IMarkWriter writer = database as IMarkWriter
-            ?? throw new ArgumentException("Only an embedded database can set a mark.", nameof(database));
+        return await database.Own("A mark").SetMarkAsync(name, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Sets a mark through a node's writes, each of which returns the record after it.</summary>
+    internal static async Task<ulong> SetAsync(
+        Func<MarkCommand, CancellationToken, Task<ArchiveRecord>> write,
+        string name,
+        CancellationToken cancellationToken)
+    {
         long began = TimeProvider.System.GetTimestamp();
         var mark = new MarkCommand { Name = name, NameId = ArchiveObjects.NewId(), Flush = true };
 
@@ -54,7 +61,7 @@ public static class ArchiveMarks
             {
                 try
                 {
-                    ArchiveRecord record = await writer.WriteAsync(command, cancellationToken).ConfigureAwait(false);
+                    ArchiveRecord record = await write(command, cancellationToken).ConfigureAwait(false);
                     if (isDone(record))
                     {
                         return record;
@@ -74,11 +81,4 @@ public static class ArchiveMarks
                 + "(WithHarmonyArchive), and see their health.");
         }
     }
-}
-
-/// <summary>A database that can commit the archive's command.</summary>
-internal interface IMarkWriter
-{
-    /// <summary>Commits a mark, and returns the record after it.</summary>
-    Task<ArchiveRecord> WriteAsync(MarkCommand mark, CancellationToken cancellationToken);
 }

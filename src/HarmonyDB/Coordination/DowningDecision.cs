@@ -119,8 +119,7 @@ internal static class DowningDecision
                 return null;
             }
 
-            // Nodes of release 0.3.0 wait for another node of their side to down them. But if a node of this side is
-            // marked, the split is not clean, and its neighbours may belong to the quorum.
+            // If a node of this side is marked, the split is not clean, and its neighbours may belong to the quorum.
             bool isClean = !IsUnstable && !view.Unreachable.Overlaps(side);
             return Down(isClean ? side : [view.Self], "this side has no majority of the voters");
         }

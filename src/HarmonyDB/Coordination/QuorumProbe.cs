@@ -20,8 +20,6 @@ namespace HarmonyDB.Coordination;
 /// <param name="timeout">How long to wait for a quorum.</param>
 internal sealed class QuorumProbe(ExtendedActorSystem system, string database, TimeSpan timeout)
 {
-    private static readonly RangeRequest AnyRead = new("quorum"u8.ToArray());
-
     /// <summary>Confirmed voters; after the timeout those last known, or null.</summary>
     public async Task<VoterSets?> AskAsync()
     {
@@ -84,7 +82,8 @@ internal sealed class QuorumProbe(ExtendedActorSystem system, string database, T
             $"quorum-probe-{Guid.NewGuid():N}");
         try
         {
-            VoterSets voters = await CallAsync(new RemoteCaller(client, timeout, stopped.Token), done)
+            VoterSets voters = await new RemoteCaller(client, timeout, stopped.Token)
+                .CallAsync(RemoteMethods.Voters, default, done)
                 .WaitAsync(own is null ? timeout : timeout * 7 / 8, done).ConfigureAwait(false);
             return own is not { Identity.IsBlank: false } || own.Identity.ClusterId == Volatile.Read(ref clusterId)
                 ? voters
@@ -93,21 +92,6 @@ internal sealed class QuorumProbe(ExtendedActorSystem system, string database, T
         finally
         {
             client.Tell(PoisonPill.Instance, ActorRefs.NoSender);
-        }
-    }
-
-    private static async Task<VoterSets> CallAsync(RemoteCaller caller, CancellationToken done)
-    {
-        try
-        {
-            return await caller.CallAsync(RemoteMethods.Voters, default, done).ConfigureAwait(false);
-        }
-        catch (ClusterVersionException)
-        {
-            // The member runs release 0.3.0 or earlier.
-            await caller.CallAsync(RemoteMethods.Range, AnyRead, done).ConfigureAwait(false);
-            NodeStatus status = await caller.CallAsync(RemoteMethods.Status, default, done).ConfigureAwait(false);
-            return VotersOf(status) with { IsConfirmed = true };
         }
     }
 

@@ -128,7 +128,7 @@ internal sealed class CommandApplier(
 
     private CommandResult[]? TryApplyAppends(ulong index, ReadOnlySpan<byte> entry)
     {
-        var isOrdinary = alarms.Alarms.All.Count == 0 && writer.ClusterVersion >= ClusterVersion.V3;
+        var isOrdinary = alarms.Alarms.All.Count == 0 && writer.Replay.TracksPositions;
         var count = isOrdinary ? AppendFastPath.Count(entry) : 0;
         if (count == 0)
         {
@@ -362,13 +362,13 @@ internal sealed class CommandApplier(
 
     private StreamResult ApplyStream(StreamCommand command, string user)
     {
-        if (command.Repair is null || writer.ClusterVersion < ClusterVersion.V9)
+        if (command.Repair is null || !writer.Replay.RepairsReachProjections)
         {
-            return Streams.Apply(command, writer.ClusterVersion, user);
+            return Streams.Apply(command, user);
         }
 
         List<ChangedEvent> changed = [];
-        var result = Streams.Apply(command, writer.ClusterVersion, user, changed);
+        var result = Streams.Apply(command, user, changed);
         new ProjectionMarker(writer).Apply(command, changed);
         result.CoversProjections = true;
         return result;

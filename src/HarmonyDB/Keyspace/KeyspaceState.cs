@@ -16,6 +16,9 @@ internal readonly record struct KeyspaceState(long Revision, StateHash Hash, lon
     /// <summary>The cluster version of the last applied configuration. It decides how entries are applied.</summary>
     public int ClusterVersion { get; init; } = Messages.ClusterVersion.V1;
 
+    /// <summary>How entries are applied at that version.</summary>
+    public Messages.ReplayRules Replay => new(ClusterVersion);
+
     /// <summary>The oldest revision that can be read.</summary>
     public long OldestRevision => Math.Max(CompactedRevision, KeyspaceLayout.FirstRevision);
 

@@ -70,9 +70,12 @@ internal sealed class KeyspaceWriter
         private set
         {
             field = value;
-            Packing.IsEnabled = value >= Messages.ClusterVersion.V5;
+            Packing.IsEnabled = Replay.PacksValues;
         }
     }
+
+    /// <inheritdoc cref="KeyspaceState.Replay"/>
+    public ReplayRules Replay => new(ClusterVersion);
 
     /// <summary>Which values are split.</summary>
     public PackingRule Packing { get; }
@@ -82,7 +85,7 @@ internal sealed class KeyspaceWriter
 
     /// <summary>Added to new session ids, because a restored cluster uses the old one's log indexes again.</summary>
     public ulong SessionIdOffset =>
-        ClusterVersion >= Messages.ClusterVersion.V3 ? (ulong)new RestoreMarks(new TreeView(_system)).Floor : 0;
+        Replay.SkipsAtRestore ? (ulong)new RestoreMarks(new TreeView(_system)).Floor : 0;
 
     /// <summary>The lease changes so far, in order.</summary>
     public List<LeaseChange> LeaseChanges => _leases.Changes;
@@ -111,8 +114,7 @@ internal sealed class KeyspaceWriter
     {
         var lacksKey = (put.IgnoreValue || put.IgnoreLease) && !_latest.Tree.TryGet(put.Key.Span, out _);
 
-        // etcd checks the lease first. Release 0.1.0 checks the key first, and sessions keep results in the state.
-        return !HasLease(put.Lease) && !(lacksKey && ClusterVersion == Messages.ClusterVersion.V1)
+        return !HasLease(put.Lease) && (!lacksKey || Replay.ChecksLeaseBeforeKey)
             ? CommandRefusal.LeaseNotFound
             : lacksKey ? CommandRefusal.KeyNotFound
             : CommandRefusal.NotRefused;

@@ -40,8 +40,8 @@ internal static class PlainCommands
         for (; !entry.IsEmpty; count++)
         {
             var isPlain = TryTake(ref entry, out var command) && (command.Txn.IsEmpty
-                || (clusterVersion >= ClusterVersion.V6 && !(checksRights && command.Caller.IsPresent)
-                    && PlainTxn.IsPlain(command.Txn)));
+                || (new ReplayRules(clusterVersion).AllowsAllPlainTxns
+                    && !(checksRights && command.Caller.IsPresent) && PlainTxn.IsPlain(command.Txn)));
             if (!isPlain)
             {
                 return 0;

@@ -38,7 +38,7 @@ internal sealed class ClusterConfiguration
         var message =
             new ClusterConfigurationMessage { ClusterId = clusterId, NextMemberId = (ulong)members.Count + 1 };
         message.ClusterVersion = ClusterVersion.ToWire(members.Min(m => m.SupportedVersion));
-        if (createdAt != 0 && message.ClusterVersion >= ClusterVersion.V3)
+        if (createdAt != 0)
         {
             message.Lineage = new Lineage(createdAt).ToWire();
         }

@@ -36,6 +36,9 @@ internal static class ClusterVersion
     /// <summary>Release 0.11.0: events in HarmonyDB's JSON, enums by name, deeper values, counted deletes.</summary>
     public const int V10 = 10;
 
+    /// <summary>The oldest version at which this build serves, and which its peers must support.</summary>
+    public const int Oldest = V9;
+
     /// <summary>The newest version that this build supports.</summary>
     public const int Newest = V10;
 
@@ -45,6 +48,18 @@ internal static class ClusterVersion
     /// <summary>The oldest version whose members all apply this command alike.</summary>
     public static int RequiredBy(Command command) =>
         Math.Max(OperationTable.RuleOf(command).Version, RequiredByFields(command));
+
+    /// <summary>The version that a new command waits for.</summary>
+    /// <remarks>
+    /// Every version has the commands of version 1, so they need not learn the version first. An operator must be able
+    /// to log in below <see cref="Oldest"/>, to finalize the upgrade.
+    /// </remarks>
+    public static int AwaitedBy(Command command) => RequiredBy(command) switch
+    {
+        V1 => V1,
+        var version when command.Auth is { Action: AuthCommand.Types.Action.Login } => version,
+        var version => Math.Max(version, Oldest),
+    };
 
     /// <summary>Whether a version has a command. From version 6 on, that needs no walk through a transaction.</summary>
     public static bool Allows(int version, Command command) =>

@@ -43,10 +43,10 @@ internal sealed record NodeReport(NodePhase Phase)
     /// <summary>Its zone; empty if it has none.</summary>
     public string Zone { get; init; } = "";
 
-    /// <summary>The voters of its configuration; empty before release 0.4.0. The type compares by value.</summary>
+    /// <summary>The voters of its configuration. The type compares by value.</summary>
     public RepeatedField<ulong> Voters { get; init; } = [];
 
-    /// <summary>The log index of its configuration; 0 before release 0.4.0.</summary>
+    /// <summary>The log index of its configuration.</summary>
     public ulong ConfigurationIndex { get; init; }
 
     /// <summary>Whether it has served while a majority of its voters was in this Akka.Cluster.</summary>

@@ -11,7 +11,7 @@ internal interface IPeerMessage : IDeadLetterSuppression;
 /// <summary>A Raft message and the cluster it belongs to.</summary>
 internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage
 {
-    /// <summary>The sender's history; null once the logs are known to match, and before release 0.4.0.</summary>
+    /// <summary>The sender's history; null once the logs are known to match.</summary>
     public HistoryReport? History { get; init; }
 
     /// <summary>On a response to the leader: the snapshot that the sender is receiving, if any.</summary>
@@ -65,7 +65,7 @@ internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) 
     /// <summary>The sender's report for the census of its Akka.Cluster; null in other Hello messages.</summary>
     public NodeReport? Report { get; init; }
 
-    /// <summary>The sender's history; null if it is uninitialized, and before release 0.4.0.</summary>
+    /// <summary>The sender's history; null if it is uninitialized.</summary>
     public HistoryReport? History { get; init; }
 }
 
@@ -223,14 +223,11 @@ internal sealed record SnapshotChunk(
     ulong ClusterId, MemberId From, MemberId To, Term Term, ulong TransferId, SnapshotMetadata Snapshot, long Offset,
     ReadOnlyMemory<byte> Data, uint Checksum, bool IsLast) : IPeerMessage
 {
-    /// <summary>An estimate of the stream's length; 0 from release 0.2.0 and earlier.</summary>
+    /// <summary>An estimate of the stream's length.</summary>
     public long TotalBytes { get; init; }
 
     /// <summary>Whether the receiver has asked for it. Any member may send that, and it replaces no log.</summary>
     public bool IsRepair => Term == Term.Zero;
-
-    /// <summary>Whether the sender continues in later terms, and after the receiver's restart.</summary>
-    public bool IsResumable => TotalBytes > 0;
 }
 
 /// <summary>The response to a <see cref="SnapshotChunk"/>.</summary>
@@ -238,7 +235,7 @@ internal sealed record SnapshotAck(
     ulong ClusterId, MemberId From, MemberId To, ulong TransferId, long ReceivedBytes, SnapshotStatus Status)
     : IPeerMessage
 {
-    /// <summary>How many unacknowledged bytes the receiver accepts; 0 from release 0.2.0 and earlier.</summary>
+    /// <summary>How many unacknowledged bytes the receiver accepts.</summary>
     public int WindowBytes { get; init; }
 
     /// <summary>Whether the sender must go back to <see cref="ReceivedBytes"/>.</summary>
@@ -247,7 +244,7 @@ internal sealed record SnapshotAck(
     /// <summary>Whether the receiver has restarted, and does not know yet how much it has.</summary>
     public bool IsVerifying { get; init; }
 
-    /// <summary>If set, this asks for a snapshot of at least that entry. Releases before 0.8.0 ignore it.</summary>
+    /// <summary>If set, this asks for a snapshot of at least that entry.</summary>
     public LogIndex RepairFrom { get; init; }
 }
 

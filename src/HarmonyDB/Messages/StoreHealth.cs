@@ -3,7 +3,7 @@ namespace HarmonyDB.Messages;
 /// <summary>What a member knows of its store, from best to worst. The numbers are part of the peer protocol.</summary>
 internal enum StoreHealth
 {
-    /// <summary>Not reported. It counts as sound, since a release before 0.8.0 keeps no damaged store.</summary>
+    /// <summary>Not reported. It counts as sound.</summary>
     Unknown = 0,
 
     /// <summary>No damage is known.</summary>

@@ -118,7 +118,7 @@ internal sealed class TxnWrites
     {
         var (isSingleKey, isUnbounded) = (delete.RangeEnd.IsEmpty, delete.RangeEnd.Span is [0]);
         if (isUnbounded
-            ? _clusterVersion >= ClusterVersion.V2
+            ? new ReplayRules(_clusterVersion).IgnoresUnboundedDeletes
             : !isSingleKey && delete.RangeEnd.Span.SequenceCompareTo(delete.Key.Span) <= 0)
         {
             return;

@@ -9,6 +9,8 @@ namespace HarmonyDB.Node;
 /// <summary>Decides on a member whether the cluster version allows a request.</summary>
 internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
 {
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
     private volatile Confirmation? _confirmed;
 
     /// <inheritdoc/>
@@ -35,7 +37,29 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
             return;
         }
 
-        // This node may lag behind the entry that raised the version. A store that is being rebuilt says nothing.
+        // Data of an older release rises to the oldest served version by itself, soon after the start. The wait ends
+        // early, so that a caller on another node gets the reason.
+        bool risesByItself = version <= ClusterVersion.Oldest && node.Settings.AutoUpgrade;
+        TimeSpan deadline = node.Clock() + (timeout * 0.9);
+        while (true)
+        {
+            try
+            {
+                await ConfirmAsync(version, timeout, cancellationToken).ConfigureAwait(false);
+                return;
+            }
+            catch (ClusterVersionException e) when (risesByItself)
+            {
+                await (node.Clock() < deadline
+                    ? Task.Delay(PollInterval, cancellationToken)
+                    : throw new RequestTimeoutException(e.Message)).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // This node may lag behind the entry that raised the version. A store that is being rebuilt says nothing.
+    private async Task ConfirmAsync(int version, TimeSpan timeout, CancellationToken cancellationToken)
+    {
         var claim = new Confirmation(node.Incarnation, version);
         await new ReadRouter(node, new RequestOptions(timeout, UsesSession: true))
             .CallAsync(RemoteMethods.RequireVersion, version, () => RequireHere(version), cancellationToken)
@@ -46,6 +70,11 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
     private RemoteMethods.Nothing RequireHere(int version)
     {
         int current = node.ServingIncarnation.Files.Keyspace.ClusterVersion;
+        if (current < version && current < ClusterVersion.Oldest)
+        {
+            throw ClusterVersionException.TooOld();
+        }
+
         if (current < version)
         {
             string remedy = MembersBelow(version, node.View) is { Length: > 0 } members

@@ -90,8 +90,9 @@ internal sealed class MemberAdministration
             return version;
         }
 
-        // Checked here first, because a leader that is too old would not understand the request.
-        if (LocalVersionGate.MembersBelow(version + 1, _node.View) is { Length: > 0 } members)
+        // Checked here first, so that the error names the members. None can hold the version below the oldest.
+        if (version >= ClusterVersion.Oldest
+            && LocalVersionGate.MembersBelow(version + 1, _node.View) is { Length: > 0 } members)
         {
             throw new ClusterVersionException(
                 $"The cluster stays at version {version}. Upgrade these members first: {string.Join(", ", members)}.");
@@ -106,11 +107,8 @@ internal sealed class MemberAdministration
     }
 
     /// <inheritdoc cref="HarmonyDb.TransferLeadershipAsync"/>
-    public async Task TransferLeadershipAsync(ulong memberId, CancellationToken cancellationToken)
-    {
-        await _node.Versions.RequireAsync(ClusterVersion.V2, _timeout, cancellationToken).ConfigureAwait(false);
-        await ChangeAsync(new TransferLeadership(new MemberId(memberId)), cancellationToken).ConfigureAwait(false);
-    }
+    public Task TransferLeadershipAsync(ulong memberId, CancellationToken cancellationToken) =>
+        ChangeAsync(new TransferLeadership(new MemberId(memberId)), cancellationToken);
 
     /// <summary>Transfers leadership.</summary>
     public async Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken)

@@ -12,7 +12,7 @@ namespace HarmonyDB.RemoteAccess;
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeout, bool isAnonymous = false)
-    : IHarmonyDb, IMarkWriter, IEmbeddedDatabase, IReadsAhead, IHasMirror
+    : IOwnDatabase
 {
     private readonly RemoteCaller _caller = node.Caller(requestTimeout, isAnonymous);
     private readonly RemoteReader _reader = new(node.Caller(requestTimeout, isAnonymous));
@@ -33,7 +33,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     public PartSizer Parts => field ??= new(node.Link, requestTimeout);
 
     /// <inheritdoc/>
-    IMirror IHasMirror.Mirror => node.Mirror;
+    public IMirror Mirror => node.Mirror;
 
     /// <summary>The node behind this handle.</summary>
     public DatalessNode Node => node;
@@ -45,11 +45,10 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     public EndlessCalls EndlessCalls => isAnonymous ? EndlessCalls.Unhosted : node.EndlessCalls;
 
     /// <inheritdoc/>
-    public int KnownVersion => node.KnownVersion;
+    public IVersionGate Versions => node;
 
     /// <inheritdoc/>
-    public Task RequireVersionAsync(int version, CancellationToken cancellationToken) =>
-        node.RequireAsync(version, requestTimeout, cancellationToken);
+    public TimeSpan RequestTimeout => requestTimeout;
 
     /// <summary>Asks a member whether network clients must log in.</summary>
     public Task<bool> IsAuthEnabledAsync(CancellationToken cancellationToken) =>
@@ -240,12 +239,13 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
             EndlessCalls,
             requestTimeout)
         {
-            KnownVersion = () => node.KnownVersion,
             Commit = _writes.CommitAsync,
         },
         journal);
 
-    Task<ArchiveRecord> IMarkWriter.WriteAsync(MarkCommand mark, CancellationToken cancellationToken) =>
-        Servers is null ? _writes.MarkAsync(mark, cancellationToken) : throw new ArchiveException(
+    /// <inheritdoc/>
+    public Task<ulong> SetMarkAsync(string name, CancellationToken cancellationToken) => Servers is null
+        ? ArchiveMarks.SetAsync(_writes.MarkAsync, name, cancellationToken)
+        : throw new ArchiveException(
             ArchiveFailure.Unavailable, "With a connection string, set a mark on the servers: harmony archive mark.");
 }

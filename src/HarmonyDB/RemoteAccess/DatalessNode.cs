@@ -87,7 +87,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     /// <summary>The links of its connection string; null if it uses Akka.Remote.</summary>
     public ServerLinks? Servers { get; private init; }
 
-    /// <inheritdoc cref="IEmbeddedDatabase.EndlessCalls"/>
+    /// <inheritdoc cref="IOwnDatabase.EndlessCalls"/>
     public EndlessCalls EndlessCalls { get; } = new();
 
     /// <summary>Whether the members wait for an automatic restore; until one responds, whether they may.</summary>
@@ -103,7 +103,8 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     public RequestGateway Gateway { get; }
 
     /// <inheritdoc/>
-    public int KnownVersion => (int)Math.Max(_transport.LeastClusterVersion, _cluster.ClusterVersion);
+    public int KnownVersion =>
+        _cluster.ClusterId == 0 ? _transport.LeastClusterVersion : (int)_cluster.ClusterVersion;
 
     ISpaceAdmission? IClientHost.Space => null;
 
@@ -133,7 +134,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
         new(_cluster.ClusterId, ServingState.Current, WhyUnserved: _transport.WhyUnserved(_pool))
         {
             ReceivedAt = _receivedAt,
-            RenewsLogin = _transport.HasLogin && _cluster.ClusterVersion >= ClusterVersion.V8,
+            RenewsLogin = _transport.HasLogin,
             IsLoginRejected = _transport.IsLoginRejected,
         };
 

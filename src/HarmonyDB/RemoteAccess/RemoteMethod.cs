@@ -18,9 +18,6 @@ internal sealed record RemoteCallContext(
     /// <summary>Where the keys of the response count; null for nowhere.</summary>
     public AnswerShare? Share { get; init; }
 
-    /// <summary>Whether the call uses <see cref="BinaryReads"/>.</summary>
-    public bool IsBinary { get; init; }
-
     /// <summary>Whether the call begins on the thread that receives the caller's messages.</summary>
     public bool BeginsInline { get; init; }
 
@@ -69,18 +66,15 @@ internal abstract class RemoteMethod(string name, RemoteEffect effect)
     /// <summary>Decodes a request, runs it, and sends the responses.</summary>
     public abstract Task ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context, SendResponse send);
 
-    /// <summary>Encodes a request again, without <see cref="BinaryReads"/>.</summary>
-    public abstract byte[] ToJson(ReadOnlyMemory<byte> request);
-
-    /// <summary>Encodes a request or a response, with <see cref="BinaryReads"/> or without.</summary>
-    public static byte[] Encode<T>(T value, bool isBinary = true)
+    /// <summary>Encodes a request or a response.</summary>
+    public static byte[] Encode<T>(T value)
     {
-        IMessage? message = value as IMessage ?? (isBinary ? BinaryReads.ToMessage(value) : null);
+        IMessage? message = value as IMessage ?? BinaryReads.ToMessage(value);
         return message is null ? JsonSerializer.SerializeToUtf8Bytes(value, Json) : WireWriter.ToBytes(message);
     }
 
     /// <summary>Decodes a request or a response.</summary>
-    public static T Decode<T>(ReadOnlySequence<byte> bytes, bool isBinary)
+    public static T Decode<T>(ReadOnlySequence<byte> bytes)
     {
         if (typeof(IMessage).IsAssignableFrom(typeof(T)))
         {
@@ -89,7 +83,7 @@ internal abstract class RemoteMethod(string name, RemoteEffect effect)
             return message;
         }
 
-        if (isBinary && BinaryReads.Parse<T>(bytes) is T parsed)
+        if (BinaryReads.Parse<T>(bytes) is T parsed)
         {
             return parsed;
         }
@@ -106,9 +100,5 @@ internal sealed class RemoteMethod<TRequest, TResponse>(
 {
     /// <inheritdoc/>
     public override Task ServeAsync(ReadOnlyMemory<byte> request, RemoteCallContext context, SendResponse send) =>
-        serve(Decode<TRequest>(new(request), context.IsBinary), context, send);
-
-    /// <inheritdoc/>
-    public override byte[] ToJson(ReadOnlyMemory<byte> request) =>
-        Encode(Decode<TRequest>(new(request), isBinary: true), isBinary: false);
+        serve(Decode<TRequest>(new(request)), context, send);
 }

@@ -93,7 +93,8 @@ internal static class RemoteMethods
         Unary<Nothing, int>(nameof(FinalizeUpgrade), (db, _, token) => db.FinalizeUpgradeAsync(token));
 
     public static RemoteMethod<int, Nothing> RequireVersion { get; } = Unary<int, Nothing>(
-        nameof(RequireVersion), (db, version, token) => DoneAsync(db.RequireVersionAsync(version, token)));
+        nameof(RequireVersion),
+        (db, version, token) => DoneAsync(db.Versions!.RequireAsync(version, db.RequestTimeout, token)));
 
     public static RemoteMethod<Nothing, bool> IsAuthEnabled { get; } =
         Unary<Nothing, bool>(nameof(IsAuthEnabled), (db, _, _) => Task.FromResult(db.IsAuthEnabled));
@@ -119,7 +120,7 @@ internal static class RemoteMethods
         {
             await foreach (TResponse response in serve(request, call).ConfigureAwait(false))
             {
-                await send(RemoteMethod.Encode(response, call.IsBinary), isLast: false).ConfigureAwait(false);
+                await send(RemoteMethod.Encode(response), isLast: false).ConfigureAwait(false);
             }
         }
     }
@@ -138,7 +139,7 @@ internal static class RemoteMethods
         async Task SendOneAsync(TRequest request, RemoteCallContext call, SendResponse send)
         {
             TResponse response = await serve(request, call).ConfigureAwait(false);
-            await send(RemoteMethod.Encode(response, call.IsBinary), isLast: true).ConfigureAwait(false);
+            await send(RemoteMethod.Encode(response), isLast: true).ConfigureAwait(false);
         }
     }
 

@@ -318,7 +318,8 @@ internal sealed partial class Replica
         {
             case PeerFrame frame when _node is not null
                 && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
-                && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration):
+                && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration)
+                && _versions.IsPeer(from ?? "A member", frame.SupportedVersion, _now):
                 TakeFrame(frame, from, _node);
                 break;
             case SnapshotChunk chunk when _node is not null && !IsHeld && !_writes.IsInstalling
@@ -334,10 +335,14 @@ internal sealed partial class Replica
 
                 _sending.Acknowledged(ack, _node, _now);
                 break;
-            case Hello hello:
+            case Hello hello when IsPeer(hello.Sender):
                 TakeHello(hello);
                 break;
-            case HelloResponse response:
+            case Hello hello when Configuration?.Version >= ClusterVersion.Oldest:
+                // The cluster has left its release behind, so the rejection may stop it.
+                _hellos.Respond(hello, _identity, _node, _now);
+                break;
+            case HelloResponse response when IsPeer(response.Sender):
                 TakeResponse(response);
                 break;
         }
@@ -508,6 +513,8 @@ internal sealed partial class Replica
         _startsAlone = _options.Members.Count <= 1 && restore.Configuration is { Members.Count: 1 };
     }
 
+    private bool IsPeer(NodeIdentity node) => _versions.IsPeer(node.Name, node.SupportedVersion, _now);
+
     private void TakeHello(Hello hello)
     {
         if (!_membership.Take(hello, State, _now))
@@ -616,7 +623,7 @@ internal sealed partial class Replica
         }
     }
 
-    // Release 0.3.0 and earlier do not say whether they have a quorum.
+    // A frame has no history once the logs are known to match.
     private static LiveQuorum? QuorumOf(PeerFrame frame) => frame.History is { } history
         ? LiveQuorum.Of(frame.ClusterId, history)
         : new LiveQuorum(frame.ClusterId, frame.Message.Term);

@@ -215,7 +215,7 @@ internal sealed class StoreRepair(
         }
 
         // No member can tell that no copy will come: another's log may still reach back to a sound member's state.
-        return "It waits for a copy from a sound member of release 0.8.0 or later. Start any member that is down. If "
+        return "It waits for a copy from a sound member. Start any member that is down. If "
             + "the others are older, upgrade one, or roll this one back. If every sound member stays behind, or none "
             + "is left, no copy will come: stop all nodes, and run harmony recover --salvage-to on the one with the "
             + "newest log. A member that is behind lacks acknowledged writes, and so may a backup " + Manual;

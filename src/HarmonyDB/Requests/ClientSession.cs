@@ -28,9 +28,6 @@ internal sealed class ClientSession
     /// <summary>Whether it can accept another request.</summary>
     public bool HasCapacity => Id != 0 && _lastSequence - AnsweredThrough < WindowMaximum;
 
-    /// <summary>Whether all of its requests are complete.</summary>
-    public bool IsIdle => _lastSequence == AnsweredThrough;
-
     /// <summary>Switches to a newly registered session, or to none.</summary>
     /// <param name="id">Its id; 0 for none.</param>
     public void Become(ulong id)

@@ -76,11 +76,6 @@ internal sealed class PendingWrites
 
     private int WaitingCount => _permits.Count;
 
-    // The cluster was upgraded after the session was registered. New commands wait until it is idle, and is replaced.
-    private bool IsSessionOutdated => RenewsLogin && _session.Id != 0 && !SessionRules.OutlastsLogin(_session.Id);
-
-    private bool CanNumber => _session.HasCapacity && !IsSessionOutdated;
-
     private long WaitingBytes => _permits.Weight - ((long)WaitingCount * Budgets.CommandWeight);
 
     /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
@@ -121,7 +116,6 @@ internal sealed class PendingWrites
             return false;
         }
 
-        DropOutdatedSession();
         var batch = new CommandBatch();
         var commands = new List<PendingCommand>();
         int bytes = 0;
@@ -526,7 +520,7 @@ internal sealed class PendingWrites
     {
         while (_permits.Peek(permit) is { } command)
         {
-            if (!command.UsesSession || command.Command.Session is not null || CanNumber)
+            if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
             {
                 return command;
             }
@@ -563,22 +557,13 @@ internal sealed class PendingWrites
             return;
         }
 
-        DropOutdatedSession();
-        if (!CanNumber)
+        if (!_session.HasCapacity)
         {
             Register();
             return;
         }
 
         Requeue(_waitingForSession.TakeAll());
-    }
-
-    private void DropOutdatedSession()
-    {
-        if (IsSessionOutdated && _session.IsIdle)
-        {
-            _session.Become(0);
-        }
     }
 
     private void Register()

@@ -195,14 +195,7 @@ internal sealed class RequestGateway
 
         if (options.Caller is { } caller)
         {
-            bool hasUsers = _versions is not { KnownVersion: < ClusterVersion.V2 }
-                || await ConfirmUsersAsync(options.Timeout, cancellationToken).ConfigureAwait(false);
-            command.Caller = hasUsers ? caller() : null;
-        }
-
-        if (command.WorkClass != 0 && _versions is { KnownVersion: < ClusterVersion.V6 })
-        {
-            command.WorkClass = 0;
+            command.Caller = caller();
         }
 
         if (CommandLimits.Problem(command, _limits) is { } problem)
@@ -210,9 +203,7 @@ internal sealed class RequestGateway
             throw problem;
         }
 
-        Task allowed = _versions is not null && !ClusterVersion.Allows(_versions.KnownVersion, command)
-            ? _versions.RequireAsync(ClusterVersion.RequiredBy(command), options.Timeout, cancellationToken)
-            : Task.CompletedTask;
+        Task allowed = RequireVersionAsync(command, options.Timeout, cancellationToken);
         if (!options.UsesSession)
         {
             await allowed.ConfigureAwait(false);
@@ -238,19 +229,12 @@ internal sealed class RequestGateway
         return rejection is null ? convert(result) : throw rejection;
     }
 
-    // Cluster version 1 has neither users nor the caller's field, and a command without a caller is trusted. So the
-    // leader confirms that version for each command: this node may lag, or be rebuilding its store.
-    private async Task<bool> ConfirmUsersAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    private Task RequireVersionAsync(Command command, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        try
-        {
-            await _versions!.RequireAsync(ClusterVersion.V2, timeout, cancellationToken).ConfigureAwait(false);
-            return true;
-        }
-        catch (ClusterVersionException)
-        {
-            return false;
-        }
+        int known = _versions?.KnownVersion ?? ClusterVersion.Newest;
+        return known >= ClusterVersion.Oldest && ClusterVersion.Allows(known, command)
+            ? Task.CompletedTask
+            : _versions!.RequireAsync(ClusterVersion.AwaitedBy(command), timeout, cancellationToken);
     }
 
     private MemoryBudget BudgetOf(SubmitCommand write)

@@ -1,4 +1,5 @@
 using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
 
@@ -142,8 +143,9 @@ public static class DataDirectoryRecovery
             Quarantine.UnmarkStore(disk, files.Directory);
         }
 
-        // At the version that it had: a rollback stays possible, and the leader raises it if its settings say so.
-        cluster.Found(store, files.Log, new KeyspaceStateMachine(store).ClusterVersion);
+        // No higher than necessary: a rollback stays possible, and the leader raises it if its settings say so.
+        int version = Math.Max(new KeyspaceStateMachine(store).ClusterVersion, ClusterVersion.Oldest);
+        cluster.Found(store, files.Log, version);
         IdentityFile.Write(disk, files.Directory, cluster.Identity);
         RefusalMark.Clear(disk, files.Directory);
         disk.Delete(UnfinishedMarks.RecoverPath(files.Directory));

@@ -56,10 +56,7 @@ internal static class EventRepairEncoding
             Outcome.TooManySnapshots => RepairOutcome.TooManySnapshots,
             _ => RepairOutcome.EventMissing,
         };
-        return new RepairStepResult(outcome, result.DeletedSnapshots, result.RejectedPosition, result.Position)
-        {
-            CoversProjections = result.CoversProjections,
-        };
+        return new RepairStepResult(outcome, result.DeletedSnapshots, result.RejectedPosition, result.Position);
     }
 
     /// <summary>A record, without its stream.</summary>

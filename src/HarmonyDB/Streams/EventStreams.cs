@@ -10,7 +10,7 @@ namespace HarmonyDB.Streams;
 /// <summary>Turns the calls of <see cref="IEventStreams"/> into commands and queries, for any transport.</summary>
 internal sealed class EventStreams(
     StreamTransport transport, string journal, StreamVersion? builtOn = null, long snapshotDrops = 0)
-    : IFencedStreams, IRepairableStreams, ICommitStreams
+    : IOwnStreams
 {
     private readonly ByteString _journal = StreamEncoding.Journal(journal);
 
@@ -30,17 +30,9 @@ internal sealed class EventStreams(
     /// <inheritdoc/>
     public async Task<JournalCommitResult> CommitAsync(JournalCommit commit, CancellationToken cancellationToken)
     {
-        try
-        {
-            StreamResult result = await transport
-                .Commit(CommitEncoding.ToCommand(commit, _journal), commit.Keys, cancellationToken)
-                .ConfigureAwait(false);
-            return CommitEncoding.ResultOf(StreamTransport.Checked(result, _journal));
-        }
-        catch (ClusterVersionException)
-        {
-            throw CommitStreams.TooOld();
-        }
+        StreamResult result = await transport
+            .Commit(CommitEncoding.ToCommand(commit, _journal), commit.Keys, cancellationToken).ConfigureAwait(false);
+        return CommitEncoding.ResultOf(StreamTransport.Checked(result, _journal));
     }
 
     /// <inheritdoc/>
@@ -78,13 +70,8 @@ internal sealed class EventStreams(
         };
         ReadOnlyMemory<byte> page = StreamEncoding.Encode(request.Events, range);
         var command = new StreamCommand { Journal = _journal, Import = range };
-        StreamResult result = await transport.SendAsync(command, page, cancellationToken).ConfigureAwait(false);
-        if (result.Outcome == Outcome.Malformed && request.Events.Any(e => e.IsSkipped))
-        {
-            throw OlderMembers.TooOld();
-        }
-
-        return new(StreamTransport.Checked(result, _journal).Outcome == Outcome.Done, result.Position);
+        StreamResult result = await transport.WriteAsync(command, page, cancellationToken).ConfigureAwait(false);
+        return new(result.Outcome == Outcome.Done, result.Position);
     }
 
     /// <inheritdoc/>
@@ -94,7 +81,7 @@ internal sealed class EventStreams(
         command.Repair = EventRepairEncoding.TermsOf(step);
         Task<StreamResult> write =
             transport.WriteAsync(command, EventRepairEncoding.ContentOf(step), cancellationToken);
-        return EventRepairEncoding.ResultOf(await OlderMembers.WriteAsync(write).ConfigureAwait(false));
+        return EventRepairEncoding.ResultOf(await write.ConfigureAwait(false));
     }
 
     /// <inheritdoc/>
@@ -102,7 +89,7 @@ internal sealed class EventStreams(
     {
         StreamCommand command = record.Stream.Length > 0 ? Command(record.Stream) : new() { Journal = _journal };
         command.ImportRepair = EventRepairEncoding.ToEntry(record);
-        await OlderMembers.WriteAsync(transport.WriteAsync(command, default, cancellationToken)).ConfigureAwait(false);
+        await transport.WriteAsync(command, default, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -110,7 +97,7 @@ internal sealed class EventStreams(
     {
         var command = new StreamCommand { Journal = _journal, ForgetRewrite = name };
         Task<StreamResult> write = transport.WriteAsync(command, default, cancellationToken);
-        return (await OlderMembers.WriteOfVersion9Async(write).ConfigureAwait(false)).Outcome == Outcome.Done;
+        return (await write.ConfigureAwait(false)).Outcome == Outcome.Done;
     }
 
     /// <inheritdoc/>
@@ -122,8 +109,7 @@ internal sealed class EventStreams(
         {
             StreamCommand command = Command(stream);
             command.DropSnapshots = new SequenceRange { First = lowest, Last = highest };
-            result = await OlderMembers.WriteOfVersion9Async(transport.WriteAsync(command, default, cancellationToken))
-                .ConfigureAwait(false);
+            result = await transport.WriteAsync(command, default, cancellationToken).ConfigureAwait(false);
         }
         while (result.Outcome == Outcome.Unfinished);
 
@@ -135,10 +121,8 @@ internal sealed class EventStreams(
     {
         StreamQuery query = Query(Kind.Repairs);
         query.After = after;
-        return OlderMembers.ListAsync(
-            transport.Read(query, cancellationToken).SelectMany(page => page.Repairs)
-                .Select(EventRepairEncoding.ToRecord),
-            failure => failure is InvalidRequestException);
+        return transport.Read(query, cancellationToken).SelectMany(page => page.Repairs)
+            .Select(EventRepairEncoding.ToRecord);
     }
 
     /// <inheritdoc/>
@@ -168,7 +152,7 @@ internal sealed class EventStreams(
     public async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default) =>
         (await GetVersionAndOriginAsync(stream, cancellationToken).ConfigureAwait(false)).Version;
 
-    /// <inheritdoc/>
+    /// <summary>Gets a stream's version, and where it comes from.</summary>
     public async Task<(StreamVersion Version, StreamOrigin Origin)> GetVersionAndOriginAsync(
         string stream, CancellationToken cancellationToken)
     {
@@ -176,7 +160,7 @@ internal sealed class EventStreams(
         return (new StreamVersion(page.Streams[0].Highest, page.Streams[0].Position), OriginOf(page));
     }
 
-    /// <inheritdoc/>
+    /// <summary>Whether a restore has lost the position of a stream's version, or a repair has come after it.</summary>
     public async Task<bool> IsOutdatedAsync(string stream, long position, CancellationToken cancellationToken)
     {
         StreamQuery query = Query(Kind.Statistics);
@@ -186,16 +170,25 @@ internal sealed class EventStreams(
         return page.Loss is not null || page.RepairedAt > position;
     }
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// The same streams for a writer that has seen a version. Its snapshots and deletes throw
+    /// <see cref="HistoryLostException"/> if their stream lacks the history up to that version when they are
+    /// applied.
+    /// </summary>
+    /// <param name="version">The version.</param>
+    /// <param name="snapshotDrops">The <see cref="StreamOrigin.SnapshotDrops"/> of the writer's recovery.</param>
     public IEventStreams BuiltOn(StreamVersion version, long snapshotDrops = 0) =>
         new EventStreams(transport, journal, version, snapshotDrops);
 
     /// <inheritdoc/>
-    public IFencedStreams Behind(SharedBarrier barrier) =>
+    IOwnStreams IOwnStreams.Behind(SharedBarrier barrier) => Behind(barrier);
+
+    /// <inheritdoc cref="IOwnStreams.Behind"/>
+    public EventStreams Behind(SharedBarrier barrier) =>
         new EventStreams(transport.Behind(barrier), journal, builtOn, snapshotDrops);
 
-    /// <inheritdoc/>
-    public IFencedStreams Unordered() =>
+    /// <summary>The same streams for a caller that orders its writes itself, which then may wait out a burst.</summary>
+    public EventStreams Unordered() =>
         new EventStreams(transport with { IsUnordered = true }, journal, builtOn, snapshotDrops);
 
     /// <inheritdoc/>
@@ -253,7 +246,7 @@ internal sealed class EventStreams(
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default) =>
         (await LoadSnapshotAndOriginAsync(stream, criteria, cancellationToken).ConfigureAwait(false)).Snapshot;
 
-    /// <inheritdoc/>
+    /// <summary>The newest matching snapshot, and where it comes from.</summary>
     public async Task<(StreamSnapshot? Snapshot, StreamOrigin Origin)> LoadSnapshotAndOriginAsync(
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
@@ -369,7 +362,7 @@ internal sealed class EventStreams(
         StreamCommand command, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
         command.Expected = CommitEncoding.ToWire(builtOn);
-        if (command is { Expected: { } expected, SaveSnapshot: null } && transport.KnownVersion() >= ClusterVersion.V9)
+        if (command is { Expected: { } expected, SaveSnapshot: null })
         {
             expected.SnapshotDrops = snapshotDrops;
         }

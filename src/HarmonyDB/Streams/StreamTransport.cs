@@ -32,9 +32,6 @@ internal sealed record StreamTransport(
     /// <summary>Whether the caller orders its writes itself, so that those that add data get a ticket.</summary>
     public bool IsUnordered { get; init; }
 
-    /// <summary>Gets a version that the cluster is known to have reached.</summary>
-    public Func<int> KnownVersion { get; init; } = () => ClusterVersion.V1;
-
     /// <summary>Adds keys to a commit, and commits and applies it.</summary>
     public Func<CommitCommand, TxnRequest, CancellationToken, Task<StreamResult>> Commit { get; init; } =
         (_, _, _) => throw new NotSupportedException("These streams take no commits.");
@@ -156,9 +153,6 @@ internal sealed record StreamTransport(
                     Upload = command.Upload,
                     Stage = index,
                     Data = chunk,
-
-                    // A cluster that is too old for it says so before anything is uploaded.
-                    Expected = command.Expected,
                 };
                 await WritePartAsync(stage, ticket, token).ConfigureAwait(false);
             }).ConfigureAwait(false);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace HarmonyDB.Collections.Tests;
 
 /// <summary>A database behind a simulated link.</summary>
-internal interface ILinkedDatabase : IHarmonyDb, IReadsAhead;
+internal interface ILinkedDatabase : IOwnDatabase;
 
 /// <summary>
 /// A link in virtual time, in front of a member's store. The responses in flight share its rate, and fail at the

@@ -297,7 +297,7 @@ public sealed class EventTransactionTests(SharedNodes nodes)
         {
             Appends = [new("b", [new(1, default)])],
         };
-        await Assert.ThrowsAsync<AuthException>(() => CommitStreams.Of(client.Streams()).CommitAsync(outside, default));
+        await Assert.ThrowsAsync<AuthException>(() => client.Streams().Own().CommitAsync(outside, default));
 
         Assert.Equal(["rival", "after 1"], await shop.Plugins.PayloadsAsync("a"));
         Assert.Equal((2, 0, 1), await shop.CountAsync());

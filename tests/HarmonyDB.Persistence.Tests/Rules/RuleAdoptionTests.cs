@@ -26,7 +26,7 @@ public sealed class RuleAdoptionTests(SharedNodes nodes)
         (Shop shop, Shop withoutRule) = (shops[0], shops[1]);
         await shop.Plugins.WriteAsync("user-old", 1, Enumerable.Range(0, 100).Select(i => $"@old{i}"));
         var imported = new JournalRuleStatus("unique", "user-", 1, JournalRuleState.Imported, 0);
-        await CommitStreams.Of(shop.Plugins.Streams).TryUpdateAsync(new(null, imported), default);
+        await shop.Plugins.Streams.Own().TryUpdateAsync(new(null, imported), default);
         shop.AddRule(pending);
 
         using var interrupt = new CancellationTokenSource();
@@ -138,7 +138,7 @@ public sealed class RuleAdoptionTests(SharedNodes nodes)
         shop.AddRule(pending: true);
         await shop.Plugins.WriteAsync("user-1", 1, "@a", "@a");
         var abandoned = new JournalRuleStatus("unique", "user-", 1, JournalRuleState.Finishing, 0);
-        await CommitStreams.Of(shop.Plugins.Streams).TryUpdateAsync(new(null, abandoned), default);
+        await shop.Plugins.Streams.Own().TryUpdateAsync(new(null, abandoned), default);
 
         await shop.Plugins.Start("user-2").PersistAsync("@b");
 

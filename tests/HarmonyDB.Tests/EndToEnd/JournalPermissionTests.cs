@@ -99,7 +99,7 @@ public sealed class JournalPermissionTests : IAsyncLifetime
         var journal = new AuthCommand { Action = AuthAction.RoleGrantJournal, Role = "app" };
         journal.Permission = new() { Key = ByteString.CopyFromUtf8("own"), Kind = KeyPermission.Types.Kind.ReadWrite };
         await Member.Auth.WriteAsync(journal, null, default);
-        ICommitStreams streams = CommitStreams.Of(Member.OnBehalfOf(User).Streams("own"));
+        IOwnStreams streams = Member.OnBehalfOf(User).Streams("own").Own();
         var adopting = new JournalRuleStatus("r", "a-", 2, JournalRuleState.Adopting, 0);
         JournalRuleStatus finishing = adopting with { State = JournalRuleState.Finishing };
         JournalRuleStatus active = adopting with { State = JournalRuleState.Active };

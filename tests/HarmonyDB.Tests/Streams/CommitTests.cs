@@ -264,7 +264,7 @@ public sealed class CommitTests : IDisposable
 
         Assert.Equal(
             [false, false, true],
-            await ((IRepairableStreams)Journal).ListRepairsAsync(0, default).Select(r => r.IgnoredRules).ToListAsync());
+            await Journal.Own().ListRepairsAsync(0, default).Select(r => r.IgnoredRules).ToListAsync());
     }
 
     [Fact]
@@ -276,7 +276,7 @@ public sealed class CommitTests : IDisposable
         Assert.Equal(Outcome.GuardFailed, Apply(new JournalCommit(new()) { RuleUpdate = new(dropped, null) }).Outcome);
         Assert.Null(ProblemOf(new() { RuleUpdate = new(Unique, dropped) }));
 
-        Assert.Equal([dropped with { Position = 1 }], await CommitStreams.Of(Journal).ListRulesAsync(default));
+        Assert.Equal([dropped with { Position = 1 }], await Journal.Own().ListRulesAsync(default));
         await AppendAsync("user-9", 1);
         Assert.Equal(
             [.. Enumerable.Repeat<RuleProblem?>(null, RuleLayout.MaxRules - 1), RuleProblem.TooManyRules],
@@ -334,7 +334,7 @@ public sealed class CommitTests : IDisposable
         EventReplacement? replacement =
             kind == RepairKind.Replace ? new(Encoding.UTF8.GetBytes("new")) { Tags = ["t"] } : null;
         var step = new RepairStep(kind, [new(seen.Position, EventRepairRules.HashOf(seen), replacement)], options);
-        Assert.Equal(RepairOutcome.Done, (await ((IRepairableStreams)Journal).RepairAsync(step, default)).Outcome);
+        Assert.Equal(RepairOutcome.Done, (await Journal.Own().RepairAsync(step, default)).Outcome);
     }
 
     private sealed record Changes

@@ -15,7 +15,7 @@ public sealed class EarlierStateTests : IDisposable
 
     private readonly StreamFixture _fixture = new(ClusterVersion.V10);
 
-    private ICommitStreams Journal => CommitStreams.Of(_fixture.Journal());
+    private IOwnStreams Journal => _fixture.Journal().Own();
 
     public void Dispose() => _fixture.Dispose();
 
@@ -120,7 +120,7 @@ public sealed class EarlierStateTests : IDisposable
         using var older = new StreamFixture(ClusterVersion.V9);
         await older.Journal().AppendAsync(new("a", [new(1, default) { Tags = ["t"] }]));
 
-        GuardedPage page = await CommitStreams.Of(older.Journal())
+        GuardedPage page = await older.Journal().Own()
             .ReadGuardedAsync(new() { Tag = "t" }, ReadConsistency.Linearizable, default).FirstAsync();
 
         Assert.Equal((null, null), (page.Point, page.Guard!.Deletions));

@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
+using HarmonyDB.Streams;
 using Xunit;
 
 namespace HarmonyDB.Tests.Streams;
@@ -11,7 +12,7 @@ public sealed class EventRepairTests : IDisposable
 
     private readonly StreamFixture _fixture = new(ClusterVersion.V8) { RequestLimit = 1 << 20 };
 
-    private IRepairableStreams Streams => (IRepairableStreams)_fixture.Journal();
+    private IOwnStreams Streams => _fixture.Journal().Own();
 
     public void Dispose() => _fixture.Dispose();
 
@@ -26,7 +27,7 @@ public sealed class EventRepairTests : IDisposable
         StreamVersion recovered = await Streams.GetVersionAsync("a");
         Assert.True((await Streams.AppendAsync(new("a", [new(4, default)]) { ExpectedVersion = recovered })).Succeeded);
 
-        var fenced = (IFencedStreams)Streams;
+        var fenced = (EventStreams)Streams;
         await Assert.ThrowsAsync<HistoryLostException>(
             () => fenced.BuiltOn(old).SaveSnapshotAsync("a", new(3, 0, default)));
         await Assert.ThrowsAsync<HistoryLostException>(() => fenced.BuiltOn(old).DeleteAsync("a", 3));

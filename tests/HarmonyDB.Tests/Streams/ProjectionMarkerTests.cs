@@ -13,7 +13,7 @@ public sealed class ProjectionMarkerTests : IDisposable
 
     private readonly StreamFixture _fixture = new(ClusterVersion.V8);
 
-    private IRepairableStreams Streams => (IRepairableStreams)_fixture.Journal();
+    private IOwnStreams Streams => _fixture.Journal().Own();
 
     public void Dispose() => _fixture.Dispose();
 

@@ -11,7 +11,7 @@ public sealed class RewriteRecordTests : IDisposable
 
     private readonly StreamFixture _fixture = new(ClusterVersion.V8) { RequestLimit = 1 << 20 };
 
-    private IRepairableStreams Streams => (IRepairableStreams)_fixture.Journal();
+    private IOwnStreams Streams => _fixture.Journal().Own();
 
     public void Dispose() => _fixture.Dispose();
 

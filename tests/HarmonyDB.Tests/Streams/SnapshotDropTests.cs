@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
+using HarmonyDB.Streams;
 using Xunit;
 
 namespace HarmonyDB.Tests.Streams;
@@ -10,9 +11,9 @@ public sealed class SnapshotDropTests : IAsyncLifetime, IDisposable
 {
     private readonly StreamFixture _fixture = new(ClusterVersion.V9);
 
-    private IRepairableStreams Streams => (IRepairableStreams)_fixture.Journal();
+    private IOwnStreams Streams => _fixture.Journal().Own();
 
-    private IFencedStreams Fenced => (IFencedStreams)Streams;
+    private EventStreams Fenced => (EventStreams)Streams;
 
     public async Task InitializeAsync()
     {

@@ -14,7 +14,7 @@ public sealed partial class StreamModelTests
         /// <summary>Whether repairs are among its changes.</summary>
         public bool Repairs { get; set; }
 
-        private IRepairableStreams Repairable => (IRepairableStreams)streams;
+        private IOwnStreams Repairable => streams.Own();
 
         private async Task RepairAsync()
         {

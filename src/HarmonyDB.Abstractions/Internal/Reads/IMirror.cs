@@ -1,12 +1,5 @@
 namespace HarmonyDB.Client;
 
-/// <summary>A database whose node has no data, and can keep keys in memory.</summary>
-internal interface IHasMirror
-{
-    /// <summary>The node's mirror. It is empty until a prefix is added.</summary>
-    IMirror Mirror { get; }
-}
-
 /// <summary>A copy of all keys under some prefixes, in memory. Thread-safe.</summary>
 internal interface IMirror
 {

@@ -72,7 +72,7 @@ internal sealed class PartSizer(LinkRate? link, TimeSpan timeout)
             return database.RangeAsync(request, token);
         }
 
-        return database is IReadsAhead sized
+        return database is IOwnDatabase sized
             ? sized.Parts.ReadPartAsync(database, request, token)
             : database.RangeAsync(request with { Ahead = null }, token);
     }

@@ -2,7 +2,7 @@ namespace HarmonyDB.Client;
 
 /// <summary>What a read may return beyond its request, at the same revision, to save its caller round trips.</summary>
 /// <remarks>
-/// It is only a hint: etcd and members before 0.9.0 ignore it, and others may return any part. It causes no failure.
+/// It is only a hint: etcd ignores it, and a member may return any part. It causes no failure.
 /// </remarks>
 /// <param name="Keys">Other keys to read, from the first on. See <see cref="RangeResult.Ahead"/>.</param>
 /// <param name="Limit">A higher limit for a range in key order; 0 for none.</param>
@@ -59,12 +59,4 @@ internal enum PageForm
 
     /// <summary>They are encoded for the wire, in <see cref="RangeResult.Packed"/>.</summary>
     Packed,
-}
-
-/// <summary>A database that may be given a <see cref="ReadAhead"/>.</summary>
-/// <remarks>An application's wrapper is none: it may change keys or values, and could not change these.</remarks>
-internal interface IReadsAhead
-{
-    /// <summary>Sizes the parts of its long reads.</summary>
-    PartSizer Parts { get; }
 }

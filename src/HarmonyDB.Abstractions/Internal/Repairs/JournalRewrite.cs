@@ -4,7 +4,7 @@ namespace HarmonyDB.Client;
 
 /// <summary>One call of <see cref="JournalRepairs.RewriteAsync"/>. The rewrite's record is its checkpoint.</summary>
 internal sealed class JournalRewrite(
-    IRepairableStreams source,
+    IOwnStreams source,
     PassedProjections projections,
     string name,
     RepairOptions options,
@@ -26,7 +26,7 @@ internal sealed class JournalRewrite(
     private static readonly RetryLoop Retries = new() { MaxTime = TimeSpan.FromMinutes(1) };
 
     // A step that was read from an old state fails its hashes, so only the first read must be linearizable.
-    private readonly IRepairableStreams _streams = (IRepairableStreams)new SharedBarrier().Share(source);
+    private readonly IOwnStreams _streams = source.Behind(new SharedBarrier());
     private RepairResult _result = new(RepairOutcome.Done);
     private long _lastRecord;
     private long? _beforeOwnRecords;
@@ -34,9 +34,7 @@ internal sealed class JournalRewrite(
     private long _journalPosition;
     private TimeSpan _pause;
     private bool _isFinished;
-
-    // Whether the cluster has version 9, which can record that; null until a step has shown it.
-    private bool? _canFinish;
+    private bool _hasCommitted;
 
     public async Task<RepairResult> RunAsync(string? tag, IProgress<RepairResult>? progress, CancellationToken token)
     {
@@ -101,21 +99,12 @@ internal sealed class JournalRewrite(
     // Without this record, a later call would pass the events after the last changed one to its function again.
     private async Task<bool> TryFinishAsync(long end, CancellationToken token)
     {
-        RepairStep empty = StepOf([], end);
-        bool hasCommitted = _canFinish is not null;
         try
         {
-            RepairStep probe = empty with { Options = options with { IsDryRun = true } };
-            bool canFinish =
-                _canFinish ?? (await source.RepairAsync(probe, token).ConfigureAwait(false)).CoversProjections;
-            if (canFinish)
-            {
-                await source.RepairAsync(empty with { Finishes = true }, token).ConfigureAwait(false);
-            }
-
-            return canFinish;
+            await source.RepairAsync(StepOf([], end) with { Finishes = true }, token).ConfigureAwait(false);
+            return true;
         }
-        catch (HarmonyException) when (!hasCommitted)
+        catch (HarmonyException) when (!_hasCommitted)
         {
             // A call that has had nothing to change needs neither the role nor free space.
             return false;
@@ -128,7 +117,7 @@ internal sealed class JournalRewrite(
     private async Task<RepairStepResult> CommitAsync(EventChange[] changes, long end, CancellationToken token)
     {
         RepairStepResult result = await source.RepairAsync(StepOf(changes, end), token).ConfigureAwait(false);
-        _canFinish = result.CoversProjections;
+        _hasCommitted = true;
         return result;
     }
 
@@ -166,7 +155,7 @@ internal sealed class JournalRewrite(
             case RepairOutcome.Done:
                 IEnumerable<ChangedEvent?> changed =
                     found.Select(e => ChangedEvent.Of(e.Seen, RepairKind.Replace, e.Replacement, options.KeepsMeaning));
-                await projections.AddAsync(step, changed, token).ConfigureAwait(false);
+                await projections.AddAsync(changed, token).ConfigureAwait(false);
                 return _result with
                 {
                     Events = _result.Events + found.Count,
@@ -224,7 +213,7 @@ internal sealed class JournalRewrite(
     }
 
     // Moves past the steps that this call or another one with its name has committed.
-    private async Task TakeRecordsAsync(IRepairableStreams streams, CancellationToken token)
+    private async Task TakeRecordsAsync(IOwnStreams streams, CancellationToken token)
     {
         await foreach (RepairRecord record in streams.ListRepairsAsync(_lastRecord, token).ConfigureAwait(false))
         {

@@ -2,8 +2,8 @@ namespace HarmonyDB.Client;
 
 /// <summary>Finds the projections that keep the old effect of one call's repair. Not thread-safe.</summary>
 /// <remarks>
-/// From cluster version 9 on, the repair's own command marks them, and restarts the others. A dry run, and a repair in
-/// an older cluster, leave no marks, so their steps are compared with the checkpoints here.
+/// The repair's own command marks them, and restarts the others. A dry run leaves no marks, so its steps are compared
+/// with the checkpoints here.
 /// </remarks>
 /// <param name="database">The database.</param>
 /// <param name="journal">The repaired journal.</param>
@@ -16,13 +16,13 @@ internal sealed class PassedProjections(IHarmonyDb database, string journal, Rep
     private string? _error;
 
     /// <summary>Takes the events of a step that has succeeded.</summary>
-    public async Task AddAsync(RepairStepResult step, IEnumerable<ChangedEvent?> events, CancellationToken token)
+    public async Task AddAsync(IEnumerable<ChangedEvent?> events, CancellationToken token)
     {
         List<ChangedEvent> changed = [.. events.OfType<ChangedEvent>()];
         _hasChangedEvents |= changed is not [];
-        if (changed is not [] && (options.IsDryRun || !step.CoversProjections))
+        if (changed is not [] && options.IsDryRun)
         {
-            await TryAsync(() => CompareAsync(changed, token), needsWrite: !options.IsDryRun).ConfigureAwait(false);
+            await TryAsync(() => CompareAsync(changed, token)).ConfigureAwait(false);
         }
     }
 
@@ -33,7 +33,7 @@ internal sealed class PassedProjections(IHarmonyDb database, string journal, Rep
     public async Task<RepairResult> ListAsync(RepairResult result, string id, CancellationToken token)
     {
         List<ProjectionStatus> passed = [];
-        await TryAsync(FindAsync, needsWrite: false).ConfigureAwait(false);
+        await TryAsync(FindAsync).ConfigureAwait(false);
 
         // Such a replacement concerns projections only if it changes tags.
         bool isKnown = _error is null || (options.KeepsMeaning && !_hasChangedEvents);
@@ -59,16 +59,7 @@ internal sealed class PassedProjections(IHarmonyDb database, string journal, Rep
     {
         foreach (StoredProjection stored in await ReadAllAsync(token).ConfigureAwait(false))
         {
-            ProjectionProgress? progress = ProgressOf(stored);
-            if (!options.IsDryRun && progress?.IsBefore(changed) is true)
-            {
-                // It may commit the old form until the restart, so its checkpoint is read again.
-                await _catalog.RestartAsync(stored.Keys, token).ConfigureAwait(false);
-                progress =
-                    ProgressOf(await StoredProjection.ReadAsync(database, stored.Keys, token).ConfigureAwait(false));
-            }
-
-            if (progress?.Handled(changed) is [_, ..])
+            if (ProgressOf(stored)?.Handled(changed) is [_, ..])
             {
                 _unmarked.Add((stored.Keys.Name, stored.Keys.Version));
             }
@@ -82,7 +73,7 @@ internal sealed class PassedProjections(IHarmonyDb database, string journal, Rep
             .Where(stored => ProgressOf(stored)?.Journal == journal);
     }
 
-    private async Task TryAsync(Func<Task> work, bool needsWrite)
+    private async Task TryAsync(Func<Task> work)
     {
         try
         {
@@ -90,9 +81,8 @@ internal sealed class PassedProjections(IHarmonyDb database, string journal, Rep
         }
         catch (AuthException e) when (e.Reason == AuthRefusal.PermissionDenied)
         {
-            string type = needsWrite ? "readwrite" : "read";
-            _error ??= $"The user lacks the permission '{type}' for the keys under {ProjectionKeys.Root}. As root: "
-                + $"harmony role grant-permission ROLE {type} {ProjectionKeys.Root} --prefix";
+            _error ??= $"The user lacks the permission 'read' for the keys under {ProjectionKeys.Root}. As root: "
+                + $"harmony role grant-permission ROLE read {ProjectionKeys.Root} --prefix";
         }
         catch (HarmonyException e)
         {

@@ -22,8 +22,8 @@ internal sealed class SharedBarrier
         }
     }
 
-    /// <summary>The same streams, with their reads in this series. A network client's all stay linearizable.</summary>
-    public IEventStreams Share(IEventStreams streams) => (streams as IFencedStreams)?.Behind(this) ?? streams;
+    /// <summary>The same streams, with their reads in this series. A wrapper's all stay linearizable.</summary>
+    public IEventStreams Share(IEventStreams streams) => (streams as IOwnStreams)?.Behind(this) ?? streams;
 
     /// <summary>Notes the state that served a read, before its caller sees the result.</summary>
     public void Advance(StorePoint served)
@@ -32,8 +32,8 @@ internal sealed class SharedBarrier
         {
             StorePoint seen = _seen ?? served;
 
-            // Members before 0.5.0 report no index, and the indexes of two clusters cannot be compared.
-            _isLost |= served.AppliedIndex == 0 || served.ClusterId != seen.ClusterId;
+            // The indexes of two clusters cannot be compared.
+            _isLost |= served.ClusterId != seen.ClusterId;
             _seen = served.AppliedIndex > seen.AppliedIndex ? served : seen;
         }
     }

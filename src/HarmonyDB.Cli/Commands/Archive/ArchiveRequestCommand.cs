@@ -75,7 +75,7 @@ internal abstract class ArchiveRequestCommand(CommandHost host, GlobalOptions gl
         {
             throw new CommandException(
                 ExitCode.Failed,
-                $"{e.Endpoint.Authority} does not have this command: it runs HarmonyDB 0.4.0 or older, or etcd",
+                $"{e.Endpoint.Authority} does not have this command: it runs etcd, or HarmonyDB before 0.10.0",
                 "upgrade it, or name an upgraded member in --endpoints",
                 e);
         }

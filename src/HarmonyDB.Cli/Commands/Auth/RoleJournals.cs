@@ -5,7 +5,7 @@ using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Cli.Commands.Auth;
 
-/// <summary>Calls about a role's journals, which etcd and releases before 0.8.0 do not have.</summary>
+/// <summary>Calls about a role's journals, which etcd does not have.</summary>
 internal static class RoleJournals
 {
     /// <summary>A role's journals. On such a server it has none.</summary>
@@ -33,7 +33,7 @@ internal static class RoleJournals
             throw new CommandException(
                 ExitCode.Failed,
                 "this server has no permissions for journals",
-                "upgrade all members to HarmonyDB 0.8.0 or later, and repeat the command on one of them",
+                "upgrade all members to HarmonyDB 0.10.0 or later, and repeat the command on one of them",
                 e);
         }
     }

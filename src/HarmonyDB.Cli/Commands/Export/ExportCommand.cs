@@ -88,10 +88,9 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
     {
         try
         {
-            // Release 0.2.0 lists no journals, and can only be asked about one.
             IEventStreams streams = client.Streams();
             IReadOnlyList<string> journals = await streams.ListJournalsAsync(cancellationToken);
-            bool hasDefault = (await streams.StatisticsAsync(cancellationToken)).Streams > 0;
+            bool hasDefault = journals.Contains("");
             string[] names = [.. journals.Where(name => name.Length > 0).Order(StringComparer.Ordinal)];
             if (names is [])
             {

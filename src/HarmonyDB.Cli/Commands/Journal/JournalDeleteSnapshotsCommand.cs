@@ -91,7 +91,7 @@ internal sealed class JournalDeleteSnapshotsCommand(CommandHost host, GlobalOpti
     {
         try
         {
-            if (!await ((IRepairableStreams)streams).DropSnapshotsAsync(id, shown.Lowest, shown.Highest, token))
+            if (!await streams.Own().DropSnapshotsAsync(id, shown.Lowest, shown.Highest, token))
             {
                 throw WouldLose(id, "its actor has deleted events or snapshots meanwhile");
             }

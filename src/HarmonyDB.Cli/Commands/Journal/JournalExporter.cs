@@ -38,7 +38,7 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
         List<RepairRecord> repairs = await RepairsAsync(0, cancellationToken).ToListAsync(cancellationToken);
         List<JournalRuleStatus> rules =
         [
-            .. (await CommitStreams.Of(streams).ListRulesAsync(cancellationToken))
+            .. (await streams.Own().ListRulesAsync(cancellationToken))
                 .Where(rule => RuleLayout.IsEnforced(rule.State) && Selected.ContainsAny(rule.StreamPrefix)),
         ];
         int format = (repairs is [] ? JournalRecord.PlainFormat : JournalRecord.RepairedFormat)
@@ -90,7 +90,7 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
     }
 
     private IAsyncEnumerable<RepairRecord> RepairsAsync(long after, CancellationToken cancellationToken) =>
-        ((IRepairableStreams)streams).ListRepairsAsync(after, cancellationToken);
+        streams.Own().ListRepairsAsync(after, cancellationToken);
 
     private async Task<IAsyncEnumerable<(StreamInfo, StreamSnapshot?)>> LoadAsync(CancellationToken cancellationToken)
     {

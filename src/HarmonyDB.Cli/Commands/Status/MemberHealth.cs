@@ -44,8 +44,8 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
     private bool OthersUseReadLeases { get; init; }
 
     /// <summary>
-    /// All members that a node knows. Those without a report from the leader, as during an election or with a leader
-    /// of release 0.1.0, are asked at their client URLs.
+    /// All members that a node knows. Those without a report from the leader, as during an election, are asked
+    /// at their client URLs.
     /// </summary>
     public static Task<MemberHealth[]> AllAsync(EndpointReport node, Func<Uri, Task<EndpointReport>> ask)
     {

@@ -60,8 +60,8 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
         }
 
         var choice = Enum.Parse<ImportedRules>(arguments.GetValue(_rules) ?? "adopt", ignoreCase: true);
-        var rules = new RuleImport(CommitStreams.Of(streams), choice, cancellationToken);
-        var importer = new JournalImporter((IRepairableStreams)streams, rules, Host.Time, cancellationToken);
+        var rules = new RuleImport(streams.Own(), choice, cancellationToken);
+        var importer = new JournalImporter(streams.Own(), rules, Host.Time, cancellationToken);
         JournalRecord totals = await ReadAsync(source, "importing", size, importer.RunAsync, cancellationToken);
         Print(arguments, totals, importer.Skipped > 0
             ? $"imported; the journal had {ByteText.Count(importer.Skipped, "event")} of them already"

@@ -9,7 +9,7 @@ namespace HarmonyDB.Cli.Import.Journal;
 /// events up to it are compared, and the others are stored. Every write is safe to repeat.
 /// </summary>
 internal sealed class JournalImporter(
-    IRepairableStreams streams, RuleImport rules, TimeProvider time, CancellationToken cancellationToken)
+    IOwnStreams streams, RuleImport rules, TimeProvider time, CancellationToken cancellationToken)
 {
     private const int BatchBytes = 1 << 20;
     private const int BatchEvents = 2048;

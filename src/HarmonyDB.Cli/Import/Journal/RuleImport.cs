@@ -18,7 +18,7 @@ internal enum ImportedRules
 }
 
 /// <summary>Records the rules of an export in its new journal. Each call is safe to repeat.</summary>
-internal sealed class RuleImport(ICommitStreams streams, ImportedRules choice, CancellationToken cancellationToken)
+internal sealed class RuleImport(IOwnStreams streams, ImportedRules choice, CancellationToken cancellationToken)
 {
     private readonly List<JournalRuleStatus> _rules = [];
 

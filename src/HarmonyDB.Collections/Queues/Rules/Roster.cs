@@ -22,7 +22,6 @@ internal sealed class Roster(string self, TimeSpan patience)
     private bool _hasJoined;
     private long? _question;
     private long _nextQuestion;
-    private long _unlistedUntil;
     private long _restartDeadline;
 
     /// <summary>
@@ -52,11 +51,11 @@ internal sealed class Roster(string self, TimeSpan patience)
     public static string NodeOf(string worker) => worker.Split('#')[0];
 
     /// <summary>Whether another worker may be running. True until the list has been read for the first time.</summary>
-    public bool HasOthers(long now)
+    public bool HasOthers()
     {
         lock (_changing)
         {
-            return _others is not [] || now < _unlistedUntil;
+            return _others is not [];
         }
     }
 
@@ -66,18 +65,6 @@ internal sealed class Roster(string self, TimeSpan patience)
         lock (_changing)
         {
             return worker == self || (IsOfThisNode(worker) && _others?.Any(IsOfThisNode) != true);
-        }
-    }
-
-    /// <summary>
-    /// Records that a worker of a release before 0.7.0 has made an attempt. Those workers are not in the list, so one
-    /// is assumed to run for a while.
-    /// </summary>
-    public void SawUnlistedWorker(long now)
-    {
-        lock (_changing)
-        {
-            _unlistedUntil = now + patience.Ticks;
         }
     }
 

@@ -28,12 +28,6 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
 
     public SoloTurn Solo { get; } = new();
 
-    /// <summary>Whether repeated failures limit the worker to one retry a second (see <see cref="Trickle"/>).</summary>
-    public bool TricklesRetries { get; init; }
-
-    /// <summary>Whether an item's first retry passes the trickle.</summary>
-    public bool HasFreeFirstRetry { get; init; } = true;
-
     /// <summary>Adjusts the number of running items as they start and finish. Thread-safe.</summary>
     public void AddRunning(int count)
     {
@@ -60,7 +54,7 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
     /// How long each turn of the <see cref="Trickle"/> is delayed while there are other workers. A healthy worker then
     /// gets the retry first, even one that must wait for the <see cref="HeadStart"/>.
     /// </summary>
-    public long TrickleLag(long now) => roster.HasOthers(now) ? 2 * HeadStart.Ticks : 0;
+    public long TrickleLag() => roster.HasOthers() ? 2 * HeadStart.Ticks : 0;
 
     /// <summary>
     /// Decides whether the worker takes an item now, or until when the item waits. A change of the roster or the
@@ -91,7 +85,7 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
             return (null, long.MaxValue);
         }
 
-        if (prefersOthers && roster.HasOthers(now))
+        if (prefersOthers && roster.HasOthers())
         {
             if (now < item.Due + HeadStart.Ticks)
             {
@@ -112,15 +106,16 @@ internal sealed class WorkerRules(string queue, int maxAttempts, Roster roster, 
     }
 
     // A first retry passes if the item then has two attempts left, so a sound item does not wait behind bad ones.
-    private bool IsTrickled(QueueRecord item) => TricklesRetries && item.Attempts switch
+    // Without a limit there are no attempts to save.
+    private bool IsTrickled(QueueRecord item) => maxAttempts < int.MaxValue && item.Attempts switch
     {
         0 => false,
-        1 => !HasFreeFirstRetry || maxAttempts - 2 < MinAttemptsAfterFreeRetry,
+        1 => maxAttempts - 2 < MinAttemptsAfterFreeRetry,
         _ => true,
     };
 
     // This node may be broken, so the last attempt belongs to the others while they answer.
-    private long ReservedUntil(QueueRecord item, long now) => !roster.HasOthers(now) ? roster.RestartDeadline
+    private long ReservedUntil(QueueRecord item, long now) => !roster.HasOthers() ? roster.RestartDeadline
         : now < item.Due + HeadStart.Ticks ? item.Due + HeadStart.Ticks
         : roster.Ask(now);
 

@@ -42,7 +42,8 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
             GrpcStatusCode.FailedPrecondition,
             "harmonydb: this node holds no data; name the members in the connection string");
         (LocalNode node, Caller caller) = (member.LocalNode, CallIdentity.CurrentCaller());
-        await node.Versions.RequireAsync(ClusterVersion.V7, node.Settings.Limits.RequestTimeout, stream.Cancellation);
+        await node.Versions.RequireAsync(
+            ClusterVersion.Oldest, node.Settings.Limits.RequestTimeout, stream.Cancellation);
 
         var queue = new ResponseQueue(() => Describe(node));
         using var calls = new ApplicationChannel(member, caller, queue, _budgets);
@@ -53,7 +54,7 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
         node.LeaderChanged += queue.AddState;
         try
         {
-            for (bool isFirst = true; await stream.ReadAsync() is { } request; isFirst = false)
+            while (await stream.ReadAsync() is { } request)
             {
                 // The login outlasts its token, but not its password. The keep-alives repeat this check.
                 AuthException.ThrowIf(node.Auth.State.RightsOf(caller).CheckLogin);
@@ -67,12 +68,6 @@ internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget respo
                 if (request.Calls is { } frames)
                 {
                     calls.Receive(frames);
-                }
-                else if (isFirst)
-                {
-                    // Release 0.8.0 begins with an empty request, and waits for the response's headers. nginx holds
-                    // those back until a message follows.
-                    queue.AddState();
                 }
 
                 await queue.WaitUntilReadAsync(stream.Cancellation);

@@ -14,7 +14,7 @@ internal sealed class EventRepairService(IHarmonyDb database)
     /// <summary>Executes a write that is a repair, concerns the records of repairs, or drops snapshots.</summary>
     public async Task<WriteResponse> WriteAsync(WriteRequest request, CancellationToken cancellationToken)
     {
-        IRepairableStreams streams = StreamsOf(request.Journal);
+        IOwnStreams streams = StreamsOf(request.Journal);
         if (request.ImportRepair is { } record)
         {
             await streams.ImportRepairAsync(EventRepairConversions.ToRecord(record), cancellationToken);
@@ -58,7 +58,7 @@ internal sealed class EventRepairService(IHarmonyDb database)
                 Outcome = (RepairReport.Types.Outcome)result.Outcome,
                 DeletedSnapshots = result.DeletedSnapshots,
                 RejectedPosition = result.RejectedPosition,
-                CoversProjections = result.CoversProjections,
+                CoversProjections = true,
             },
         };
     }
@@ -94,8 +94,7 @@ internal sealed class EventRepairService(IHarmonyDb database)
         ProjectionsError = result.ProjectionsError ?? "",
     };
 
-    private IRepairableStreams StreamsOf(string journal) => database.Streams(journal) as IRepairableStreams
-        ?? throw new GrpcStatusException(GrpcStatusCode.Unimplemented, "harmonydb: this database has no repairs");
+    private IOwnStreams StreamsOf(string journal) => database.Streams(journal).Own();
 
     // The console's repairs, which go through the public API as those of the command line do.
     private async Task<RepairReport> RepairOneAsync(WriteRequest request, RepairStep step, CancellationToken token)

@@ -87,10 +87,10 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             throw Invalid("with_guard cannot be combined with last or follow");
         }
 
-        GuardedPage page = await CommitStreams.Of(streams)
+        GuardedPage page = await streams.Own()
             .ReadGuardedAsync(query with { Limit = 0 }, ReadConsistency.Linearizable, cancellationToken)
             .FirstAsync(cancellationToken);
-        return (page.Guard ?? throw CommitStreams.TooOld(), page.Point);
+        return (page.Guard ?? throw ClusterVersionException.TooOld(), page.Point);
     }
 
     // A page that waits for its reader is in memory twice. A large event counts as a transfer instead.
@@ -152,7 +152,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     {
         JournalCommit commit = CommitConversions.ToCommit(request, request.Keys?.ToRequest() ?? new());
         JournalCommitResult result =
-            await CommitStreams.Of(database.Streams(request.Journal)).CommitAsync(commit, cancellationToken);
+            await database.Streams(request.Journal).Own().CommitAsync(commit, cancellationToken);
         return new CommitResponse
         {
             Outcome = (CommitResponse.Types.Outcome)result.Outcome,
@@ -222,7 +222,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         PositionLoss? loss =
             request.SavedPosition > 0 ? await streams.FindLossAsync(request.SavedPosition, cancellationToken) : null;
         IReadOnlyList<JournalRuleStatus> rules =
-            request.WithRules ? await CommitStreams.Of(streams).ListRulesAsync(cancellationToken) : [];
+            request.WithRules ? await streams.Own().ListRulesAsync(cancellationToken) : [];
         return new StatisticsResponse
         {
             Position = s.Position,

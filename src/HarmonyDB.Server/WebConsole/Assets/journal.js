@@ -32,7 +32,7 @@ export default async function journalPage(signal, query) {
     rules.hidden = rules.childElementCount === 0;
   };
 
-  // A member of an older release may serve the query, and cannot list any.
+  // The rest of the page does not depend on this list.
   const showRepairs = async () => {
     fill(repairs, await repairList(journal, signal).catch(() => false));
     repairs.hidden = repairs.childElementCount === 0;

@@ -98,7 +98,7 @@ internal readonly struct CallerRights
         { Put: { } put } => Verdict(Allows(put, leaseKeys)),
         { DeleteRange: { } delete } => Verdict(Allows(delete)),
         { Txn: { } txn } => CheckTxn(txn, leaseKeys),
-        { Commit: { WeakensRule: true } commit } when clusterVersion >= ClusterVersion.V10 =>
+        { Commit: { WeakensRule: true } commit } when new ReplayRules(clusterVersion).GuardsRules =>
             CheckRole(EventRepairRules.Role) ?? CheckCommit(commit, leaseKeys),
         { Commit: { } commit } => CheckCommit(commit, leaseKeys),
         { LeaseGrant: not null } or { SessionRegister: not null } => CheckLogin,

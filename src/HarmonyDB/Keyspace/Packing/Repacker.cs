@@ -27,7 +27,7 @@ internal static class Repacker
         RepackPosition next = new(start.Tree + 1, null);
         using (ReadTransaction read = store.BeginRead())
         {
-            if (KeyspaceReader.State(read).ClusterVersion < ClusterVersion.V5 || new TreeView(read, name).IsEmpty)
+            if (!KeyspaceReader.State(read).Replay.PacksValues || new TreeView(read, name).IsEmpty)
             {
                 return next;
             }

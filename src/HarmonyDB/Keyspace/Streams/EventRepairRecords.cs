@@ -9,11 +9,11 @@ namespace HarmonyDB.Keyspace;
 /// <summary>The records of a journal's repairs. They name streams by number, so a purge leaves no id.</summary>
 /// <param name="trees">The trees.</param>
 /// <param name="journal">The journal.</param>
-/// <param name="isVersion9">
+/// <param name="keepsRewrites">
 /// Whether the cluster has version 9, at which a rewrite has one record that never expires. It may still have several
 /// from before, which its next step merges.
 /// </param>
-internal sealed class EventRepairRecords(StreamTrees trees, StreamKey journal, bool isVersion9)
+internal sealed class EventRepairRecords(StreamTrees trees, StreamKey journal, bool keepsRewrites)
 {
     private const int MaxRecords = 10_000;
 
@@ -21,7 +21,7 @@ internal sealed class EventRepairRecords(StreamTrees trees, StreamKey journal, b
     private const int MaxStored = (2 * MaxRecords) + EventRepairRules.MaxRewrites;
 
     /// <summary>Whether records have the fields of cluster version 9.</summary>
-    public bool IsVersion9 => isVersion9;
+    public bool KeepsRewrites => keepsRewrites;
 
     private long Count => trees[StreamTree.Repairs].CountRange(journal.Span, journal.With(long.MaxValue).Span);
 
@@ -54,12 +54,12 @@ internal sealed class EventRepairRecords(StreamTrees trees, StreamKey journal, b
     }
 
     /// <summary>The records of a rewrite, oldest first and with their numbers. Empty before version 9.</summary>
-    public List<RepairEntry> OfRewrite(string name) => isVersion9 && name.Length > 0
+    public List<RepairEntry> OfRewrite(string name) => keepsRewrites && name.Length > 0
         ? [.. Containing(Encoding.UTF8.GetBytes(name)).Where(entry => entry.Rewrite == name)]
         : [];
 
     /// <summary>Whether the journal has room for the name of another rewrite.</summary>
-    public bool HasRoomForRewrite() => !isVersion9 || Count < EventRepairRules.MaxRewrites
+    public bool HasRoomForRewrite() => !keepsRewrites || Count < EventRepairRules.MaxRewrites
         || Containing([]).Select(entry => entry.Rewrite).Where(name => name.Length > 0).Distinct().Count()
             < EventRepairRules.MaxRewrites;
 
@@ -93,7 +93,7 @@ internal sealed class EventRepairRecords(StreamTrees trees, StreamKey journal, b
             return true;
         }
 
-        if (isVersion9 && entry.Rewrite.Length > 0 && Count >= MaxStored)
+        if (keepsRewrites && entry.Rewrite.Length > 0 && Count >= MaxStored)
         {
             return false;
         }
@@ -158,7 +158,7 @@ internal sealed class EventRepairRecords(StreamTrees trees, StreamKey journal, b
     private void Put(long number, RepairEntry entry)
     {
         trees.Put(StreamTree.Repairs, journal.With(number).Span, [], entry.ToByteArray());
-        if ((isVersion9 ? OldestBeyondCount(number) : OldestBeyondNumber(number)) is { } expired)
+        if ((keepsRewrites ? OldestBeyondCount(number) : OldestBeyondNumber(number)) is { } expired)
         {
             trees.Delete(StreamTree.Repairs, journal.With(expired).Span);
         }

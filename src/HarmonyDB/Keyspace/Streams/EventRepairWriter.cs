@@ -153,7 +153,7 @@ internal sealed class EventRepairWriter(
             Events = _batch.Events.Count,
             DeletedSnapshots = _snapshots.Count,
             IgnoredRules = _ignoresRule,
-            KeptSnapshots = records.IsVersion9 && _terms.Rewrite.Length == 0 && trees.TryFirst(
+            KeptSnapshots = records.KeepsRewrites && _terms.Rewrite.Length == 0 && trees.TryFirst(
                 StreamTree.Snapshots, _journal.With(first.Record.Number), first.Sequence, out _, out _),
         };
         records.Add(entry, _earlierSteps, _terms.Finishes);

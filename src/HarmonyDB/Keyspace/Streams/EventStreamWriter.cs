@@ -26,10 +26,9 @@ internal sealed class EventStreamWriter
     private readonly RuleRecords _rules;
     private readonly TreeWriter _system;
     private readonly ReadBudget _reads;
+    private readonly KeyspaceWriter _keys;
     private ByteString _lastJournal = ByteString.Empty;
     private long _floor;
-    private bool _isVersion3;
-    private bool _countsDeletions;
     private long _sweepUnits;
 
     /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
@@ -38,6 +37,7 @@ internal sealed class EventStreamWriter
     /// <param name="keys">The writer of its keys, among which are the checkpoints of projections.</param>
     public EventStreamWriter(WriteTransaction transaction, DeferredIndex deferred, KeyspaceWriter keys)
     {
+        _keys = keys;
         _reads = keys.Reads;
         _trees = new StreamTrees(transaction, keys.Packing);
         _index = new StreamIndexWriter(_trees, deferred, _reads);
@@ -56,15 +56,15 @@ internal sealed class EventStreamWriter
     /// <summary>The topics (<see cref="StreamLayout.Topic"/>) that have something new.</summary>
     public HashSet<ulong> Topics { get; } = [];
 
+    private ReplayRules Replay => _keys.Replay;
+
     /// <summary>Applies a command that has no <see cref="StreamLayout.Problem(StreamCommand, bool)"/>.</summary>
     /// <param name="command">The command.</param>
-    /// <param name="clusterVersion">The version at its entry.</param>
     /// <param name="user">Its caller, for the record of a repair.</param>
     /// <param name="changed">Gets the events of a repair that concern projections, in ascending order.</param>
-    public StreamResult Apply(
-        StreamCommand command, int clusterVersion, string user = "", List<ChangedEvent>? changed = null)
+    public StreamResult Apply(StreamCommand command, string user = "", List<ChangedEvent>? changed = null)
     {
-        BeginCommand(clusterVersion);
+        BeginCommand();
         if (command.ActionCase == Action.Sweep)
         {
             bool hasMore = _sweeper.SweepAndRelease(SweptPerStep);
@@ -84,14 +84,14 @@ internal sealed class EventStreamWriter
             return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : OutcomeWithoutJournal(command) };
         }
 
-        counters.Number = _isVersion3 ? Math.Max(counters.Number, _floor) : counters.Number;
+        counters.Number = Replay.SkipsAtRestore ? Math.Max(counters.Number, _floor) : counters.Number;
         var journal = new StreamKey(command.Journal.Span);
         if (command.NeedsRepairRole)
         {
-            var records = new EventRepairRecords(_trees, journal, isVersion9: clusterVersion >= ClusterVersion.V9);
+            var records = new EventRepairRecords(_trees, journal, Replay.KeepsRewriteRecords);
             return command.Repair is null
                 ? ChangeRecords(records, counters, command)
-                : Repair(records, counters, command, clusterVersion, user, changed ?? []);
+                : Repair(records, counters, command, user, changed ?? []);
         }
 
         StreamRecord stream =
@@ -100,7 +100,7 @@ internal sealed class EventStreamWriter
         Outcome outcome = command.ActionCase switch
         {
             Action.Append => Append(journal, counters, ref stream, command, out rejection),
-            Action.Import => Import(journal, counters, command, clusterVersion >= ClusterVersion.V8, out rejection),
+            Action.Import => Import(journal, counters, command, out rejection),
             Action.SaveSnapshot or Action.DeleteThrough or Action.DeleteSnapshots
                 when command.Expected is { } expected && !Contains(journal, counters, stream, expected) =>
                 TakeEvents(journal, command, isConflict: true, out _),
@@ -119,9 +119,9 @@ internal sealed class EventStreamWriter
         new CommitCheck(_trees, _index, _rules, new RestoreMarks(new TreeView(_system)), commit).Run();
 
     /// <summary>Writes the journal's part of a commit that has passed all checks, and returns its position.</summary>
-    public long Write(CommitCommand commit, int clusterVersion)
+    public long Write(CommitCommand commit)
     {
-        BeginCommand(clusterVersion);
+        BeginCommand();
         JournalRecord counters = _trees.Journal(commit.Journal.Span, creates: true)!;
         counters.Number = Math.Max(counters.Number, _floor);
         foreach (StreamCommand command in commit.Appends)
@@ -139,17 +139,17 @@ internal sealed class EventStreamWriter
 
         if (commit.RuleChange is { } change)
         {
-            _rules.Apply(commit.Journal.Span, change, counters.Position, _countsDeletions);
+            _rules.Apply(commit.Journal.Span, change, counters.Position, Replay.CountsDeletions);
         }
 
         return counters.Position;
     }
 
-    /// <summary>Applies an append as its command would be, from cluster version 3 on.</summary>
+    /// <summary>Applies an append as its command would be, under <see cref="ReplayRules.TracksPositions"/>.</summary>
     /// <returns>The given result, filled in, or another one.</returns>
     public StreamResult Apply(in PlainAppend append, StreamResult result)
     {
-        BeginCommand(ClusterVersion.V3);
+        BeginCommand();
         if (!AreText(append.Journal, append.Stream))
         {
             result.Outcome = Outcome.Malformed;
@@ -221,11 +221,9 @@ internal sealed class EventStreamWriter
         _ => Outcome.Done,
     };
 
-    private void BeginCommand(int clusterVersion)
+    private void BeginCommand()
     {
-        _isVersion3 = clusterVersion >= ClusterVersion.V3;
-        _countsDeletions = clusterVersion >= ClusterVersion.V10;
-        _deletions.IsEnabled = _isVersion3;
+        _deletions.IsEnabled = Replay.TracksPositions;
         _sweepUnits = Math.Max(_sweepUnits, SweptPerEntry);
     }
 
@@ -290,7 +288,7 @@ internal sealed class EventStreamWriter
                 newest = next.Sequence;
             }
 
-            stream = stream with { Position = _isVersion3 ? counters.Position : 0 };
+            stream = stream with { Position = Replay.TracksPositions ? counters.Position : 0 };
         }
 
         // A record can be deferred only if its new value follows from the events alone.
@@ -314,7 +312,7 @@ internal sealed class EventStreamWriter
     // The next position follows those that are reserved, and those of earlier clusters.
     private void MoveToEnd(in StreamKey journal, JournalRecord counters)
     {
-        if (_isVersion3 && counters.End < _floor)
+        if (Replay.SkipsAtRestore && counters.End < _floor)
         {
             Skip(journal, counters, _floor);
         }
@@ -326,14 +324,13 @@ internal sealed class EventStreamWriter
         EventRepairRecords records,
         JournalRecord counters,
         StreamCommand command,
-        int clusterVersion,
         string user,
         List<ChangedEvent> changed)
     {
         var journal = new StreamKey(command.Journal.Span);
         var repair = new EventRepairWriter(_trees, _index, _sweeper, _reads, records, command, counters)
         {
-            TakesDeletedEvents = clusterVersion >= ClusterVersion.V10,
+            TakesDeletedEvents = Replay.HoldsDeletedEvents,
         };
         Outcome outcome = TakeEvents(journal, command, isConflict: false, out ReadOnlySpan<byte> content);
         outcome = outcome == Outcome.Done ? repair.Check(content) : outcome;
@@ -395,7 +392,6 @@ internal sealed class EventStreamWriter
         in StreamKey journal,
         JournalRecord counters,
         StreamCommand command,
-        bool allowsSkipped,
         out StreamResult? rejection)
     {
         rejection = null;
@@ -405,7 +401,7 @@ internal sealed class EventStreamWriter
             return failure;
         }
 
-        if (!EventCodec.IsValidPage(page, command.Import.After, command.Import.Through, allowsSkipped))
+        if (!EventCodec.IsValidPage(page, command.Import.After, command.Import.Through, Replay.ImportsSkippedEvents))
         {
             return Outcome.Malformed;
         }
@@ -468,7 +464,7 @@ internal sealed class EventStreamWriter
                 return false;
             }
 
-            streams[name] = stream with { Highest = sequence, Position = _isVersion3 ? position : 0 };
+            streams[name] = stream with { Highest = sequence, Position = Replay.TracksPositions ? position : 0 };
         }
 
         return true;
@@ -506,7 +502,8 @@ internal sealed class EventStreamWriter
         counters.EventBytes += next.Encoded.Length;
         ReadOnlySpan<byte> value = isSkipped ? (byte[])[.. next.Encoded, .. SkipMark.AfterEvent] : next.Encoded;
         _trees.Put(StreamTree.Events, journal.With(position).Span, [stream], value);
-        _index.Add(name, counters, stream, new IndexEntry(next.Sequence, position), next.Encoded.Length, _isVersion3);
+        var entry = new IndexEntry(next.Sequence, position);
+        _index.Add(name, counters, stream, entry, next.Encoded.Length, Replay.TracksPositions);
         _sweepUnits += SweptPerWrittenKey;
         for (ReadOnlySpan<byte> tags = next.Tags; !tags.IsEmpty; _sweepUnits += SweptPerWrittenKey)
         {
@@ -573,7 +570,7 @@ internal sealed class EventStreamWriter
         return Outcome.Done;
     }
 
-    private long CountDeletion(JournalRecord counters) => _countsDeletions ? ++counters.Deletions : 0;
+    private long CountDeletion(JournalRecord counters) => Replay.CountsDeletions ? ++counters.Deletions : 0;
 
     // Stores a stream's record, and gives a new stream its number.
     private StreamRecord Write(

@@ -41,7 +41,7 @@ internal sealed record ProjectionReader(long Id, ProjectionKeys Keys, byte[] Che
 
     /// <summary>Those that keep deleted events from being swept. Before cluster version 10, none does.</summary>
     public static List<ProjectionReader> HoldersOf(in KeyspaceView view, ReadOnlySpan<byte> journal) =>
-        view.State.ClusterVersion >= Messages.ClusterVersion.V10 ? Of(view, journal) : [];
+        view.State.Replay.HoldsDeletedEvents ? Of(view, journal) : [];
 
     /// <summary>Whether it has yet to handle an event.</summary>
     /// <param name="position">The event's position.</param>

@@ -153,7 +153,7 @@ internal sealed class StreamPageReader
             ? CommitCheck.GuardOf(_query.Name, _deferred.Of(_stream.Number).Advance(_stream))
             : new() { Name = _query.Name, IsTag = true, Position = _counters.Position, LastRepair = lastRepair };
         KeyspaceState keys = KeyspaceReader.State(_snapshot);
-        if (keys.ClusterVersion < ClusterVersion.V10)
+        if (!keys.Replay.CountsDeletions)
         {
             return;
         }

@@ -36,7 +36,7 @@ internal static class CommitApplier
 
         if (commit.WritesJournal)
         {
-            result.Commit.Position = streams.Write(commit, keys.ClusterVersion);
+            result.Commit.Position = streams.Write(commit);
         }
     }
 

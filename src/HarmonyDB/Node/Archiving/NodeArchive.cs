@@ -94,11 +94,11 @@ internal sealed class NodeArchive
 
     private bool IsInCharge => _node.View.IsLeader || _points.IsStandingIn;
 
-    private bool CanUpload => _node.Serving.IsReadable && _node.Versions.KnownVersion >= ClusterVersion.V4;
+    private bool CanUpload => _node.Serving.IsReadable && _node.Versions.KnownVersion >= ClusterVersion.Oldest;
 
     private string? Fault =>
-        _node.Serving.IsReadable && _node.View.Configuration is { Version: < ClusterVersion.V4 }
-            ? "The archive needs cluster version 4. Upgrade all members, then run: harmony upgrade finalize."
+        _node.Serving.IsReadable && _node.View.Configuration is { Version: < ClusterVersion.Oldest }
+            ? "The archive waits for the upgrade. With auto-upgrade off, run: harmony upgrade finalize."
             : _timelines.Problem ?? _failures.FirstOrDefault(failure => failure is not null) ?? _monitor.Problem;
 
     /// <summary>
@@ -195,7 +195,7 @@ internal sealed class NodeArchive
                     await step(token).ConfigureAwait(false);
                     _failures[(int)job] = null;
                 }
-                else if (job == Job.Points && _node.View.Configuration is { Version: < ClusterVersion.V4 })
+                else if (job == Job.Points && _node.View.Configuration is { Version: < ClusterVersion.Oldest })
                 {
                     Hold = null;
                 }

@@ -200,7 +200,7 @@ internal sealed class ReadRouter(LocalNode node, RequestOptions options, ReadGua
         bool hasBegun = false;
         IAsyncEnumerable<SnapshotPart> parts = BeforeLocalAsync(
             (allowsStale ? MaintenanceTerms : SnapshotTerms) with { MayDivert = _mayDivert },
-            static (remote, end) => remote.LinearizableSnapshotAsync(end),
+            static (remote, end) => remote.SnapshotAsync(end),
             canResume: false,
             token);
         await foreach (SnapshotPart part in parts.ConfigureAwait(false))

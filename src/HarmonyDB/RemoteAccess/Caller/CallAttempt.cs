@@ -30,9 +30,6 @@ internal sealed class CallAttempt : IDisposable
         progress?.Requested += RequestProgress;
     }
 
-    /// <summary>Whether the responses use <see cref="BinaryReads"/>. Valid once one has arrived.</summary>
-    public bool IsBinary => _call.Opening.IsBinary;
-
     /// <summary>At the end of a read: whether its response counts, which may depend on its witness.</summary>
     public ValueTask<bool> ConfirmAsync() =>
         _end!.Claim is { } claim ? _call.Witnesses!.ConfirmAsync(claim, _call.Witness!) : new(true);

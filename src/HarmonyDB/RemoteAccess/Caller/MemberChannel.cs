@@ -50,11 +50,6 @@ internal sealed class MemberChannel(string address, string name, ICanTell member
     /// <summary>Opens a call with the next <see cref="Flush"/>.</summary>
     public void Open(RemoteCall call)
     {
-        if (State is not { HasBinaryReads: true })
-        {
-            call.SwitchToJson();
-        }
-
         _calls.Add(call.Opening.Call, call);
         _unsent.Enqueue(call.Opening);
     }

@@ -47,16 +47,6 @@ internal sealed class RemoteCall(RemoteMethod method, ClientFrame opening) : ILo
             TimeoutMilliseconds = (uint)Math.Max(1, timeout.TotalMilliseconds),
         });
 
-    /// <summary>Prepares the call for a member before 0.9.0. The opening frame must not have been sent.</summary>
-    public void SwitchToJson()
-    {
-        if (opening.IsBinary)
-        {
-            opening.Request = UnsafeByteOperations.UnsafeWrap(method.ToJson(opening.Request.Memory));
-            opening.IsBinary = false;
-        }
-    }
-
     /// <summary>Takes the member's next frame; null if none has arrived. It throws what has failed the call.</summary>
     /// <param name="arrived">Without a frame: completes on the thread pool when it is worth asking again.</param>
     public MemberFrame? TryRead(out Task arrived)

@@ -51,7 +51,7 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
                     while (await attempt.NextAsync().ConfigureAwait(false) is { } response)
                     {
                         retries.Responded();
-                        responses.Add(RemoteMethod.Decode<TResponse>(response, attempt.IsBinary));
+                        responses.Add(RemoteMethod.Decode<TResponse>(response));
                     }
 
                     if (await attempt.ConfirmAsync().ConfigureAwait(false))
@@ -109,7 +109,7 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
                             yield break;
                         }
 
-                        response = RemoteMethod.Decode<TResponse>(bytes, attempt.IsBinary);
+                        response = RemoteMethod.Decode<TResponse>(bytes);
                     }
                     catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                     {

@@ -100,19 +100,6 @@ internal sealed class RemoteReader(RemoteCaller caller)
             : RemoteMethod.Encode(default(RemoteMethods.Nothing));
     }
 
-    /// <summary>The same with all acknowledged writes. A follower of 0.5.0 has them only after a read.</summary>
-    public async IAsyncEnumerable<SnapshotPart> LinearizableSnapshotAsync(
-        [EnumeratorCancellation] CancellationToken token)
-    {
-        RangeResult read = await RangeAsync(new(new byte[1]) { CountOnly = true }, token).ConfigureAwait(false);
-        await foreach (SnapshotPart part in SnapshotAsync(token).ConfigureAwait(false))
-        {
-            yield return part.Header.MemberId == read.Header.MemberId
-                ? part
-                : throw new RequestTimeoutException("The member became unavailable before the snapshot.");
-        }
-    }
-
     /// <summary>Watches a range. After a failure it continues after the last event.</summary>
     public async IAsyncEnumerable<WatchResponse> WatchAsync(
         WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -32,6 +32,11 @@ internal sealed class UsedDatabase(ulong pinnedClusterId)
     /// <summary>Whether the node may use a member.</summary>
     public bool Accepts(MemberState member)
     {
+        if (IsTooOld(member))
+        {
+            return false;
+        }
+
         if (pinnedClusterId != 0)
         {
             return member.ClusterId == pinnedClusterId;
@@ -49,6 +54,11 @@ internal sealed class UsedDatabase(ulong pinnedClusterId)
     /// <summary>Why a member is not accepted, with the remedy; null if it does not know its database yet.</summary>
     public string? Explain(MemberState member)
     {
+        if (IsTooOld(member))
+        {
+            return "It runs a release before 0.10.0. Upgrade the members first.";
+        }
+
         if (pinnedClusterId != 0 && member.ClusterId != 0)
         {
             return $"It has cluster {member.ClusterId:x16}, but cluster.id is {pinnedClusterId:x16}. Correct that "
@@ -61,4 +71,6 @@ internal sealed class UsedDatabase(ulong pinnedClusterId)
                 + $"{_clusterId:x16}, which this application has used. If the members have lost their volumes, restore "
                 + "a backup. Otherwise check the endpoints. To use the other database, restart the application.";
     }
+
+    private static bool IsTooOld(MemberState member) => member is { ClusterVersion: > 0, HasBinaryReads: false };
 }

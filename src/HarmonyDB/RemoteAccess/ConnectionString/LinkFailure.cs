@@ -28,7 +28,7 @@ internal sealed record LinkFailure(string Text, bool NeedsOperator = true)
         return OfConnection(call) ?? call switch
         {
             { IsUnknownMethod: true } =>
-                new("A connection string needs HarmonyDB 0.8.0 or later on the server. Upgrade all members."),
+                new("A connection string needs HarmonyDB 0.10.0 or later on the server. Upgrade all members."),
             { StatusCode: GrpcStatusCode.Unimplemented, Detail: "" } =>
                 new("A proxy has no route for the call. Let it pass all paths to the servers, as gRPC."),
             { StatusCode: GrpcStatusCode.Unimplemented or GrpcStatusCode.FailedPrecondition } => new(Sentence(call)),

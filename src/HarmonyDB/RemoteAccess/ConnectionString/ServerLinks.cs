@@ -59,7 +59,7 @@ internal sealed class ServerLinks : IMemberTransport
     public string? Problem => _problem;
 
     /// <inheritdoc/>
-    public int LeastClusterVersion => ClusterVersion.V7;
+    public int LeastClusterVersion => ClusterVersion.Oldest;
 
     /// <inheritdoc/>
     public bool SendsInline => true;

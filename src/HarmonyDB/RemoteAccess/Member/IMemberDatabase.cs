@@ -6,7 +6,7 @@ using HarmonyDB.Streams;
 namespace HarmonyDB.RemoteAccess;
 
 /// <summary>A member's database, with what nodes without data need beyond the public interface.</summary>
-internal interface IMemberDatabase : IHarmonyDb, IEmbeddedDatabase
+internal interface IMemberDatabase : IInPlaceDatabase
 {
     /// <summary>Commits the commands of event streams, and runs their queries.</summary>
     StreamTransport StreamTransport { get; }

@@ -69,15 +69,19 @@ internal sealed class ServedCall(
         RemoteFailure? failure = null;
         try
         {
+            if (!opening.IsBinary)
+            {
+                throw new ClusterVersionException("This application's HarmonyDB is too old. Upgrade it to 0.10.0.");
+            }
+
             RemoteMethod method = _method
                 ?? throw new ClusterVersionException($"This member does not know {opening.Method}. Upgrade it.");
             var timeout = TimeSpan.FromMilliseconds(Math.Max(1, opening.TimeoutMilliseconds));
             var context = new RemoteCallContext(
                 (IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token)
             {
-                IsBinary = opening.IsBinary,
                 BeginsInline = beginsInline,
-                SendClaim = opening is { HasWitness: true, IsBinary: true } ? claim => _claim = claim : null,
+                SendClaim = opening.HasWitness ? claim => _claim = claim : null,
             };
             if (opening.IsAnonymous && !method.IsIdempotent)
             {
@@ -119,9 +123,7 @@ internal sealed class ServedCall(
             ReadOnlyMemory<byte> piece =
                 rest[..(_pieces?.Take(rest.Length) ?? Math.Min(rest.Length, FrameBatch.MaxPieceBytes))];
             rest = rest[piece.Length..];
-
-            // Callers before 0.9.0 ignore a piece in the frame that ends their call.
-            _hasEnded = isLast && rest.IsEmpty && opening.IsBinary;
+            _hasEnded = isLast && rest.IsEmpty;
             emit(new MemberFrame
             {
                 Call = opening.Call,

@@ -16,7 +16,7 @@ internal static class ServedReads
             await Task.Yield();
         }
 
-        ReadAhead? ahead = call.IsBinary && request.Ahead is { } hint ? hint with { Form = PageForm.Packed } : null;
+        ReadAhead? ahead = request.Ahead is { } hint ? hint with { Form = PageForm.Packed } : null;
         RangeResult result = await ReadAsync(
             call,
             request.Consistency,
@@ -38,7 +38,7 @@ internal static class ServedReads
             if (i > start && bytes + size > PackedPage.MaxChunkBytes)
             {
                 RangeResult chunk = result with { KeyValues = [.. all.Take(start..i)], Ahead = [] };
-                await send(RemoteMethod.Encode(chunk, call.IsBinary), isLast: false).ConfigureAwait(false);
+                await send(RemoteMethod.Encode(chunk), isLast: false).ConfigureAwait(false);
                 start = i;
                 bytes = 0;
             }
@@ -47,7 +47,7 @@ internal static class ServedReads
         }
 
         RangeResult last = start == 0 ? result : result with { KeyValues = [.. all.Skip(start)] };
-        await send(RemoteMethod.Encode(last, call.IsBinary), isLast: true).ConfigureAwait(false);
+        await send(RemoteMethod.Encode(last), isLast: true).ConfigureAwait(false);
     }
 
     /// <summary>Runs a transaction that only reads.</summary>

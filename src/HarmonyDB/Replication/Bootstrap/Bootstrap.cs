@@ -93,7 +93,7 @@ internal sealed class Bootstrap
             : null;
 
     /// <summary>The objection of a node that takes part in no bootstrap.</summary>
-    public static string OnlyJoins(NodeIdentity self) =>
+    private static string OnlyJoins(NodeIdentity self) =>
         $"{self.Name} joins an existing cluster (harmony.cluster.join = on), and does not bootstrap one";
 
     /// <summary>Why this uninitialized node will not bootstrap with the sender; empty if it may.</summary>

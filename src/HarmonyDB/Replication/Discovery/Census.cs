@@ -167,18 +167,7 @@ internal sealed class CensusEntry(ClusterNode node, TimeSpan seenAt)
             return null;
         }
 
-        if (History is not null)
-        {
-            return LiveQuorum.Of(Identity.ClusterId, History);
-        }
-
-        // Release 0.3.0 reports no history, and 0.2.0 no quorum either.
-        if (Report is { HasQuorum: true } || Identity.SupportedVersion < ClusterVersion.V3)
-        {
-            return new LiveQuorum(Identity.ClusterId, default);
-        }
-
-        return null;
+        return History is null ? null : LiveQuorum.Of(Identity.ClusterId, History);
     }
 
     /// <summary>Whether this node runs the given member's data directory, or a copy of it.</summary>

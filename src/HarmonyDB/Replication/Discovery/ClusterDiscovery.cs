@@ -116,12 +116,6 @@ internal sealed class ClusterDiscovery : IMembershipMode
             _parts.Retirement.MembershipConfirmed();
         }
 
-        // A node of an earlier release reports only by its responses.
-        if (sender.SupportedVersion < ClusterVersion.V3)
-        {
-            Step(state, now);
-        }
-
         bool isTooOld = isRejected && response.RequiredVersion > self.SupportedVersion;
         return new BootstrapVerdict(
             response.Configuration?.Find(self.BirthId) is not null,
@@ -129,9 +123,8 @@ internal sealed class ClusterDiscovery : IMembershipMode
             isTooOld ? $"{sender.Name} refuses this node: {response.Refusal}." : null);
     }
 
-    // Only a node of an earlier release reads it.
-    public string Objection(Hello hello, NodeIdentity self) =>
-        hello.Sender.IsBlank && !_options.MayBootstrap ? Bootstrap.OnlyJoins(self) : "";
+    // The reports of the census say which nodes may bootstrap.
+    public string Objection(Hello hello, NodeIdentity self) => "";
 
     public NodeIdentity[]? FindFounders(NodeIdentity self) => Founders.Find(_census, _expectedVoters);
 
@@ -168,15 +161,6 @@ internal sealed class ClusterDiscovery : IMembershipMode
     private bool Heard(
         NodeIdentity sender, NodeReport? report, HistoryReport? history, ReplicaState state, TimeSpan now)
     {
-        // Release 0.2.0 and earlier send no report, and serve without a comparison.
-        report ??= sender.SupportedVersion >= ClusterVersion.V3 ? null
-            : new NodeReport(sender.IsBlank ? NodePhase.Held : NodePhase.Serving)
-            {
-                HeardBirthId = state.Identity.BirthId,
-                KnowsDatabase = sender.Replaces != default,
-                Lineage = default(Lineage),
-            };
-
         bool isInside = _census.At(sender.RaftAddress) is not null;
         var id = new MemberId(sender.MemberId);
         bool isMember = !sender.IsBlank && sender.ClusterId == state.Identity.ClusterId
@@ -295,12 +279,7 @@ internal sealed class ClusterDiscovery : IMembershipMode
 
     private void SendReports(ReplicaState state, NodeReport report, TimeSpan now)
     {
-        // An uninitialized node of an earlier release takes part in a bootstrap only if the lists are equal.
-        IEnumerable<CensusEntry> founders = state.Identity.IsBlank ? Founders.Choose(_census, _expectedVoters) : [];
-        var hello = new Hello(state.Identity, [.. founders.Select(entry => $"{entry.Node.Name}@{entry.Address}")])
-        {
-            Report = report,
-        };
+        var hello = new Hello(state.Identity, []) { Report = report };
         foreach (SendEffect send in _census.Due(hello, now))
         {
             _parts.Emit(send);

@@ -6,7 +6,7 @@ namespace HarmonyDB.Replication;
 internal static class Founders
 {
     /// <summary>The oldest nodes that may take part; fewer than expected if there are not enough.</summary>
-    public static CensusEntry[] Choose(Census census, int expected) =>
+    private static CensusEntry[] Choose(Census census, int expected) =>
         [.. census.Nodes.Where(entry => entry.IsAvailable && entry.Report is not { Joins: true }).Take(expected)];
 
     /// <summary>The founders if this node is to bootstrap now; otherwise null.</summary>

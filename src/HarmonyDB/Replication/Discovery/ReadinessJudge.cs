@@ -88,11 +88,6 @@ internal sealed class ReadinessJudge(
                 return Contested(conflict, othersHaveQuorum);
             }
 
-            if (IgnoredMove(state) is { } move)
-            {
-                return new(HealthLevel.Unhealthy, move);
-            }
-
             return hasToCatchUp ? waiting : Stalled(state);
         }
     }
@@ -119,8 +114,6 @@ internal sealed class ReadinessJudge(
             : HealthLevel.Degraded,
         conflict);
 
-    // Those releases report no quorum either, so this node cannot tell whether they serve.
-    private string? IgnoredMove(ReplicaState state) => state is { HasMoved: true, HasLeader: false }
         && census.Responding.FirstOrDefault(entry => entry.Identity!.ClusterId == state.Identity.ClusterId
             && entry.Identity.SupportedVersion < ClusterVersion.V3) is { } older
             ? $"This member has moved from {state.Self!.RaftAddress}, and {older.Address} runs a release before 0.3.0, "

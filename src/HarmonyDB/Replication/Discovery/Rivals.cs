@@ -31,12 +31,7 @@ internal static class Rivals
         NodeReport report = node.Report!;
         IEnumerable<ulong> present =
             Members(census).Where(other => !AreRivals(node, other)).Select(other => other.Identity!.MemberId);
-
-        // Release 0.3.0 and earlier do not name their voters.
-        return node.History is null
-            ? report.Phase == NodePhase.Serving || (report.MemberCount > 0
-                && 2 * present.Count() > Math.Min(report.MemberCount, report.ExpectedVoters))
-            : report.IsEstablished || 2 * report.Voters.Intersect(present).Count() > report.Voters.Count;
+        return report.IsEstablished || 2 * report.Voters.Intersect(present).Count() > report.Voters.Count;
     }
 
     /// <summary>

@@ -5,8 +5,7 @@ namespace HarmonyDB.Replication;
 
 /// <summary>
 /// Keeps each member's client URLs in the replicated configuration equal to those in its settings. A member whose
-/// entry is outdated says so with Hello messages, and the leader proposes the change. Every cluster version can read
-/// that entry; a leader of release 0.1.0 only responds to the Hello. Pure.
+/// entry is outdated says so with Hello messages, and the leader proposes the change. Pure.
 /// </summary>
 /// <param name="emit">Receives the effects.</param>
 internal sealed class ClientUrlPublisher(Action<ReplicaEffect> emit)

@@ -7,16 +7,24 @@ namespace HarmonyDB.Replication;
 /// <summary>
 /// Tracks the cluster versions that the members support. While the cluster version is older than this node's newest,
 /// the node probes the other members with Hello messages, and as leader raises the version once all of them support
-/// a newer one. Pure.
+/// a newer one. A member that is down does not hold it below <see cref="ClusterVersion.Oldest"/>, since it could only
+/// come back with a release that supports that. Pure.
 /// </summary>
 /// <param name="emit">Receives the effects.</param>
 internal sealed class MemberVersions(Action<ReplicaEffect> emit)
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
 
+    // Every member that runs has responded by then, and so one with auto-upgrade off holds the version.
+    private static readonly TimeSpan SilenceTimeout = 2 * ProbeInterval;
+
+    private static readonly TimeSpan RefusalInterval = TimeSpan.FromSeconds(30);
+
     private readonly Dictionary<MemberId, (NodeIdentity Node, TimeSpan At)> _announcements = [];
     private readonly HashSet<MemberId> _tooOld = [];
+    private TimeSpan? _firstProbe;
     private TimeSpan? _lastProbe;
+    private TimeSpan _nextRefusal;
     private TimeSpan _freshSince;
     private int _committed;
 
@@ -29,6 +37,25 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
             ? null
             : $"the cluster is at version {configuration.Version}, and this node supports only version "
                 + $"{node.SupportedVersion}. Start it with a newer release of HarmonyDB";
+
+    /// <summary>Whether a node's release can be a peer. A warning has the remedy for one that cannot.</summary>
+    /// <remarks>
+    /// Such a node is only ignored. A rejection would stop it, so that one upgraded member could stop an older cluster.
+    /// </remarks>
+    public bool IsPeer(string name, int supportedVersion, TimeSpan now)
+    {
+        if (supportedVersion < ClusterVersion.Oldest && now >= _nextRefusal)
+        {
+            _nextRefusal = now + RefusalInterval;
+            emit(new NoticeEffect(
+                NoticeKind.Refusal,
+                true,
+                $"{name} runs a release before 0.10.0, so this node ignores it. Stop all members, upgrade them and "
+                + "start them again. For a rolling upgrade, upgrade all members to 0.10.0 first."));
+        }
+
+        return supportedVersion >= ClusterVersion.Oldest;
+    }
 
     /// <summary>A node described itself in a Hello message or in the response to one.</summary>
     public void Heard(NodeIdentity node, ClusterConfiguration? configuration, TimeSpan now)
@@ -72,8 +99,8 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
     public bool IsTooOld(MemberId member) => _tooOld.Contains(member);
 
     /// <summary>The newest version that all members, learners included, are known to support now.</summary>
-    public int CommonVersion(NodeIdentity self, ClusterConfiguration configuration) => configuration.Members
-        .Min(member => Fresh(member, self)?.SupportedVersion ?? configuration.Version);
+    public int CommonVersion(NodeIdentity self, ClusterConfiguration configuration) => configuration.Members.Min(
+        member => Fresh(member, self)?.SupportedVersion ?? Math.Max(configuration.Version, ClusterVersion.Oldest));
 
     /// <summary>Probes the members when that is due, and on the leader raises the version when it can.</summary>
     public void Tick(RaftNode node, ClusterConfiguration configuration, NodeIdentity self, TimeSpan now)
@@ -88,9 +115,10 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
             Probe(configuration, self, now);
         }
 
+        bool awaitsSilent = configuration.Version >= ClusterVersion.Oldest || now - _firstProbe < SilenceTimeout;
         if (node.Role == Role.Leader
             && !configuration.IsJoint
-            && configuration.Members.All(member => Fresh(member, self) is { HoldsVersion: false })
+            && !configuration.Members.Any(member => Fresh(member, self)?.HoldsVersion ?? awaitsSilent)
             && CommonVersion(self, configuration) is var common
             && common > configuration.Version)
         {
@@ -126,6 +154,7 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
     private void Probe(ClusterConfiguration configuration, NodeIdentity self, TimeSpan now)
     {
         _freshSince = now - (2 * ProbeInterval);
+        _firstProbe ??= now;
         _lastProbe = now;
 
         foreach (ClusterMember member in configuration.Members.Where(m => m.IsBound && m.BirthId != self.BirthId))

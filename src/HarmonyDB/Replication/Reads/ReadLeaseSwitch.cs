@@ -70,7 +70,7 @@ internal sealed class ReadLeaseSwitch(Action<ReplicaEffect> emit, ReadLeaseTerms
         }
 
         string? obstacle = without is not null ? $"member {without.Name} has harmony.raft.lease-reads = everywhere"
-            : configuration.Version < ClusterVersion.V6 ? $"the cluster is upgraded to version {ClusterVersion.V6}"
+            : configuration.Version < ClusterVersion.Oldest ? "the upgrade is finalized"
             : null;
         ReadLeaseTerms? wanted = obstacle is null ? own : null;
 

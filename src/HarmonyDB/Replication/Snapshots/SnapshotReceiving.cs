@@ -249,12 +249,9 @@ internal sealed class SnapshotReceiving
             WindowBytes = SnapshotWindow.MaxBytes,
         };
 
-    // A sender of release 0.2.0 or earlier ends its transfer with its term.
     private bool IsWanted(Incoming incoming, RaftNode node, TimeSpan now)
     {
-        bool isServed = incoming.Latest is { IsResumable: false }
-            ? incoming.Transfer.Term >= node.Term
-            : now - (incoming.HeardAt ?? now) < _pinTimeout;
+        bool isServed = now - (incoming.HeardAt ?? now) < _pinTimeout;
         LogIndex index = incoming.Transfer.Index;
         bool isUseful = incoming.Transfer.IsRepair ? Repairs(index, node) : index > node.Commit;
         return incoming.Phase == Phase.Checking || (isServed && isUseful);
@@ -279,7 +276,7 @@ internal sealed class SnapshotReceiving
             return null;
         }
 
-        if (isNewest && chunk is { Offset: > 0, IsResumable: true })
+        if (isNewest && chunk.Offset > 0)
         {
             // The first chunk may be on its way. A failure would abort the transfer if it were reported too late.
             ReportGap(chunk, 0);
@@ -326,7 +323,7 @@ internal sealed class SnapshotReceiving
 
         Request(new WriteSnapshotEffect(incoming.ReceivedBytes, chunk.Data[^(int)newBytes..])
         {
-            Resumable = chunk.IsResumable ? incoming.Transfer : null,
+            Resumable = incoming.Transfer,
             TotalBytes = chunk.TotalBytes,
         });
         incoming.ReceivedBytes += newBytes;

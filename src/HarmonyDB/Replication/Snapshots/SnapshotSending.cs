@@ -180,7 +180,7 @@ internal sealed class SnapshotSending
         }
     }
 
-    /// <summary>Leadership is lost. Transfers continue only if their receivers are known to support that.</summary>
+    /// <summary>Leadership is lost. A transfer continues if its receiver has responded.</summary>
     public void End()
     {
         foreach (Transfer transfer in _transfers.Values.Where(t => !t.OutlivesTerm).ToArray())
@@ -252,10 +252,6 @@ internal sealed class SnapshotSending
                 Close(transfer);
                 _pausing.Remove(response.From);
                 Delivered(response.From, transfer.Metadata.Index, node, now);
-                break;
-            case SnapshotStatus.Failed
-                when transfer.Window.AcknowledgedBytes == 0 && now - transfer.ProgressAt < ResendAfter:
-                // A receiver of release 0.2.0 or earlier says this if a later chunk has overtaken the first.
                 break;
             case SnapshotStatus.Failed:
                 transfer.WasRejected = transfer.Window.HasEnded;
@@ -414,7 +410,7 @@ internal sealed class SnapshotSending
 
         transfer.HeardAt = now;
         transfer.ResendAfter = ResendAfter;
-        transfer.OutlivesTerm = response.WindowBytes > 0;
+        transfer.OutlivesTerm = true;
         if (bytes > window.AcknowledgedBytes || (window.HasEnded && bytes == window.ReadBytes))
         {
             // More has arrived, or all has and is being verified.
@@ -516,7 +512,7 @@ internal sealed class SnapshotSending
 
         public bool WasRejected { get; set; }
 
-        /// <summary>Whether the receiver accepts chunks of an earlier term, unlike one of release 0.2.0.</summary>
+        /// <summary>Whether the receiver has begun, and so accepts chunks of an earlier term.</summary>
         public bool OutlivesTerm { get; set; }
 
         /// <summary>

@@ -13,7 +13,7 @@ internal sealed class SnapshotWindow
     /// <summary>The length of every chunk but the last: well below any frame size.</summary>
     public const int ChunkBytes = 64 << 10;
 
-    /// <summary>The first window, and the only one for a receiver of release 0.2.0 or earlier.</summary>
+    /// <summary>The first window.</summary>
     public const int MinBytes = 256 << 10;
 
     /// <summary>The largest window: 400 MiB/s with a round trip of 10 ms.</summary>

@@ -75,7 +75,7 @@ internal sealed class KeyspaceSalvage(DraftStore draft, Doubts doubts)
 
         if (isWrong || Enum.GetValues<StreamTree>().Any(tree => draft[tree].Holes.Any))
         {
-            new StreamSalvage(draft, doubts, state.ClusterVersion).Run();
+            new StreamSalvage(draft, doubts, state.Replay).Run();
         }
 
         if (isWrong || draft.Sessions.Holes.Any || draft.Results.Holes.Any)

@@ -9,7 +9,7 @@ namespace HarmonyDB.DataFolder;
 /// Derives the names, indexes, counters and garbage of the event streams again, and finds the streams that have lost
 /// something. The result has no deferred index.
 /// </summary>
-internal sealed class StreamSalvage(DraftStore draft, Doubts doubts, int clusterVersion)
+internal sealed class StreamSalvage(DraftStore draft, Doubts doubts, ReplayRules replay)
 {
     private readonly DraftTree _journals = draft[StreamTree.Journals];
     private readonly DraftTree _names = draft[StreamTree.Names];
@@ -97,7 +97,7 @@ internal sealed class StreamSalvage(DraftStore draft, Doubts doubts, int cluster
             (StreamRecord stream, byte[] name) = Owner(journal, number);
             if (stream.Number != 0 && found.Sequence > stream.Highest)
             {
-                long newest = clusterVersion >= ClusterVersion.V3 ? position : 0;
+                long newest = replay.TracksPositions ? position : 0;
                 Write(journal, stream with { Highest = found.Sequence, Position = newest }, name);
             }
             else if (found.Sequence <= stream.DeletedThrough)
@@ -134,7 +134,7 @@ internal sealed class StreamSalvage(DraftStore draft, Doubts doubts, int cluster
 
             // A projection may have needed a deleted event that was not swept yet.
             long missing = isLost ? sequence : sequence - 1;
-            bool mayBeHeld = isLost && clusterVersion >= ClusterVersion.V10;
+            bool mayBeHeld = isLost && replay.HoldsDeletedEvents;
             if (_events.Holes.Overlaps(RangeSet.Prefix(journal.Span))
                 && !_index.Has(journal.With(number).With(missing).Span)
                 && Owner(journal, number) is ({ Number: not 0 } stream, var name)

@@ -17,7 +17,7 @@ internal sealed class OrderedQueueRows() : RowSet("0.8.0")
 
     public override void AddServices(IServiceCollection services, NodeSettings node, RowSet[] sets) => services
         .AddSingleton(new Attempts())
-        .AddHarmonyWorker<string, Clerk>(Returns, options => options.TrickleRetries = false);
+        .AddHarmonyWorker<string, Clerk>(Returns);
 
     public override IEnumerable<Row> Rows() => [.. Order(), .. HeldKeys(), .. Mistakes()];
 

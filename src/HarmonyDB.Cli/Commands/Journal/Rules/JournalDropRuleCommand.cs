@@ -42,7 +42,7 @@ internal sealed class JournalDropRuleCommand(CommandHost host, GlobalOptions glo
         IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
         string name = arguments.GetRequiredValue(_name);
-        ICommitStreams journal = CommitStreams.Of(streams);
+        IOwnStreams journal = streams.Own();
         if (await journal.FindRuleAsync(name, cancellationToken) is null)
         {
             throw new CommandException(

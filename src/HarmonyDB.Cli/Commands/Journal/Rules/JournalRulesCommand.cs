@@ -25,7 +25,7 @@ internal sealed class JournalRulesCommand(CommandHost host, GlobalOptions global
 
     protected override async Task CheckJournalAsync(IEventStreams streams, string name, CancellationToken token)
     {
-        if (await CommitStreams.Of(streams).ListRulesAsync(token) is [])
+        if (await streams.Own().ListRulesAsync(token) is [])
         {
             await base.CheckJournalAsync(streams, name, token);
         }
@@ -34,7 +34,7 @@ internal sealed class JournalRulesCommand(CommandHost host, GlobalOptions global
     protected override async Task<int> RunAsync(
         IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
-        IReadOnlyList<JournalRuleStatus> rules = await CommitStreams.Of(streams).ListRulesAsync(cancellationToken);
+        IReadOnlyList<JournalRuleStatus> rules = await streams.Own().ListRulesAsync(cancellationToken);
         if (IsJson(arguments))
         {
             rules.ToList().ForEach(rule => Host.Terminal.WriteLine(JsonReport.Write(json => Write(json, rule))));

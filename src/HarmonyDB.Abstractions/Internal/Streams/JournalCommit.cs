@@ -1,26 +1,8 @@
 namespace HarmonyDB.Client;
 
-/// <summary>Streams that commit together with keys. Thread-safe.</summary>
-internal interface ICommitStreams : IEventStreams
-{
-    /// <summary>Reads events in pages, which may be empty. The first has the guard of all.</summary>
-    /// <param name="query">A query that does not follow.</param>
-    /// <param name="consistency">How recent a member's own store must be. Other reads are linearizable.</param>
-    /// <param name="cancellationToken">Ends the query.</param>
-    IAsyncEnumerable<GuardedPage> ReadGuardedAsync(
-        EventQuery query, ReadConsistency consistency, CancellationToken cancellationToken);
-
-    /// <summary>Commits all of it or nothing. It needs cluster version 9.</summary>
-    /// <exception cref="JournalRuleException">It does not have the journal's rules.</exception>
-    Task<JournalCommitResult> CommitAsync(JournalCommit commit, CancellationToken cancellationToken);
-
-    /// <summary>The journal's rules, in the order of their names.</summary>
-    Task<IReadOnlyList<JournalRuleStatus>> ListRulesAsync(CancellationToken cancellationToken);
-}
-
 /// <summary>A page of a guarded read.</summary>
 /// <param name="Events">Its events.</param>
-/// <param name="Guard">Only in the first page, and not from a member before release 0.10.0.</param>
+/// <param name="Guard">Only in the first page.</param>
 /// <param name="Served">The state that it was read from; null if that is unknown.</param>
 /// <param name="Point">The journal's state then. Only beside a guard, and from cluster version 10 on.</param>
 internal sealed record GuardedPage(

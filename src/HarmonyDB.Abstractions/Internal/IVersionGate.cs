@@ -1,4 +1,4 @@
-namespace HarmonyDB.Requests;
+namespace HarmonyDB.Client;
 
 /// <summary>Keeps commands out of the log until the cluster version allows them.</summary>
 internal interface IVersionGate
@@ -7,6 +7,6 @@ internal interface IVersionGate
     int KnownVersion { get; }
 
     /// <summary>Completes if the cluster is at this version or a newer one.</summary>
-    /// <exception cref="Client.ClusterVersionException">It is not, as a leader has confirmed.</exception>
+    /// <exception cref="ClusterVersionException">It is not, as a leader has confirmed.</exception>
     Task RequireAsync(int version, TimeSpan timeout, CancellationToken cancellationToken);
 }
