@@ -21,7 +21,7 @@ public static class HarmonyArchiveExtensions
         this AkkaConfigurationBuilder builder, Action<ArchiveOptions>? configure = null, string? database = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        HostedDatabases.Of(builder).Require(database, nameof(WithHarmonyArchive));
+        HostedDatabases.Of(builder).Checks.Require(database, nameof(WithHarmonyArchive));
         ArchiveSetup setup = builder.Setups.OfType<ArchiveSetup>().FirstOrDefault() ?? new ArchiveSetup();
         setup.Add(database, configure);
         return builder.AddSetup(setup);

@@ -26,19 +26,15 @@ internal sealed class HostedDatabases : Setup, IExtension
     private readonly AkkaConfigurationBuilder _builder;
     private readonly List<HarmonyDbOptions> _databases = [];
     private readonly List<(IConfigurationSection Section, HarmonyDbOptions Options)> _sections = [];
-    private readonly List<string> _problems = [];
-    private readonly List<(string? Name, string User)> _required = [];
-    private readonly List<(string? Name, string Problem)> _ifConnected = [];
-    private readonly List<string?> _unplaced = [];
     private readonly Lock _preparing = new();
     private HostKeys? _keys;
     private bool _isPrepared;
-    private bool _hasLease;
 
     private HostedDatabases(AkkaConfigurationBuilder builder)
     {
         BuildCheck.Run();
         _builder = builder;
+        Checks = new StartChecks(this, _databases);
         Defaults = new SystemSettings(builder);
         var setup = new HostSetup(Prepare, ShutdownOrder.StopDatabases);
         var starter = new LastBuilderStep(
@@ -55,7 +51,11 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <summary>The check of Akka.Persistence's default plugins.</summary>
     public DefaultPlugins Plugins { get; } = new();
 
-    private string?[] Deciders => [.. _databases.Where(options => options.DecidesSplitBrain).Select(o => o.Name)];
+    /// <summary>What the start checks.</summary>
+    public StartChecks Checks { get; }
+
+    /// <summary>The databases that decide a split brain.</summary>
+    public string?[] Deciders => [.. _databases.Where(options => options.DecidesSplitBrain).Select(o => o.Name)];
 
     /// <summary>Those of a builder.</summary>
     public static HostedDatabases Of(AkkaConfigurationBuilder builder) =>
@@ -106,7 +106,7 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <summary>Reads a database's options. Bad values and unused keys are reported at the start.</summary>
     public HarmonyDbOptions Read(IConfigurationSection section)
     {
-        _sections.Add((section, OptionsSection.Read(section, _problems)));
+        _sections.Add((section, OptionsSection.Read(section, Checks.Problems)));
         return _sections[^1].Options;
     }
 
@@ -114,9 +114,10 @@ internal sealed class HostedDatabases : Setup, IExtension
     public void Add(HarmonyDbOptions options)
     {
         string? name = options.Name;
-        if ((DatabaseSetup.ProblemOfName(name) ?? (Names.Contains(name) ? AddedTwice(name) : null)) is { } problem)
+        if ((DatabaseSetup.ProblemOfName(name) ?? (Names.Contains(name) ? StartChecks.AddedTwice(name) : null))
+            is { } problem)
         {
-            _problems.Add(problem);
+            Checks.Problems.Add(problem);
             return;
         }
 
@@ -126,12 +127,12 @@ internal sealed class HostedDatabases : Setup, IExtension
         }
         catch (ConfigurationProblemException e)
         {
-            _problems.Add($"HarmonyDbOptions.Hocon of {Describe(name)}: {e.Message}");
+            Checks.Problems.Add($"HarmonyDbOptions.Hocon of {Describe(name)}: {e.Message}");
         }
 
         if (options.ClusterKey is { } key && _databases.Exists(other => (other.ClusterKey ?? key) != key))
         {
-            _problems.Add("The databases have different values of ClusterKey, but share one port. Set it once.");
+            Checks.Problems.Add("The databases have different values of ClusterKey, but share one port. Set it once.");
         }
 
         _databases.Add(options);
@@ -148,28 +149,16 @@ internal sealed class HostedDatabases : Setup, IExtension
             tags: ["akka", "harmonydb", "ready"]);
     }
 
-    /// <summary>Reports a problem at the start, unless a database was added by then.</summary>
-    /// <param name="name">The database.</param>
-    /// <param name="user">The call that needs it.</param>
-    public void Require(string? name, string user) => _required.Add((name, user));
-
     /// <summary>Whether a database's options rule out that it is embedded.</summary>
     public bool RequiresConnectionString(string? name) =>
         _databases.Exists(options => options.Name == name && options.RequiresConnectionString);
 
-    /// <summary>Reports a problem at the start if a database has a connection string in force.</summary>
-    public void RefuseConnected(string? name, string problem) => _ifConnected.Add((name, problem));
-
     /// <summary>Adds the lease's defaults. Its settings are checked at the start.</summary>
     public void AddLease()
     {
-        _hasLease = true;
+        Checks.HasLease = true;
         Defaults.Add(HarmonyLease.DefaultHocon);
     }
-
-    private static string AddedTwice(string? name) =>
-        $"The host adds {Describe(name)} twice. Remove one call of WithHarmonyDb or AddHarmonyDb, or give each "
-        + "database its own HarmonyDbOptions.Name.";
 
     private static T? SetupOf<T>(ActorSystem system)
         where T : Setup => system.Settings.Setup.Get<T>() is { HasValue: true } setup ? setup.Value : null;
@@ -179,17 +168,6 @@ internal sealed class HostedDatabases : Setup, IExtension
 
     private static object? ServiceOf(ActorSystem system, Type type) =>
         SetupOf<DependencyResolverSetup>(system)?.DependencyResolver.GetService(type);
-
-    private static string LacksPlace(string? name, string directory)
-    {
-        string keys = name is null
-            ? " Or set one of the environment variables Harmony__DataDirectory and ConnectionStrings__harmony."
-            : "";
-        return $"No data directory and no connection string is set for {Describe(name)}, and {directory} does not "
-            + "exist. Outside the environment Development, a new database needs a place that you have named. In "
-            + $"WithHarmonyDb, set db.DataDirectory = \"{DefaultDirectoryOf(name)}\", or a path on a durable disk."
-            + keys;
-    }
 
     private HostKeys ReadKeys(Func<Type, object?> serviceOf, Config given)
     {
@@ -213,27 +191,6 @@ internal sealed class HostedDatabases : Setup, IExtension
 
         system.Settings.InjectTopLevelFallback(keys.Settings);
         return keys;
-    }
-
-    private IEnumerable<string> ConnectionProblems(ExtendedActorSystem system, DatabaseSetup[] setups)
-    {
-        if (ServiceOf<HarmonyDbHostOptions>(system) is { Configuration: null, RequiresConnectionString: true })
-        {
-            yield return "AddHarmonyDb has a connection string, but WithHarmonyDb adds the databases. Move it there.";
-        }
-
-        foreach ((HarmonyDbOptions options, DatabaseSetup setup) in _databases.Zip(setups))
-        {
-            if (options.RequiresConnectionString && !setup.IsConnected && !setup.Settings.IsTemporary)
-            {
-                yield return LacksConnectionString(options.Name);
-            }
-
-            foreach (var refusal in _ifConnected.Where(refusal => setup.IsConnected && refusal.Name == options.Name))
-            {
-                yield return refusal.Problem;
-            }
-        }
     }
 
     private ILoggerFactory? Prepare(ExtendedActorSystem system)
@@ -277,7 +234,7 @@ internal sealed class HostedDatabases : Setup, IExtension
             if (needsDirectory
                 && options is { DataDirectory: null, ConnectionString: null, RequiresConnectionString: false })
             {
-                _unplaced.Add(name);
+                Checks.Unplaced.Add(name);
             }
 
             system.Settings.InjectTopLevelFallback(HarmonyConfig.Parse($$"""
@@ -288,41 +245,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                 """).WithFallback(host.DefaultsOf(name)));
         }
 
-        List<string> leaseProblems = [];
-        if (_hasLease)
-        {
-            Config section = system.Settings.Config.GetConfig(HarmonyLease.ConfigPath);
-            var lease = HarmonyLeaseSettings.From(section, $"{HarmonyLease.ConfigPath}.", leaseProblems);
-            Require(lease.Database, "WithHarmonyLease");
-        }
-
-        DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
-        var conflicts = new SettingConflicts(
-            system, Array.FindAll(setups, setup => Defaults.Embedded.Contains(setup.Settings.DatabaseName)));
-        Array.ForEach([.. conflicts.Warnings(), .. DatabaseConflicts.Warnings(setups)], host.Warn);
-        host.WarnOfMissingServices();
-        bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
-        IEnumerable<string> problems =
-        [
-            .. _problems,
-            .. keys.Problems,
-            .. setups.SelectMany(keys.ProblemsOf),
-            .. from setup in setups
-               where setup is { WhyDataless: null, Settings.IsTemporary: false } && !host.IsDevelopment
-                   && _unplaced.Contains(setup.Settings.DatabaseName) && !Directory.Exists(setup.Settings.DataDirectory)
-               select LacksPlace(setup.Settings.DatabaseName, setup.Settings.DataDirectory),
-            .. leaseProblems,
-            .. ConnectionProblems(system, setups),
-            .. hasOwnSystem && Names.Contains(null) ? [AddedTwice(null)] : Array.Empty<string>(),
-            .. from need in _required
-               where !Names.Contains(need.Name)
-               select $"{need.User} needs {Describe(need.Name)}. Add it with WithHarmonyDb.",
-            .. setups.SelectMany(setup => NodeRequirements.ProblemsOf(system, setup)),
-            .. DatabaseConflicts.Problems(setups, Deciders),
-            .. conflicts.Problems(),
-            .. Plugins.Problems(system.Settings.Config),
-        ];
-        return [.. problems.Distinct()];
+        return Checks.Run(system, host, keys, ServiceOf<HarmonyDbHostOptions>(system));
     }
 
     private HostedDatabases Start(ExtendedActorSystem system)

@@ -100,7 +100,7 @@ public static class HarmonyPersistenceHostingExtensions
     }
 
     private static void RequireDatabase(AkkaConfigurationBuilder builder, string pluginId) =>
-        HostedDatabases.Of(builder).Require(
+        HostedDatabases.Of(builder).Checks.Require(
             PluginSettings.From(pluginId, builder.Configuration.Value.GetConfig(pluginId)).Database,
             nameof(WithHarmonyPersistence));
 }

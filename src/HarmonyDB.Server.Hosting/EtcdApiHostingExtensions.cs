@@ -30,8 +30,8 @@ public static class EtcdApiHostingExtensions
         this AkkaConfigurationBuilder builder, string? clientUrl = null, string? database = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        HostedDatabases.Of(builder).Require(database, nameof(WithEtcdApi));
-        HostedDatabases.Of(builder).RefuseConnected(
+        HostedDatabases.Of(builder).Checks.Require(database, nameof(WithEtcdApi));
+        HostedDatabases.Of(builder).Checks.RefuseConnected(
             database,
             $"WithEtcdApi cannot serve {HostedDatabases.Describe(database)}, which has a connection string. Remove the "
             + "call, and point the clients at the servers.");

@@ -414,7 +414,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     {
         try
         {
-            return Task.FromResult(Status());
+            return Task.FromResult(StatusReport.Of(_node));
         }
         catch (HarmonyException failure)
         {
@@ -621,45 +621,6 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
                 ArchiveFailure.Unavailable,
                 "A temporary database has no archive, so it cannot set a mark. To test marks, turn Temporary off.")
             : ArchiveMarks.SetAsync(_writes.MarkAsync, name, cancellationToken);
-
-    private NodeStatus Status()
-    {
-        ThrowIfStopped();
-        NodeIncarnation incarnation = _node.Incarnation;
-        ReplicaView view = _node.View;
-        StoreStatistics statistics;
-        try
-        {
-            statistics = incarnation.Files.ReadStatistics();
-        }
-        catch (ObjectDisposedException e)
-        {
-            throw incarnation.EndedError(e);
-        }
-
-        return new NodeStatus
-        {
-            Header = _node.Header(incarnation.Files.Keyspace.Revision),
-            Name = Settings.Name,
-            Role = view.Role?.ToString() ?? "Blank",
-            Leader = view.Leader.Value,
-            RaftIndex = view.LastIndex.Value,
-            CommitIndex = view.Commit.Value,
-            AppliedIndex = incarnation.Files.Keyspace.AppliedIndex,
-            ClusterVersion = incarnation.Files.Keyspace.ClusterVersion,
-            SupportedClusterVersion = ClusterVersion.Newest,
-            IsDiskFull = view.IsDiskFull,
-            MemberProgress = view.Progress,
-            Alarms = AlarmAdministration.KnownTo(incarnation, view),
-            Damage = view.Damage,
-            MirrorFeeds = _node.Feeds.Count,
-            MirrorBytesSent = _node.Feeds.SentBytes,
-            StoreBytes = statistics.FileBytes,
-            StoreBytesInUse = (statistics.PageCount - statistics.FreePageCount) * statistics.PageSizeBytes,
-            Members = view.Configuration is null ? []
-                : [.. view.Configuration.Members.Select(member => MemberAdministration.ToMember(member, view))],
-        };
-    }
 
     private long BeginCall() => _calls?.Begin() ?? 0;
 

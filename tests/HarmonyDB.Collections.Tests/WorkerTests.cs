@@ -275,21 +275,6 @@ public class WorkerTests(SharedCluster shared)
     }
 
     [Fact]
-    public async Task AttemptOfAnEarlierRelease_ShowsAnotherWorker()
-    {
-        await EnqueueAsync(1);
-        WorkerRules rules = Jobs.Store.NewWorker(2, Limit);
-        using var claimer = new Claimer(Jobs.Store, rules);
-        await Poll.UntilAsync("it is alone", () => !rules.Roster.HasOthers(Jobs.Store.Now));
-
-        QueueRecord claimed = (await Jobs.PeekAsync("1"))!.Record with { Attempts = 1 };
-        await Collections.Runner.RunAsync(tx => ValueTask.FromResult(Jobs.Store.Put(tx, claimed)), default);
-
-        await Poll.UntilAsync("it has seen it", () => rules.Roster.HasOthers(Jobs.Store.Now));
-        Assert.False(rules.Roster.HasOthers(Jobs.Store.Now + Limit.Ticks));
-    }
-
-    [Fact]
     [Trait("Speed", "Slow")]
     public async Task DelayedItem_BeginsATrace_ThatLinksToItsSender()
     {

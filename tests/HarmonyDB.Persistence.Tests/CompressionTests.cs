@@ -66,27 +66,24 @@ public sealed class CompressionTests
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Speed", "Slow")]
-    public async Task Stream_IsPlainUntilTheUpgradeIsFinal_AndEveryReaderGetsBothKinds_AlsoAfterARestore(
-        bool isConnected)
+    public async Task Stream_IsCompressedInADirectoryOfAnOldRelease_AlsoAfterARestore(bool isConnected)
     {
         await using var nodes = new TestNodes();
         ReleasedArchive.Extract("0.2.0", nodes.Root);
         string url = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
         Plugins plugins = await StartAsync(akka => (isConnected ? akka.WithEtcdApi(url) : akka)
-            .WithHarmonyDb(nodes.In("data", "cluster.auto-upgrade = off")));
+            .WithHarmonyDb(nodes.In("data", "")));
         var database = HarmonyDb.Get(plugins.System);
         IActorRef actor = plugins.Start("mixed");
         await actor.PersistAsync(Text);
-        await database.FinalizeUpgradeAsync();
         if (isConnected)
         {
-            // Only a cluster that has the upgrade serves it. The login is that of the released files.
+            // The login is that of the released files.
             plugins = await StartAsync(
                 akka => akka.WithHarmonyDb(db => db.ConnectionString = $"{url};Username=root;Password=root-password"));
             actor = plugins.Start("mixed");
         }
 
-        await Poll.UntilAsync("the node has applied it", () => ClusterFeatures.HasCompression(plugins.System, null));
         await actor.PersistAsync(Text);
         await plugins.SaveAsync("mixed", 2, Text);
         Assert.Equal([Text, Text], await plugins.PayloadsAsync("mixed"));
@@ -98,7 +95,7 @@ public sealed class CompressionTests
         plugins = new Plugins(await nodes.StartLocalAsync());
 
         IReadOnlyList<StoredEvent> stored = await plugins.Streams.ReadAsync(new() { Stream = "mixed" }).SingleAsync();
-        Assert.Equal([2, 4], stored.Select(e => (int)e.Data.Span[0]));
+        Assert.Equal([4, 4], stored.Select(e => (int)e.Data.Span[0]));
         Assert.Equal(3, (await plugins.Streams.LoadSnapshotAsync("mixed", new()))!.Data.Span[0]);
         Assert.Equal([Text, Text], await plugins.PayloadsAsync("mixed"));
         Assert.Equal(Text, (await plugins.LoadAsync("mixed"))?.Snapshot);

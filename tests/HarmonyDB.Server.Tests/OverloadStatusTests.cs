@@ -35,12 +35,4 @@ public sealed class OverloadStatusTests : ServerFixture
 
         Assert.Contains("too many requests", failure.Message, StringComparison.Ordinal);
     }
-
-    [Fact]
-    public async Task DotNetClientOfAnEarlierRelease_GetsTheOnlyTextThatItTakesForATimeout()
-    {
-        Http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, "true");
-
-        Assert.Equal(EtcdErrors.NoLeader, await PostAsync(EtcdMethods.Put, Put));
-    }
 }

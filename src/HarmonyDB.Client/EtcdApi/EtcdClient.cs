@@ -33,9 +33,7 @@ public sealed partial class EtcdClient : IDisposable
     private readonly TimeSpan _timeout;
     private readonly bool _ownsConnections = true;
     private readonly CancellationTokenSource _disposed;
-
-    // Shared by all clients over the same connections, so that a failover by one applies to all.
-    private readonly StrongBox<int> _current;
+    private readonly Failover _failover;
 
     /// <summary>Creates a client. Connections are made when the first call needs them.</summary>
     /// <exception cref="ArgumentException">
@@ -54,7 +52,6 @@ public sealed partial class EtcdClient : IDisposable
         ArgumentNullException.ThrowIfNull(options);
         Endpoints = options.Validate();
         _disposed = new CancellationTokenSource();
-        _current = new StrongBox<int>();
         _writes = new PermitGate(Budgets.MinClientWindow, Budgets.MaxClientWindow);
         _timeout = options.RequestTimeout;
         handler ??= new ConnectionPools(options);
@@ -68,6 +65,7 @@ public sealed partial class EtcdClient : IDisposable
         };
         _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);
         _session = options.UseSession ? new WriteSession(_transport) : null;
+        _failover = new Failover(_transport, Endpoints, _session, _timeout, new StrongBox<int>());
     }
 
     private EtcdClient(EtcdClient other, TimeSpan timeout)
@@ -75,7 +73,7 @@ public sealed partial class EtcdClient : IDisposable
         Endpoints = other.Endpoints;
         _http = other._http;
         _transport = other._transport;
-        _current = other._current;
+        _failover = other._failover.WithTimeout(timeout);
         _disposed = other._disposed;
         _writes = other._writes;
         _timeout = timeout;
@@ -88,7 +86,7 @@ public sealed partial class EtcdClient : IDisposable
     public IReadOnlyList<Uri> Endpoints { get; }
 
     /// <summary>The node that responded last, or the one to be asked next.</summary>
-    internal Uri Current => Endpoints[Volatile.Read(ref _current.Value)];
+    internal Uri Current => Endpoints[_failover.Current];
 
     /// <summary>For the calls of services other than etcd's.</summary>
     internal GrpcTransport Transport => _transport;
@@ -252,7 +250,7 @@ public sealed partial class EtcdClient : IDisposable
         WatchCreateRequest request, HarmonyDB.Client.WatchProgress? progress, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _watches.WatchAsync(request, progress, Volatile.Read(ref _current.Value), cancellationToken);
+        return _watches.WatchAsync(request, progress, _failover.Current, cancellationToken);
     }
 
     /// <summary>The members of the cluster.</summary>
@@ -504,7 +502,7 @@ public sealed partial class EtcdClient : IDisposable
 
     internal Task<TResponse> OnAnyNodeAsync<TResponse>(
         Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken) =>
-        OnAnyNodeAsync(call, _timeout, cancellationToken);
+        _failover.OnAnyNodeAsync(call, _timeout, cancellationToken);
 
     /// <summary>Makes a write. It returns a failure, because under overload there are too many to throw.</summary>
     internal async Task<Task<TResult>> WriteAsync<TResponse, TResult>(
@@ -538,8 +536,8 @@ public sealed partial class EtcdClient : IDisposable
         using SessionWrite? inSession = _session is { IsSuspended: false } ? write.TryBeginIn(_session) : null;
         var attempts = write.Attempts(_writes, first, _transport, inSession);
         Task<TResponse> call = inSession is null
-            ? OnAnyNodeAsync(attempts, left, cancellationToken)
-            : RepeatAsync(
+            ? _failover.OnAnyNodeAsync(attempts, left, cancellationToken)
+            : _failover.RepeatAsync(
                 inSession, attempts, () => write.Attempts(_writes, first: null, _transport), left, cancellationToken);
         await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return call.Exception?.InnerException is EtcdException failed
@@ -548,60 +546,4 @@ public sealed partial class EtcdClient : IDisposable
 
         Task<TResult> Fail(EtcdException failure) => Task.FromException<TResult>(toFailure(failure));
     }
-
-    private async Task<TResponse> OnAnyNodeAsync<TResponse>(
-        Func<Uri, CallDeadline, Task<TResponse>> call, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        using var deadline = new CallDeadline(timeout, cancellationToken);
-        var first = Volatile.Read(ref _current.Value);
-        var isWithoutLeader = false;
-        for (var attempt = 0; ; attempt++)
-        {
-            var index = (first + attempt) % Endpoints.Count;
-            int address = _transport.AddressOf(Endpoints[index]);
-            try
-            {
-                var response = await call(Endpoints[index], deadline).ConfigureAwait(false);
-                Volatile.Write(ref _current.Value, index);
-                return response;
-            }
-            catch (EtcdException exception)
-                when (exception.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded)
-            {
-                // Whatever becomes of this call, the next one should not start with the node that failed.
-                Volatile.Write(ref _current.Value, (index + 1) % Endpoints.Count);
-                _transport.Leave(Endpoints[index], address);
-                isWithoutLeader |= exception.IsWithoutLeader;
-
-                // Wait out an election by trying all nodes in rounds. A call that the deadline interrupts has an
-                // unknown outcome, so no attempt starts shortly before the deadline.
-                int round = _transport.AttemptsToTryAll(Endpoints);
-                var isTurnOver = (attempt + 1) % round == 0;
-                if (!CanFailOver(exception) || deadline.IsOver || (isTurnOver && !isWithoutLeader)
-                    || (isWithoutLeader && deadline.Remaining < _timeout / 10))
-                {
-                    throw;
-                }
-
-                if (isTurnOver)
-                {
-                    isWithoutLeader = false;
-                    TimeSpan pause = HarmonyDB.Client.Backoff.After(1 + (attempt / round));
-                    long ticks = Math.Clamp(deadline.Remaining.Ticks / 2, 0, pause.Ticks);
-                    await Task.Delay(TimeSpan.FromTicks(ticks), cancellationToken).ConfigureAwait(false);
-                }
-            }
-            catch (ObjectDisposedException exception) when (attempt > 0)
-            {
-                // Between two attempts: this call was in progress, too.
-                throw CallFailure.Disposed(exception).ToException(Endpoints[index]);
-            }
-        }
-    }
-
-    /// <summary>
-    /// A write that may have taken effect is never resent: the caller must learn that the outcome is unknown.
-    /// </summary>
-    private static bool CanFailOver(EtcdException exception) =>
-        exception.StatusCode == GrpcStatusCode.Unavailable && !exception.MayHaveHappened;
 }

@@ -25,7 +25,7 @@ internal sealed class HostedCollections : Setup
     /// <param name="user">The call that needs them, for messages.</param>
     public static void Add(AkkaConfigurationBuilder builder, HarmonyCollectionsOptions options, string user)
     {
-        HostedDatabases.Of(builder).Require(options.Database, user);
+        HostedDatabases.Of(builder).Checks.Require(options.Database, user);
         if (builder.Setups.OfType<HostedCollections>().FirstOrDefault() is not { } hosted)
         {
             hosted = new HostedCollections();

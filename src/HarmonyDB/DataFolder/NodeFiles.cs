@@ -20,8 +20,6 @@ namespace HarmonyDB.DataFolder;
 /// </remarks>
 internal sealed class NodeFiles : IDisposable
 {
-    private readonly Disk _disk;
-    private readonly string _directory;
     private readonly IDisposable _lock;
     private readonly IDisposable _storeLock;
     private readonly StoreOptions _storeOptions;
@@ -30,7 +28,8 @@ internal sealed class NodeFiles : IDisposable
     private OpenStore _open;
     private bool _mayHaveReplacedStores;
 
-    private NodeFiles(
+    /// <summary>Takes over what <see cref="DirectoryOpener"/> has opened.</summary>
+    public NodeFiles(
         Disk disk,
         string directory,
         (IDisposable Folder, IDisposable Store) locks,
@@ -44,8 +43,8 @@ internal sealed class NodeFiles : IDisposable
     {
         _allowedSizes = segmentSizes;
         Reserve = reserve;
-        _disk = disk;
-        _directory = directory;
+        Disk = disk;
+        Directory = directory;
         (_lock, _storeLock) = locks;
         _storeOptions = storeOptions;
         Identity = identity;
@@ -58,6 +57,12 @@ internal sealed class NodeFiles : IDisposable
         _mayHaveReplacedStores = disk.ProtectsOpenFiles;
         DeleteReplacedStores();
     }
+
+    /// <summary>Its disk.</summary>
+    public Disk Disk { get; }
+
+    /// <summary>Its full path.</summary>
+    public string Directory { get; }
 
     /// <summary>The directory's identity when it was opened.</summary>
     public StoredIdentity Identity { get; private set; }
@@ -102,99 +107,10 @@ internal sealed class NodeFiles : IDisposable
     public KeyspaceStateMachine Keyspace => Volatile.Read(ref _open).Keyspace;
 
     /// <summary>The failure of the device after which nothing more is written; null while there was none.</summary>
-    public DeviceFailedException? DeviceFailure => _disk.Failure;
+    public DeviceFailedException? DeviceFailure => Disk.Failure;
 
     // Whether the durable store has caught up since any file was quarantined.
     private bool IsQuarantineReplaced => Store.DurableMark > 0 && !CatchUp.IsSet;
-
-    /// <summary>Opens the directory, and creates the files that a new one lacks.</summary>
-    /// <param name="settings">Names the directory and the node.</param>
-    /// <param name="disk">The disk.</param>
-    /// <param name="newBirthId">Creates a birth id for a new directory.</param>
-    /// <param name="tell">
-    /// Receives messages for the operator about truncation, quarantine and slow progress. Deletions from the quarantine
-    /// are reported for as long as the directory is open, on any thread. May be null.
-    /// </param>
-    /// <exception cref="DataFolderException">
-    /// It belongs to another node, is corrupt, is open to other users, or cannot be read.
-    /// </exception>
-    /// <exception cref="FileLockedException">Another process has locked it.</exception>
-    /// <exception cref="DiskFullException">There is no space for a new directory's files, or for a repair.</exception>
-    public static NodeFiles Open(
-        HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string>? tell = null)
-    {
-        tell ??= _ => { };
-        try
-        {
-            return TryOpen(settings, disk, newBirthId, tell);
-        }
-        catch (DiskFullException) when (SpaceReserve.GiveUp(disk, settings.DataDirectory))
-        {
-            // This is what the reserve is for: starting and repairing on a full disk (W22).
-            return TryOpen(settings, disk, newBirthId, tell);
-        }
-    }
-
-    private static NodeFiles TryOpen(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
-    {
-        string directory = settings.DataDirectory;
-        IDisposable? @lock = null;
-        IDisposable? storeLock = null;
-        SegmentedLog? log = null;
-        OpenStore? open = null;
-        SpaceReserve? reserve = null;
-        try
-        {
-            DirectoryChecks.RefuseFile(disk, directory);
-            disk.CreateDirectory(directory);
-            DirectoryChecks.CheckAccess(disk, directory, tell);
-            string lockPath = Path.Combine(directory, "lock");
-            @lock = disk.Lock(lockPath);
-            DirectoryChecks.RefuseUnreliableFileSystem(disk, directory, lockPath);
-            StagedDirectory.Install(disk, directory);
-            StoredIdentity identity = OpenIdentity(settings, disk, directory, newBirthId);
-            DirectoryChecks.RefuseOtherCluster(identity, settings);
-            DirectoryChecks.RefuseRemoved(identity, settings);
-            RefusalMark.Check(disk, identity, settings);
-
-            // The lock has the name that tools look for, but the directory holds it: a snapshot that replaces the store
-            // must not wait for readers.
-            storeLock = disk.Lock(StorePath(directory) + ".lock");
-            var recovery = new StartupRecovery(settings, disk, newBirthId, tell);
-            (log, open) = recovery.Open(ref identity);
-            if (identity.ClusterId != 0 && open.Keyspace.AppliedIndex == 0)
-            {
-                // The store was rebuilt, or was never durable. It will hold an old state at first.
-                new CatchUpMark(disk, directory).Set();
-            }
-
-            GitIgnoreFile.Add(disk, directory);
-            var sizes = SegmentSizes.Of(settings);
-            reserve = new SpaceReserve(disk, directory, sizes.MinBytes);
-            StoreOptions options = recovery.StoreOptions(identity);
-            var files = new NodeFiles(
-                disk, directory, (@lock, storeLock), identity, log, open, options, reserve, sizes, tell);
-            files.BoundQuarantine();
-            files.TakeReserve();
-            reserve.Trim(files.SegmentSizes.MaxBytes);
-            return files;
-        }
-        catch (Exception e)
-        {
-            reserve?.Dispose();
-            open?.Dispose();
-            log?.Dispose();
-            storeLock?.Dispose();
-            @lock?.Dispose();
-            if (e is UnauthorizedAccessException or DirectoryNotFoundException or FileNotFoundException)
-            {
-                throw new DataFolderException($"The data directory '{directory}' cannot be used: {e.Message} Check "
-                    + "that it belongs to the user who runs this node.", e);
-            }
-
-            throw;
-        }
-    }
 
     /// <summary>
     /// Begins to read the newest committed state. An open read continues if a snapshot replaces the store.
@@ -264,7 +180,7 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>Measures the volume's free space.</summary>
-    public long MeasureFreeBytes() => Math.Min(_disk.FreeBytesOf(_directory), long.MaxValue / 2);
+    public long MeasureFreeBytes() => Math.Min(Disk.FreeBytesOf(Directory), long.MaxValue / 2);
 
     /// <summary>The store's statistics. If a snapshot replaces the store meanwhile, those of the new one.</summary>
     /// <exception cref="ObjectDisposedException">The directory was closed.</exception>
@@ -302,7 +218,7 @@ internal sealed class NodeFiles : IDisposable
 
     /// <summary>Creates the staging area for incoming snapshots.</summary>
     public IncomingSnapshot CreateIncomingSnapshot(int flushEveryBytes = SteadyWriter.StepBytes) =>
-        new(_disk, _directory, Identity.BirthId, flushEveryBytes) { MakeRoom = MakeRoomForSnapshot };
+        new(Disk, Directory, Identity.BirthId, flushEveryBytes) { MakeRoom = MakeRoomForSnapshot };
 
     /// <summary>Deletes the quarantined files that exceed their budget, once they are replaced.</summary>
     public void BoundQuarantine()
@@ -325,16 +241,16 @@ internal sealed class NodeFiles : IDisposable
     {
         if (Findings.Damage is not null)
         {
-            Quarantine.TakeStore(_disk, _directory);
+            Quarantine.TakeStore(Disk, Directory);
         }
 
-        IncomingSnapshot.ReplaceStore(_disk, _directory, swap.Index.Value, swap.Term.Value);
+        IncomingSnapshot.ReplaceStore(Disk, Directory, swap.Index.Value, swap.Term.Value);
         OpenStore old = _open;
-        var store = Store.Open(StorePath(_directory), _storeOptions);
+        var store = Store.Open(StorePath(Directory), _storeOptions);
         Volatile.Write(ref _open, new OpenStore(store, new KeyspaceStateMachine(store)));
         Findings.Follow(_open);
         old.Dispose();
-        _mayHaveReplacedStores = _disk.ProtectsOpenFiles;
+        _mayHaveReplacedStores = Disk.ProtectsOpenFiles;
         DeleteReplacedStores();
     }
 
@@ -343,88 +259,14 @@ internal sealed class NodeFiles : IDisposable
     /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void DeleteReplacedStores() =>
-        _mayHaveReplacedStores = _mayHaveReplacedStores && !ReplacedStores.TryDeleteAll(_disk, _directory);
-
-    /// <summary>What a replica starts from.</summary>
-    /// <exception cref="DataFolderException">Identity and log contradict each other.</exception>
-    public ReplicaRestore Restore(MemberSettings self)
-    {
-        ConfigurationCopy applied = ReadApplied();
-        List<(LogIndex Index, ClusterConfiguration Configuration)> configurations = ReadConfigurations(applied);
-        ClusterConfiguration? configuration = configurations.Count == 0 ? null : configurations[^1].Configuration;
-        // A member that has joined and has no entry yet has at least a term.
-        if (Identity.ClusterId != 0 && Log.LastIndex == 0 && (Log.HardState.Term == 0 || configuration is not null))
-        {
-            throw new DataFolderException(
-                $"'{_directory}' belongs to cluster {Identity.ClusterId:x16}, but its log is empty: part of the "
-                    + "directory was lost. "
-                + DirectoryChecks.RemedyForLoss);
-        }
-
-        if (configuration is not null && Identity.ClusterId == 0)
-        {
-            // A crash between the first log entry and the identity file. The log is authoritative, so write the
-            // identity again.
-            ClusterMember member = configuration.Find(Identity.BirthId)
-                ?? throw new DataFolderException($"The log in '{_directory}' belongs to another data directory. Put "
-                    + "the original files back.");
-            SaveIdentity(configuration.ClusterId, member.Id.Value);
-        }
-
-        if (configuration is not null)
-        {
-            DirectoryChecks.RefuseForeignIdentity(Identity, configuration, _directory);
-        }
-
-        if (Log.LastIndex < Keyspace.AppliedIndex)
-        {
-            throw new DataFolderException(
-                $"The store in '{_directory}' has applied entry {Keyspace.AppliedIndex}, but the log ends at "
-                    + $"{Log.LastIndex}: part of the directory was lost. "
-                + DirectoryChecks.RemedyForLoss);
-        }
-
-        LogHardState hard = Log.HardState;
-        if (configuration is not null && Log.LastIndex < hard.Commit)
-        {
-            // The commit index is written only once its entries are durable (R58). The exception is the first entry,
-            // which may be torn off before the directory is a member's.
-            throw new DataFolderException(
-                $"The log in '{_directory}' says that entry {hard.Commit} is committed, but ends at {Log.LastIndex}: "
-                    + "part of the directory was lost. "
-                + DirectoryChecks.RemedyForLoss);
-        }
-
-        return new ReplicaRestore(
-            new NodeIdentity(
-                self.Name, self.RaftAddress, self.ClientUrls, Identity.BirthId, Identity.ClusterId,
-                Identity.MemberId)
-            { Replaces = Identity.Replaces },
-            configuration,
-            configurations.Count == 0 ? default : configurations[^1].Index,
-            new HardState(
-                new Term(hard.Term),
-                new MemberId(hard.Vote),
-                new LogIndex(Math.Max(hard.Commit, applied.Applied))),
-            new LogIndex(Log.FirstIndex),
-            new LogIndex(Log.LastIndex),
-            TermBoundaries(),
-            new LogIndex(applied.Applied))
-        {
-            StoreDamage = Findings.Damage,
-            EarlierConfigurations = [.. configurations.SkipLast(1)],
-            OlderDurable = new LogIndex(Store.OlderDurableMark),
-            PartialSnapshot = IncomingSnapshot.FindPartial(_disk, _directory),
-            Damage = Identity.Replaces == default ? "" : Quarantine.ReadFinding(_disk, _directory),
-        };
-    }
+        _mayHaveReplacedStores = _mayHaveReplacedStores && !ReplacedStores.TryDeleteAll(Disk, Directory);
 
     /// <summary>The applied index and the configuration there, or for a lost store what is known of them.</summary>
     public ConfigurationCopy ReadApplied()
     {
         if (Findings.IsLost)
         {
-            return ConfigurationCopy.Read(_disk, _directory, Identity) is { } copy
+            return ConfigurationCopy.Read(Disk, Directory, Identity) is { } copy
                 && copy.Applied + 1 >= Log.FirstIndex && copy.Applied <= Log.LastIndex
                     ? copy
                     : new ConfigurationCopy(Log.FirstIndex - 1, 0, []);
@@ -449,52 +291,8 @@ internal sealed class NodeFiles : IDisposable
 
         StoredIdentity identity =
             Identity with { ClusterId = clusterId, MemberId = memberId, IsRemoved = isRemoved, Replaces = default };
-        IdentityFile.Write(_disk, _directory, identity);
+        IdentityFile.Write(Disk, Directory, identity);
         Identity = identity;
-    }
-
-    /// <summary>
-    /// Durably records what the next start must know of the failure that stops the node: a refusal, a decision to
-    /// rejoin, a repair, a corrupt page, or that the store has diverged.
-    /// </summary>
-    /// <param name="failure">The failure that stopped the node, if any.</param>
-    /// <exception cref="DeviceFailedException">The device failed.</exception>
-    /// <exception cref="DiskFullException">
-    /// There is no space. The next start, or the next access, finds the corruption again.
-    /// </exception>
-    public void NoteFailure(Exception? failure)
-    {
-        if (failure is DirectoryRefusedException refusal)
-        {
-            RefusalMark.Write(_disk, _directory, refusal.RefusedBy, refusal.Message);
-        }
-        else if (failure is RejoinException && !Identity.IsRemoved)
-        {
-            Quarantine.MarkForRejoin(_disk, _directory, failure.Message);
-        }
-        else if (failure is StoreRepairException repair)
-        {
-            PrepareRepair(repair.Step);
-        }
-
-        for (Exception? cause = failure; cause is not null; cause = cause.InnerException)
-        {
-            switch (cause)
-            {
-                case StateDivergedException:
-                    // After a failed write-back, only pages that no checkpoint needs are wrong.
-                    CheckWriteBack();
-                    Quarantine.MarkStore(_disk, _directory);
-                    return;
-                case StoreDamagedException damage:
-                    Findings.Confirm(damage);
-                    return;
-                case LogDamagedException:
-                    // The next start needs no entry that the durable store has.
-                    TryCheckpoint();
-                    return;
-            }
-        }
     }
 
     /// <summary>
@@ -504,7 +302,7 @@ internal sealed class NodeFiles : IDisposable
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Close()
     {
-        if (_disk.Failure is not null)
+        if (Disk.Failure is not null)
         {
             return;
         }
@@ -544,36 +342,8 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>The log's directory within a data directory.</summary>
     internal static string LogPath(string directory) => Path.Combine(directory, "log");
 
-    private static StoredIdentity OpenIdentity(
-        HarmonySettings settings, Disk disk, string directory, Func<Guid> newBirthId)
-    {
-        StoredIdentity? identity = IdentityFile.Read(disk, directory);
-        if (identity is null && disk.FileExists(UnfinishedMarks.RestorePath(directory)))
-        {
-            throw new DataFolderException($"A snapshot restore to '{directory}' was interrupted. Empty the directory, "
-                + "and restore it again.");
-        }
-
-        if (identity is null)
-        {
-            // The identity is the first file of a new directory, so any other file was created after it.
-            string log = LogPath(directory);
-            if (disk.FileExists(StorePath(directory)) || (disk.DirectoryExists(log) && disk.ListFiles(log).Count > 0))
-            {
-                throw new DataFolderException(
-                    $"'{directory}' has a store or a log but no identity: part of the directory was lost. "
-                    + DirectoryChecks.RemedyForLoss);
-            }
-
-            identity = new StoredIdentity(settings.Name, newBirthId(), 0, 0);
-            IdentityFile.Write(disk, directory, identity);
-        }
-
-        DirectoryChecks.RefuseOtherName(identity, settings);
-        return identity;
-    }
-
-    private void TryCheckpoint()
+    /// <summary>Checkpoints the store, unless the disk is full or the store is damaged.</summary>
+    public void TryCheckpoint()
     {
         try
         {
@@ -586,31 +356,6 @@ internal sealed class NodeFiles : IDisposable
         }
     }
 
-    // Reopening verifies the log. With a checkpoint and a new header, it can do without whatever has rotted there.
-    private void PrepareRepair(StoreRepairEffect step)
-    {
-        TryCheckpoint();
-        try
-        {
-            if (Findings.Damage is not null)
-            {
-                LogUpkeep.DropCommitted(step.DropsLogThrough.Value);
-            }
-
-            if (step.Replacement is { } snapshot)
-            {
-                StagedStoreRepair.Accept(_disk, _directory, snapshot);
-            }
-
-            Log.SegmentBytes = (int)SegmentSizes.MinBytes;
-            Log.RollSegment();
-        }
-        catch (Exception e) when (e is DiskFullException or LogDamagedException)
-        {
-            // The start decides with what there is.
-        }
-    }
-
     private SnapshotRoom MakeRoomForSnapshot(long snapshotBytes)
     {
         long needed = snapshotBytes + (snapshotBytes / 10);
@@ -620,7 +365,7 @@ internal sealed class NodeFiles : IDisposable
         }
 
         long lacking = needed - MeasureFreeBytes();
-        long damaged = Findings.Damage is null ? 0 : QuarantineBudget.LengthOf(_disk, StorePath(_directory));
+        long damaged = Findings.Damage is null ? 0 : QuarantineBudget.LengthOf(Disk, StorePath(Directory));
         damaged += QuarantineBudget.MeasureBytes();
         if (lacking <= 0)
         {
@@ -638,35 +383,5 @@ internal sealed class NodeFiles : IDisposable
         }
 
         return SnapshotRoom.Lacking;
-    }
-
-    // Includes the term of the entry before the first one, which log matching needs (R42).
-    private List<(LogIndex FirstIndex, Term Term)> TermBoundaries()
-    {
-        ulong baseIndex = Log.FirstIndex - 1;
-        ulong baseTerm = Log.TermAt(baseIndex);
-        var boundaries = new List<(LogIndex FirstIndex, Term Term)>();
-        if (baseTerm > 0)
-        {
-            boundaries.Add((new LogIndex(baseIndex), new Term(baseTerm)));
-        }
-
-        boundaries.AddRange(Log.TermBoundaries.Where(b => b.Term > baseTerm)
-            .Select(b => (new LogIndex(b.FirstIndex), new Term(b.Term))));
-        return boundaries;
-    }
-
-    // The store holds the newest applied configuration, written in the commit that applied it. The log, which may start
-    // later, holds the newer ones (R3, R46).
-    private List<(LogIndex Index, ClusterConfiguration Configuration)> ReadConfigurations(ConfigurationCopy applied)
-    {
-        var found = new List<(LogIndex Index, ClusterConfiguration Configuration)>();
-        if (applied.Index > 0)
-        {
-            found.Add((new LogIndex(applied.Index), ClusterConfiguration.Parse(applied.Payload)));
-        }
-
-        found.AddRange(ConfigurationReader.Read(Log, Math.Max(applied.Applied + 1, Log.FirstIndex)));
-        return found;
     }
 }

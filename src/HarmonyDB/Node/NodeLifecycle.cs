@@ -69,7 +69,7 @@ internal sealed class NodeLifecycle
     public static (NodeFiles Files, ReplicaRestore Restore) Open(
         HarmonySettings settings, NodeLog log, string? peerProblem)
     {
-        NodeFiles files = NodeFiles.Open(settings, new SystemDisk(), Guid.NewGuid, Warn(log));
+        NodeFiles files = DirectoryOpener.Open(settings, new SystemDisk(), Guid.NewGuid, Warn(log));
         try
         {
             var mark = new MajorityMark(new SystemDisk(), settings.DataDirectory, files.Identity.ClusterId);

@@ -39,7 +39,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
         Settings = settings;
         _transport = transport;
         _clients = clients;
-        Witnesses = settings.Raft.WitnessedReads ? new() : null;
+        Witnesses = settings.Raft.WitnessedReads ? new(TimeProvider.System) : null;
         _awaitsRestore = settings.Archive is { RestoreIfEmpty: true };
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, this)
         {
@@ -69,7 +69,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
             {
                 Gateway.Stop(new NodeStoppedException("The node has stopped.", failure));
                 _ = _stopped.CancelAsync();
-                transport.Stop();
+                Servers?.Stop();
             })
         {
             PinnedClusterId = settings.ClusterId,
@@ -85,7 +85,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     public HarmonySettings Settings { get; }
 
     /// <summary>The links of its connection string; null if it uses Akka.Remote.</summary>
-    public ServerLinks? Servers { get; private init; }
+    public ServerLinks? Servers => _transport as ServerLinks;
 
     /// <inheritdoc cref="IOwnDatabase.EndlessCalls"/>
     public EndlessCalls EndlessCalls { get; } = new();
@@ -103,8 +103,9 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     public RequestGateway Gateway { get; }
 
     /// <inheritdoc/>
+    /// <remarks>A server accepts a link only from the oldest served version on.</remarks>
     public int KnownVersion =>
-        _cluster.ClusterId == 0 ? _transport.LeastClusterVersion : (int)_cluster.ClusterVersion;
+        _cluster.ClusterId == 0 && Servers is not null ? ClusterVersion.Oldest : (int)_cluster.ClusterVersion;
 
     ISpaceAdmission? IClientHost.Space => null;
 
@@ -124,7 +125,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     {
         var log = new NodeLog(new DeferredLogger(logger), settings.DatabaseName);
         var servers = new ServerLinks(options, log);
-        return new(system, settings, servers, route => servers[ServerLink.NameIn(route)], log) { Servers = servers };
+        return new(system, settings, servers, route => servers[ServerLink.NameIn(route)], log);
     }
 
     /// <inheritdoc/>
@@ -134,8 +135,8 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
         new(_cluster.ClusterId, ServingState.Current, WhyUnserved: _transport.WhyUnserved(_pool))
         {
             ReceivedAt = _receivedAt,
-            RenewsLogin = _transport.HasLogin,
-            IsLoginRejected = _transport.IsLoginRejected,
+            RenewsLogin = Servers is not null,
+            IsLoginRejected = Servers is { IsLoginRejected: true },
         };
 
     ICanTell IClientHost.Locate(string address) => _clients(address);
@@ -145,7 +146,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
         new(_actor, timeout, _stopped.Token)
         {
             IsAnonymous = isAnonymous,
-            SendsInline = _transport.SendsInline,
+            SendsInline = Servers is not null,
             Witnesses = Witnesses,
             Seen = _seen,
         };

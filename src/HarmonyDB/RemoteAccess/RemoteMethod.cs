@@ -46,8 +46,8 @@ internal enum RemoteEffect
 /// <summary>An operation that a node without data calls on a member.</summary>
 internal abstract class RemoteMethod(string name, RemoteEffect effect)
 {
-    // Records without a binary form travel as JSON: their member names are stable, and unknown members are ignored.
-    private static readonly JsonSerializerOptions Json = new()
+    /// <summary>For records without a binary form. Their member names are stable, and others are ignored.</summary>
+    public static JsonSerializerOptions Json { get; } = new()
     {
         IgnoreReadOnlyProperties = true,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

@@ -20,7 +20,6 @@ internal sealed partial class Replica
 
     private readonly ReplicaOptions _options;
     private readonly IRandomSource _random;
-    private readonly SettingsComparison _settings;
     private readonly IMembershipMode _membership;
     private List<ReplicaEffect> _effects = [];
     private List<ReplicaEffect> _taken = [];
@@ -46,6 +45,10 @@ internal sealed partial class Replica
     private readonly StoreLag _lag;
     private readonly ReplayHandover _replay;
     private readonly ReadLeaseSwitch _leaseSwitch;
+    private readonly LogRetention _retention;
+    private readonly Evictions _evictions;
+    private readonly DegradedService _degraded;
+    private readonly RoleChanges _roles;
 
     private UnappliedWrites _unapplied = UnappliedWrites.Unknown;
     private NodeIdentity _identity;
@@ -55,19 +58,13 @@ internal sealed partial class Replica
     private BlankNode? _blank;
     private RaftNode? _node;
 
-    // An earlier process may have acknowledged the entries up to here.
-    private LogIndex _lastIndexAtStart;
     private readonly TimeSpan _lateAfter;
     private TimeSpan _now;
-    private TimeSpan? _leaderHeardAt;
     private bool? _isAuthEnabledOnLeader;
     private IReadOnlyList<PeerStatus> _peersShown = [];
     private TimeSpan _peersShownFrom;
-    private LogIndex _olderDurable;
-    private LogIndex _truncatedTo;
     private Raft.Configuration? _decoded;
     private ClusterConfiguration? _configuration;
-    private (Role? Role, Term Term, MemberId Leader) _announced;
 
     /// <summary>Creates a replica from the state in its data directory.</summary>
     public Replica(ReplicaOptions options, ReplicaRestore restore, IRandomSource random, TimeSpan now)
@@ -76,11 +73,8 @@ internal sealed partial class Replica
         _random = random;
         _now = now;
         _identity = restore.Identity with { HoldsVersion = !options.AutoUpgrade };
-        _olderDurable = restore.OlderDurable;
-        _truncatedTo = restore.OlderDurable == LogIndex.Zero ? LogIndex.Zero : restore.OlderDurable.Next;
         RaftOptions raft = options.RaftOptions(new MemberId(1));
         _lateAfter = raft.HeartbeatInterval;
-        _settings = new SettingsComparison(ElectionSettings.From(raft));
         _writes = new WriteOrder(Emit);
         _clients = new ClientRequests(Emit);
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
@@ -106,15 +100,20 @@ internal sealed partial class Replica
         _majority = new MajorityWait(options, restore);
         _lag = new StoreLag(raft.ElectionTimeoutMaximum / 2);
         _replay = new ReplayHandover(Emit, raft.ElectionTimeoutMaximum / 2);
+        _retention = new(Emit, options, restore.OlderDurable, _writes, _space, _repair, _sending, _receiving);
+        _evictions = new(Emit, options, _space, _repair, _fullPeers, _stores, _permits, _retention, _retirement);
+        _degraded = new DegradedService(_clients, _repair, _space, _fullPeers, _retention);
         if (!restore.Identity.IsBlank)
         {
             Begin(restore, mayBeOldCopy: true);
         }
 
-        var parts = new MembershipParts(Emit, _settings, _peers, _changes, _retirement);
+        var settings = new SettingsComparison(ElectionSettings.From(raft));
+        var parts = new MembershipParts(Emit, settings, _peers, _changes, _retirement);
         _membership = options.Discovery is null
             ? new ListedMembership(options, restore, parts, now)
             : new ClusterDiscovery(options, _identity, parts, now);
+        _roles = new RoleChanges(Emit, _clients, _changes, _sending, _replay, _membership);
         _exchange = new HistoryExchange(_history, _membership, _permits, Send);
         _hellos = new HelloResponder(parts, _membership, () => Configuration, Frame);
         if (restore.Identity.IsBlank)
@@ -281,7 +280,7 @@ internal sealed partial class Replica
             _peersShownFrom = now + PeersShownInterval;
             _fullPeers.Observe(_node, now);
             _permits.Observe(_node);
-            MeasureDiskIfNeeded();
+            _evictions.MeasureDiskIfNeeded(_node);
             if (!isLate && Configuration is { } members)
             {
                 _monitor.Observe(_node, members, _identity.SupportedVersion, now);
@@ -371,24 +370,9 @@ internal sealed partial class Replica
     /// </summary>
     public void Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn = default, BatchPlace? place = null)
     {
-        if (_repair.Health == StoreHealth.Stalled)
+        if (_degraded.Refusal(payload.Span, _node, _now) is { } refusal)
         {
-            _effects.Add(new CompleteBatchEffect(batchId, BatchOutcome.NotTaken, []));
-        }
-        else if (!_repair.IsSound && _node is { Role: Role.Leader, TransferTarget.IsNone: true }
-            && CommandSpace.Compacts(payload.Span))
-        {
-            // No voter is known to be sound, and each that met its bad page would stall.
-            _effects.Add(new CompleteBatchEffect(batchId, BatchOutcome.Invalid, []));
-        }
-        else if (_node is { Role: Role.Leader } leader
-            && (_space.IsFull || _fullPeers.QuorumRoom(leader, _now) is not null)
-            && !CommandSpace.FitsOnFullDisk(payload.Span))
-        {
-            // During a leadership transfer, the next leader can accept the batch.
-            bool handsOver = !leader.TransferTarget.IsNone || AwaitsFollowers(leader);
-            _effects.Add(
-                new CompleteBatchEffect(batchId, handsOver ? BatchOutcome.NotTaken : BatchOutcome.DiskFull, []));
+            _effects.Add(new CompleteBatchEffect(batchId, refusal, []));
         }
         else
         {
@@ -506,7 +490,7 @@ internal sealed partial class Replica
 
         RaftOptions options = _options.RaftOptions(new MemberId(_identity.MemberId));
         _node = new RaftNode(options, restore.ForRaft() with { MayBeOldCopy = mayBeOldCopy }, _random, _now);
-        _lastIndexAtStart = restore.LastIndex;
+        _degraded.LastIndexAtStart = restore.LastIndex;
         FollowStoreHealth();
 
         // A sole voter that knows other nodes waits for its election timeout, so that they can refuse an old copy.
@@ -612,10 +596,13 @@ internal sealed partial class Replica
         {
             _stores.Heard(frame, node, _now);
             _repair.Heard(frame, node, _now);
-            EvictIfPermitted(frame, node);
+            if (frame.MayEvictThrough != LogIndex.Zero && message.Term == node.Term && !_writes.IsInstalling)
+            {
+                _evictions.Permitted(frame, node, State);
+            }
         }
 
-        _leaderHeardAt = message.From == node.Leader ? _now : _leaderHeardAt;
+        _roles.Heard(message.From, node, _now);
         _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
         if (node.HasLostEntries)
         {
@@ -651,8 +638,8 @@ internal sealed partial class Replica
     {
         if (_node is not null)
         {
-            TickSpace(_node);
-            _repair.Observe(_node, _space.IsFull, _disk, _now);
+            _retention.Tick(_node, _now);
+            _repair.Observe(_node, _space.IsFull, _evictions.Disk, _now);
             if (!IsHeld && !_writes.IsInstalling)
             {
                 _repair.Continue(_node, _now);
@@ -709,32 +696,17 @@ internal sealed partial class Replica
 
         _lag.Observe(_node.Role, _node.Commit, _node.Applied, _now);
         _clients.Observe(_node, _now);
-        CompleteReads(_node);
+        _degraded.CompleteReads(_node);
         _changes.Settle(_node, Configuration);
         _versions.Settle(_node, Configuration);
         _receiving.Settle(_node, _writes.IsInstalling, _now);
-        NoticeRole();
+        _roles.Announce(_node, Configuration, _now);
 
         // A node that stopped before it recorded its removal finds it in its log again.
         if (_node.IsRemoved || (Configuration?.WasRemoved(_node.Id) == true && State.IsConfigurationSettled))
         {
             _retirement.Removed(State.OwnQuorum, State);
         }
-    }
-
-    private void CompleteReads(RaftNode node)
-    {
-        if (_repair.Health != StoreHealth.Stalled)
-        {
-            _clients.CompleteReads(node.Applied);
-            return;
-        }
-
-        // A lone member has acknowledged only what it has applied, so the writes that wait take effect after the read.
-        bool hasAllAcknowledged = node.Configuration.Members.Length == 1 && node.ConfigurationIndex <= node.Applied
-            && _lastIndexAtStart <= node.Applied;
-        _clients.CompleteReads(_repair.IsLost ? LogIndex.Zero : hasAllAcknowledged ? node.Commit : node.Applied);
-        _clients.FailReadsAfter(LogIndex.Zero);
     }
 
     private void Persisted(IEnumerable<(ulong Number, IReadOnlyList<RaftMessage> Messages)> readys)
@@ -766,10 +738,10 @@ internal sealed partial class Replica
         SupportedVersion = _identity.SupportedVersion,
         Progress = _monitor.Attachment(message),
         Receipt = _clients.Forwarded.Attachment(message),
-        FullDisk = ReportFullDisk(),
+        FullDisk = _evictions.ReportFullDisk(_node!),
         Applied = message is HeartbeatResponse ? _node!.Applied : LogIndex.Zero,
         ReadLease = message is HeartbeatResponse ? _leaseSwitch.Announcement : null,
-        MayEvictThrough = PermitEviction(message),
+        MayEvictThrough = _evictions.Permit(message, _node!, _now),
         Store = PeerStores.IsCarriedBy(message) ? _repair.Health : StoreHealth.Unknown,
         NeedsRoom = _repair.NeedsRoom,
         IsAuthEnabled = message is Heartbeat ? _isAuthEnabledOnLeader : null,
@@ -791,42 +763,4 @@ internal sealed partial class Replica
         && _peers.FindOutsider(leader, Configuration) is { } address && _membership.MayContact(address)
             ? address
             : null;
-
-    private void NoticeRole()
-    {
-        if (_node is null || _announced == (_node.Role, _node.Term, _node.Leader))
-        {
-            return;
-        }
-
-        bool wasLeader = _announced.Role == Role.Leader;
-        if (wasLeader && (_node.Role != Role.Leader || _node.Term != _announced.Term))
-        {
-            _clients.LeadershipLost();
-            _changes.LeadershipLost();
-            _sending.End();
-        }
-
-        if (_node.Role == Role.Leader)
-        {
-            _replay.Elected(_node);
-        }
-
-        if (_node.Leader.IsNone)
-        {
-            _clients.FailReadsAfter(_node.Commit);
-        }
-
-        if (_node.Leader != _announced.Leader)
-        {
-            _membership.LeaderChanged(!_node.Leader.IsNone, _now);
-        }
-
-        if (_node.Role == Role.Leader || _node.Leader != _announced.Leader)
-        {
-            _effects.Add(RoleNotice.Of(_node, Configuration, _now - _leaderHeardAt));
-        }
-
-        _announced = (_node.Role, _node.Term, _node.Leader);
-    }
 }

@@ -17,14 +17,11 @@ internal sealed class PendingWrites
 
     private readonly PendingWriteLimits _limits;
     private readonly Action<object, object> _reply;
-    private readonly ClientSession _session = new();
     private readonly Permits<PendingCommand> _permits;
-    private readonly WaitingLine<PendingCommand> _waitingForSession = new();
     private readonly Dictionary<ulong, InflightBatch> _inflight = [];
     private readonly ProposalOrder _order = new();
     private readonly BatchGathering _gathering = new();
     private int _inflightCommands;
-    private bool _isLeaderOverloaded;
     private bool _awaitsLogin;
     private ulong _lastBatchId;
     private TimeSpan _lastBatchAt;
@@ -37,13 +34,20 @@ internal sealed class PendingWrites
         _limits = limits;
         _reply = reply;
         _permits = new(Budgets.MinNodeWindow, limits.MaxWindowSize, Refuse);
+        Session = new SessionLine(_permits);
     }
+
+    /// <summary>The node's session.</summary>
+    public SessionLine Session { get; }
+
+    /// <summary>What the errors of its writes say.</summary>
+    public WriteObstacles Obstacles { get; } = new();
 
     /// <summary>Called for each command of a client that fails.</summary>
     public Action<PendingCommand>? Failed { get; init; }
 
     /// <summary>Whether no write is waiting or in flight.</summary>
-    public bool IsEmpty => !AnyWaiting && _inflight.Count == 0 && _waitingForSession.Count == 0;
+    public bool IsEmpty => !AnyWaiting && _inflight.Count == 0 && Session.Waiting.Count == 0;
 
     /// <summary>Whether a command waits for a leader.</summary>
     public bool AnyWaiting => WaitingCount > 0;
@@ -51,25 +55,11 @@ internal sealed class PendingWrites
     /// <summary>Whether users' writes stay queued, while the commands that keep the cluster running pass.</summary>
     public bool HoldsUserWrites { get; set; }
 
-    /// <summary>Whether a leader is known. If so, a write that cannot start is reported as delayed by load.</summary>
-    public bool HasLeader { get; set; }
-
-    /// <summary>
-    /// Why the node reaches no leader or gets no response, for error messages; null if that is not known.
-    /// </summary>
-    public string? WhyUnserved { get; set; }
-
-    /// <inheritdoc cref="NodeFacts.RenewsLogin"/>
-    public bool RenewsLogin { get; set; }
-
     /// <summary>
     /// When a server last reported that it is still receiving this node's batches. The time until a batch is resent
     /// counts from then.
     /// </summary>
     public TimeSpan ReceivedAt { get; set; }
-
-    /// <summary>How the node serves, for errors that name its damage.</summary>
-    public ServingState Serving { get; set; } = ServingState.Current;
 
     /// <inheritdoc cref="Permits{T}.Lines"/>
     public IReadOnlyList<WaitingLine<PendingCommand>> Lines => _permits.Lines;
@@ -119,7 +109,7 @@ internal sealed class PendingWrites
         var batch = new CommandBatch();
         var commands = new List<PendingCommand>();
         int bytes = 0;
-        while (commands.Count < _limits.BatchCommandsMaximum && PrepareFirst(permit) is { } command)
+        while (commands.Count < _limits.BatchCommandsMaximum && Session.PrepareFirst(permit) is { } command)
         {
             int size = command.Bytes + CommandOverheadBytes;
             if (commands.Count > 0
@@ -130,7 +120,8 @@ internal sealed class PendingWrites
 
             bytes += size;
             _permits.Grant(permit, command);
-            Number(command);
+            command.SendCount++;
+            Session.Number(command);
             batch.Commands.Add(command.Command);
             commands.Add(command);
         }
@@ -178,7 +169,7 @@ internal sealed class PendingWrites
         if (batch is InflightBatch { Permit: var permit })
         {
             _lastApplied = (batchId, now);
-            _isLeaderOverloaded = false;
+            Obstacles.IsLeaderOverloaded = false;
             _permits.Measure(permit, now);
             _gathering.Applied(batch, now);
         }
@@ -196,7 +187,7 @@ internal sealed class PendingWrites
     /// </summary>
     public void LeaderChanged(LeaderKnown leader)
     {
-        _isLeaderOverloaded = false;
+        Obstacles.IsLeaderOverloaded = false;
         ulong[] lost =
         [
             .. _inflight.Where(b => b.Value.State != InflightState.Proposed && b.Value.SentTo != leader)
@@ -238,7 +229,7 @@ internal sealed class PendingWrites
             command.Command.Session = null;
         }
 
-        _session.Become(0);
+        Session.Become(0);
         Requeue(waiting);
     }
 
@@ -246,13 +237,13 @@ internal sealed class PendingWrites
     public void Expire(TimeSpan now)
     {
         _permits.Expire(now);
-        _waitingForSession.TakeExpired(now, c => c.Deadline <= now).ForEach(c => Refuse(c, isHeld: false));
+        Session.Waiting.TakeExpired(now, c => c.Deadline <= now).ForEach(c => Refuse(c, isHeld: false));
         foreach (InflightBatch batch in _inflight.Values.Where(b => b.NextDeadline <= now))
         {
             // The others of its batch may have more time.
             foreach (PendingCommand command in batch.Commands.Where(c => !c.IsRegistration && c.Deadline <= now))
             {
-                Fail(command, WriteOutcomes.Unanswered(WhyUnserved));
+                Fail(command, WriteOutcomes.Unanswered(Obstacles.WhyUnserved));
             }
 
             batch.NextDeadline = InflightBatch.NextAfter(batch.Commands, now);
@@ -283,7 +274,7 @@ internal sealed class PendingWrites
             }
         }
 
-        RequeueWaitingForSession();
+        Requeue(Session.Release());
     }
 
     /// <summary>
@@ -356,7 +347,7 @@ internal sealed class PendingWrites
             || (batch.Commands.Count > 1 && batch.Commands.Any(c => MayPassAlone(c, outcome))))
         {
             _order.NoteRequeued();
-            _isLeaderOverloaded |= outcome == BatchOutcome.Overloaded;
+            Obstacles.IsLeaderOverloaded |= outcome == BatchOutcome.Overloaded;
             if (outcome == BatchOutcome.NotTaken && _inflight.ContainsKey(batch.After))
             {
                 // The preceding batch may be lost, and all writes now wait for it. A batch that did reach the leader
@@ -385,7 +376,7 @@ internal sealed class PendingWrites
             NotApplied(batch, outcome, mayRepeat);
         }
 
-        RequeueWaitingForSession();
+        Requeue(Session.Release());
     }
 
     private static InflightState InitialState(LeaderKnown leader, List<PendingCommand> commands)
@@ -436,7 +427,7 @@ internal sealed class PendingWrites
             {
                 Fail(command, command.SendCount > 0
                     ? WriteOutcomes.Unknown()
-                    : WriteOutcomes.Failure(outcome, command.Command, Serving.Damage));
+                    : WriteOutcomes.Failure(outcome, command.Command, Obstacles.Serving.Damage));
             }
         }
     }
@@ -453,16 +444,12 @@ internal sealed class PendingWrites
                 if (!command.IsDone)
                 {
                     command.IsDone = true;
-                    _session.Become(result.SessionId);
+                    Session.Become(result.SessionId);
                 }
             }
             else if (result.Refusal == CommandRefusal.SessionExpired && !command.IsDone)
             {
-                if (command.Command.Session?.Id == _session.Id)
-                {
-                    _session.Become(0);
-                }
-
+                Session.Expired(command);
                 if (command.SendCount > 1)
                 {
                     Fail(command, WriteOutcomes.Expired());
@@ -515,73 +502,7 @@ internal sealed class PendingWrites
         }
     }
 
-    // The first command that can be sent. Session commands wait in another line while there is no session.
-    private PendingCommand? PrepareFirst(Permit permit)
-    {
-        while (_permits.Peek(permit) is { } command)
-        {
-            if (!command.UsesSession || command.Command.Session is not null || _session.HasCapacity)
-            {
-                return command;
-            }
-
-            _permits.Remove(command);
-            _waitingForSession.Add(command);
-            Register();
-        }
-
-        return null;
-    }
-
-    private PendingCommand[] TakeAllWaiting() => [.. _permits.TakeAll(), .. _waitingForSession.TakeAll()];
-
-    private void Number(PendingCommand command)
-    {
-        command.SendCount++;
-        if (command.UsesSession && command.Command.Session is null)
-        {
-            command.Command.Session = new SessionRequest
-            {
-                Id = _session.Id,
-                Sequence = _session.TakeSequence(),
-                AnsweredThrough = _session.AnsweredThrough,
-            };
-        }
-    }
-
-    // Requeues the commands that wait for a session: there is one now, or another must be registered.
-    private void RequeueWaitingForSession()
-    {
-        if (_waitingForSession.Count == 0)
-        {
-            return;
-        }
-
-        if (!_session.HasCapacity)
-        {
-            Register();
-            return;
-        }
-
-        Requeue(_waitingForSession.TakeAll());
-    }
-
-    private void Register()
-    {
-        if (_session.Id == 0 && !_session.IsRegistering && _waitingForSession.First is { } first)
-        {
-            _session.IsRegistering = true;
-            var register = new Command { SessionRegister = new SessionRegisterCommand { OutlastsLogin = RenewsLogin } };
-            TimeSpan timeout = first.Deadline - first.ArrivedAt;
-
-            // It has no arrival number, and so goes first.
-            _permits.PutBack(new PendingCommand(register, register.CalculateSize(), null, timeout)
-            {
-                Lane = Lane.Upkeep,
-                ArrivedAt = first.ArrivedAt,
-            });
-        }
-    }
+    private PendingCommand[] TakeAllWaiting() => [.. _permits.TakeAll(), .. Session.Waiting.TakeAll()];
 
     private void Requeue(IEnumerable<PendingCommand> commands)
     {
@@ -591,32 +512,7 @@ internal sealed class PendingWrites
         }
     }
 
-    private void Refuse(PendingCommand command, bool isHeld) => Fail(command, WhyRefused(command, isHeld));
-
-    private HarmonyException WhyRefused(PendingCommand command, bool isHeld)
-    {
-        if (command.HasStarted)
-        {
-            return WriteOutcomes.Unanswered(WhyUnserved);
-        }
-
-        if (!HasLeader)
-        {
-            return WriteOutcomes.NoLeader(WhyUnserved);
-        }
-
-        if (Serving.Stall == Stall.Waiting)
-        {
-            return WriteOutcomes.Damaged(Serving.Damage!, wasSent: false);
-        }
-
-        if (_isLeaderOverloaded)
-        {
-            return WriteOutcomes.Failure(BatchOutcome.Overloaded, command.Command);
-        }
-
-        return isHeld && WhyUnserved is null ? WriteOutcomes.NotStarted() : WriteOutcomes.NoLeader(WhyUnserved);
-    }
+    private void Refuse(PendingCommand command, bool isHeld) => Fail(command, Obstacles.Explain(command, isHeld));
 
     private void Fail(PendingCommand command, HarmonyException failure)
     {
@@ -633,11 +529,11 @@ internal sealed class PendingWrites
         }
 
         command.IsDone = true;
-        _session.IsRegistering = false;
+        Session.RegistrationFailed();
         if (failure is DiskSpaceException or InvalidRequestException)
         {
             // The failure of the registration also fails the requests that wait for the session.
-            foreach (PendingCommand waiting in _waitingForSession.TakeAll())
+            foreach (PendingCommand waiting in Session.Waiting.TakeAll())
             {
                 Fail(waiting, failure);
             }
@@ -652,11 +548,7 @@ internal sealed class PendingWrites
         }
 
         command.IsDone = true;
-        if (command.Command.Session is { } session && session.Id == _session.Id)
-        {
-            _session.Answered(session.Sequence);
-        }
-
+        Session.Answered(command);
         _reply(command.Requester!, response);
     }
 

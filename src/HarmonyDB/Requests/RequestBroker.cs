@@ -134,8 +134,8 @@ internal sealed class RequestBroker
 
         _cluster = Node.ClusterId;
         _writes.HoldsUserWrites = HoldsUserWrites;
-        _writes.Serving = Node.Serving;
-        _writes.RenewsLogin = Node.RenewsLogin;
+        _writes.Obstacles.Serving = Node.Serving;
+        _writes.Session.RenewsLogin = Node.RenewsLogin;
         if (Node.Serving is { Stall: Stall.NeedsOperator, Damage: { } damage })
         {
             _writes.FailAll(damage);
@@ -177,8 +177,8 @@ internal sealed class RequestBroker
     {
         _leader = leader;
         _sendFrom = TimeSpan.Zero;
-        _writes.HasLeader = leader.IsSelf || leader.Address is not null;
-        if (_writes.HasLeader)
+        _writes.Obstacles.HasLeader = leader.IsSelf || leader.Address is not null;
+        if (_writes.Obstacles.HasLeader)
         {
             _writes.LeaderChanged(leader);
             _reads.LeaderChanged();
@@ -262,7 +262,7 @@ internal sealed class RequestBroker
     /// <summary>Event: time has passed.</summary>
     public void Tick()
     {
-        _writes.WhyUnserved = Node.WhyUnserved;
+        _writes.Obstacles.WhyUnserved = Node.WhyUnserved;
         _writes.ReceivedAt = Node.ReceivedAt;
         if (Node.IsLoginRejected)
         {

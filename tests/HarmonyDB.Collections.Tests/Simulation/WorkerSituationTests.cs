@@ -13,12 +13,9 @@ public sealed class WorkerSituationTests
     {
         ["a short outage with a backlog"] = new(w => Outage(w, items: 500, seconds: 10), Attempts: 3),
         ["a longer outage with a backlog"] = new(w => Outage(w, items: 800, seconds: 40), Attempts: 5),
-        ["a small backlog without the free first retry"] =
-            new(w => Outage(w, items: 10, seconds: 27), Attempts: 5, FreeFirstRetry: false),
         ["an outage of all nodes"] = new(w => Outage(w, items: 500, seconds: 40), Attempts: 3, Nodes: 3),
         ["an outage reads the backlog only a few times"] = new(OutageReadsLittle),
         ["an outage spares the items with few attempts left"] = new(FewestAttemptsFirst, Attempts: 3),
-        ["failing items without the trickle"] = new(AllFailAtFullSpeed, Attempts: 3, Trickles: false),
         ["new items keep failing"] = new(NewItemsKeepFailing, Attempts: 3),
         ["one broken node"] = new(OneBrokenNode, Attempts: 2, Nodes: 3),
         ["flaky items beside a broken node"] = new(FlakyBesideBrokenNode, Attempts: 3, Nodes: 2),
@@ -32,8 +29,6 @@ public sealed class WorkerSituationTests
         ["a handler's own retries"] = new(OwnRetries, Attempts: 3, Nodes: 2),
         ["a handler's own retries beside a busy node"] = new(RetriesBesideBusyNode, Nodes: 2, Slots: 1),
         ["a handler's own retries after an outage"] = new(w => Outage(w, 100, 5, Does.RetryTwice), Attempts: 5),
-        ["a handler's own retries after an outage, without the free first retry"] =
-            new(w => Outage(w, 100, 5, Does.RetryTwice), Attempts: 5, FreeFirstRetry: false),
         ["a full store"] = new(FullStore, Attempts: 2),
         ["a handler hangs"] = new(HandlerTimesOut, Attempts: 2, Timeout: 5),
         ["a long handler keeps its claim"] = new(LongHandler, Nodes: 2),
@@ -67,8 +62,6 @@ public sealed class WorkerSituationTests
             var options = new HarmonyWorkerOptions
             {
                 MaxConcurrency = row.Slots,
-                TrickleRetries = row.Trickles,
-                FreeFirstRetry = row.FreeFirstRetry,
                 Timeout = row.Timeout > 0 ? TimeSpan.FromSeconds(row.Timeout) : null,
             };
             for (int node = 0; node < row.Nodes; node++)
@@ -120,13 +113,6 @@ public sealed class WorkerSituationTests
         world.Enqueue(50);
         world.Run(40);
         Outage(world, items: 50, seconds: 55);
-    }
-
-    private static void AllFailAtFullSpeed(WorkerWorld world)
-    {
-        Work[] bad = world.Enqueue(100, Does.Fail);
-        Assert.True(world.Drains(4));
-        Assert.Equal(bad, world.DeadLetters());
     }
 
     private static void NewItemsKeepFailing(WorkerWorld world)
@@ -367,7 +353,5 @@ public sealed class WorkerSituationTests
         int Slots = 8,
         double RetryDelay = 1,
         double Timeout = 0,
-        int JobAttempts = 0,
-        bool Trickles = true,
-        bool FreeFirstRetry = true);
+        int JobAttempts = 0);
 }

@@ -44,7 +44,7 @@ public sealed class MigrationCrashTests
             foreach (CrashImage image in CrashRunner.Images(model, prefix, MaxEnumeratedImages, DrawnImages))
             {
                 using SimulatedDisk disk = image.ToDisk(seed: 1);
-                using NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid);
+                using NodeFiles files = DirectoryOpener.Open(Settings, disk, Guid.NewGuid);
                 int stored = files.Keyspace.ClusterVersion;
                 int logged = files.Restore(Settings.Self).Configuration!.Version;
                 Replay(files);
@@ -62,7 +62,7 @@ public sealed class MigrationCrashTests
     // Returns the number of disk operations after which the new version is durable in the log.
     private static int Migrate(RecordingDisk disk)
     {
-        using NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid);
+        using NodeFiles files = DirectoryOpener.Open(Settings, disk, Guid.NewGuid);
         byte[] raised = files.Restore(Settings.Self).Configuration!.WithVersion(ClusterVersion.V2).ToPayload();
         var entry = new LogEntry(
             files.Log.LastIndex + 1, files.Log.HardState.Term, (byte)EntryKind.Configuration, raised);

@@ -278,12 +278,11 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
     // The directory has authentication on, events 4 to 10 of "small", of which the even ones have a tag, and one more.
     [Fact]
-    public async Task DirectoryOfTheLastRelease_IsProjected_BeforeAndAfterTheClusterVersionRises()
+    public async Task DirectoryOfAnOldRelease_IsProjected()
     {
         const string Settings = """
             limits { max-request-bytes = 64KiB, request-timeout = 30s }
             log.segment-bytes = 256KiB
-            cluster.auto-upgrade = off
             """;
         ReleasedArchive.Extract("0.2.0", _nodes.Root);
         ActorSystem system = await _nodes.StartAsync(akka => akka
@@ -292,13 +291,9 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
             .WithHarmonyProjection(_ => new Chain(Name) { Tag = "even" }));
         var projections = new HarmonyProjections(system);
         var plugins = new Plugins(system);
-        HarmonyDb database = HarmonyDb.Get(system);
 
         await plugins.WriteTaggedAsync("even", "small", 11, "e12");
         Assert.Equal(Link.Of("e4", "e6", "e8", "e10", "e12"), await projections.LinkAsync(Name));
-        Assert.Equal(2, (await database.StatusAsync()).ClusterVersion);
-
-        Assert.Equal(Messages.ClusterVersion.Newest, await database.FinalizeUpgradeAsync());
         await plugins.WriteTaggedAsync("even", "small", 12, "e14");
         Assert.Equal(Link.Of("e4", "e6", "e8", "e10", "e12", "e14"), await projections.LinkAsync(Name));
         Assert.Null((await projections.StatusAsync(Name)).MissedPosition);

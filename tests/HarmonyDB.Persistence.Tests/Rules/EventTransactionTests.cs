@@ -253,8 +253,6 @@ public sealed class EventTransactionTests(SharedNodes nodes)
         ReleasedArchive.Extract("0.2.0", own.Root);
         var shop = new Shop(new Plugins(await own.StartAsync(
             akka => akka.WithHarmonyDb(own.In("data", "cluster.auto-upgrade = off")).WithHarmonyPersistence())));
-        shop.AddRule(pending: true);
-        await shop.Plugins.Start("user-1").PersistAsync("@pending");
         (long, long, long) before = await shop.CountAsync();
 
         var failure =

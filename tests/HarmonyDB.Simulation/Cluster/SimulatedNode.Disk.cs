@@ -239,7 +239,7 @@ internal sealed partial class SimulatedNode
         Begin(open());
     }
 
-    private NodeFiles Open() => NodeFiles.Open(_settings, Disk.Device, _random.NextGuid, Note);
+    private NodeFiles Open() => DirectoryOpener.Open(_settings, Disk.Device, _random.NextGuid, Note);
 
     private void Note(string text) => _simulation.Note(Number, text);
 

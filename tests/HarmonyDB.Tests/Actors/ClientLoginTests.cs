@@ -56,30 +56,10 @@ public sealed class ClientLoginTests() : ClientScenario("")
     }
 
     [Fact]
-    public void SessionOfVersion7_HasRecordedTheRejection_AndIsReplacedAfterTheUpgrade()
+    public void SessionThatEndsWithItsLogin_HasRecordedTheRejection()
     {
         Answer(Begin(OldKind), Outdated);
         Assert.Equal(Outdated, User.ExpectMsg<CommandResponse>().Result);
-
-        RenewsLogin = true;
-        SubmitOnce("b");
-
-        Assert.True(Assert.Single(Commands(Peer.ExpectMsg<ForwardedBatch>())).SessionRegister.OutlastsLogin);
-    }
-
-    [Fact]
-    public void SessionOfVersion7_ThatIsNeverIdle_IsReplacedToo()
-    {
-        ForwardedBatch inFlight = Begin(OldKind);
-        RenewsLogin = true;
-        SubmitOnce("b");
-        Answer(inFlight, new CommandResult());
-
-        ForwardedBatch registration = Peer.ExpectMsg<ForwardedBatch>();
-        Assert.True(Assert.Single(Commands(registration)).SessionRegister.OutlastsLogin);
-        Answer(registration, new CommandResult { SessionId = NewKind });
-
-        Assert.Equal(NewKind, Assert.Single(Commands(Peer.ExpectMsg<ForwardedBatch>())).Session.Id);
     }
 
     private static IEnumerable<Command> Commands(ForwardedBatch batch) =>

@@ -94,7 +94,7 @@ public abstract class RaftScenario : TestKit
     /// </summary>
     internal void Given(HardState hardState, params (ulong Index, ulong Term)[] entries)
     {
-        using NodeFiles files = NodeFiles.Open(_settings, Disk, () => BirthId(1));
+        using NodeFiles files = DirectoryOpener.Open(_settings, Disk, () => BirthId(1));
         var configuration = ClusterConfiguration.Initial(ClusterId,
         [
             .. _settings.Members.Select(
@@ -112,7 +112,7 @@ public abstract class RaftScenario : TestKit
     /// <summary>Starts the node on what the disk has.</summary>
     internal void Start()
     {
-        _files = NodeFiles.Open(_settings, Wrap(Disk), () => BirthId(1));
+        _files = DirectoryOpener.Open(_settings, Wrap(Disk), () => BirthId(1));
         ReplicaRestore restore = _files.Restore(_settings.Self);
         var options = new ReplicaOptions(
             [.. _settings.Members.Select(m => new NodeIdentity(m.Name, m.RaftAddress, m.ClientUrls, default, 0, 0))],

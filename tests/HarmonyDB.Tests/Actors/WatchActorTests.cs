@@ -21,7 +21,7 @@ public sealed class WatchActorTests : TestKit
     public WatchActorTests()
         : base(TestSettings.ForActors)
     {
-        _files = NodeFiles.Open(
+        _files = DirectoryOpener.Open(
             FolderFixture.SettingsWith($"harmony.store.max-readers = {Readers}"), FolderFixture.Member(), Guid.NewGuid);
     }
 

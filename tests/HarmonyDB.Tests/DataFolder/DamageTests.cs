@@ -43,7 +43,7 @@ public sealed class DamageTests
         byte[] identity = Read(disk, IdentityPath);
         var told = new List<string>();
 
-        using (NodeFiles files = NodeFiles.Open(Settings, disk, () => BirthId(2), told.Add))
+        using (NodeFiles files = DirectoryOpener.Open(Settings, disk, () => BirthId(2), told.Add))
         {
             Assert.Equal(new StoredIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
             ReplicaRestore restore = Restore(files);
@@ -78,7 +78,7 @@ public sealed class DamageTests
         DamageLog(disk);
         byte[] log = Read(disk, Segments(disk)[0]);
 
-        string refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(Stays, disk, Guid.NewGuid)).Message;
+        string refusal = Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(Stays, disk, Guid.NewGuid)).Message;
 
         Assert.Contains(Segments(disk)[0], refusal, StringComparison.Ordinal);
         Assert.Contains("at byte 4096", refusal, StringComparison.Ordinal);
@@ -155,7 +155,7 @@ public sealed class DamageTests
         using SimulatedDisk disk = Member(5, others: Others);
         DamageLog(disk);
         IdentityFile.Write(disk, DataDirectory, new StoredIdentity(Discovers.Name, BirthId(1), ClusterId, 1));
-        using NodeFiles files = NodeFiles.Open(Discovers, disk, () => BirthId(2));
+        using NodeFiles files = DirectoryOpener.Open(Discovers, disk, () => BirthId(2));
         Assert.Equal((ClusterId, 1ul), files.Identity.Replaces);
     }
 
@@ -250,7 +250,7 @@ public sealed class DamageTests
         DamageStore(disk);
         byte[] store = Read(disk, StorePath);
 
-        using NodeFiles files = NodeFiles.Open(Alone, disk, Guid.NewGuid);
+        using NodeFiles files = DirectoryOpener.Open(Alone, disk, Guid.NewGuid);
         ReplicaRestore restore = Restore(files);
 
         Assert.Equal(
@@ -303,7 +303,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Shortened(Others);
         DamageStore(disk);
-        string refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(Stays, disk, Guid.NewGuid)).Message;
+        string refusal = Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(Stays, disk, Guid.NewGuid)).Message;
         Assert.Contains("it cannot rebuild the store", refusal, StringComparison.Ordinal);
         AssertVotesWithoutItsStore(disk);
     }
@@ -339,7 +339,7 @@ public sealed class DamageTests
 
         disk.FlipBits(StorePath, ((long)page * 4096) + 100, (byte)(isGone ? 1 : 2));
 
-        Assert.Equal(isGone, Record.Exception(() => NodeFiles.Open(Stays, disk, Guid.NewGuid).Dispose()) is null);
+        Assert.Equal(isGone, Record.Exception(() => DirectoryOpener.Open(Stays, disk, Guid.NewGuid).Dispose()) is null);
         using NodeFiles again = Open(disk);
         Assert.Equal((isGone, 301ul), (again.Findings.Damage is null, again.Keyspace.AppliedIndex));
     }
@@ -370,7 +370,7 @@ public sealed class DamageTests
         using SimulatedDisk disk = Shortened();
         Quarantine.MarkStore(disk, DataDirectory);
 
-        using NodeFiles files = NodeFiles.Open(Alone, disk, Guid.NewGuid);
+        using NodeFiles files = DirectoryOpener.Open(Alone, disk, Guid.NewGuid);
 
         Assert.Equal(301ul, files.Keyspace.AppliedIndex);
     }
@@ -383,7 +383,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Shortened(Others);
         var told = new List<string>();
-        using NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add);
+        using NodeFiles files = DirectoryOpener.Open(Settings, disk, Guid.NewGuid, told.Add);
         string[] names = [.. Enumerable.Range(1, 12).Select(number => $"{number}-store.hdb"), "1-notes.txt"];
         disk.CreateDirectory(QuarantineDirectory);
         Array.ForEach(names, name => Write(disk, Path.Combine(QuarantineDirectory, name), new byte[4096]));
@@ -404,7 +404,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Shortened(Others);
         var told = new List<string>();
-        using NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add);
+        using NodeFiles files = DirectoryOpener.Open(Settings, disk, Guid.NewGuid, told.Add);
         disk.CreateDirectory(QuarantineDirectory);
         Write(disk, Path.Combine(QuarantineDirectory, "1-store.hdb"), new byte[100_000]);
         disk.CapacityBytes = disk.UsedBytes + 150_000;
@@ -423,7 +423,7 @@ public sealed class DamageTests
         disk.CapacityBytes = disk.UsedBytes;
         var told = new List<string>();
 
-        NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add).Dispose();
+        DirectoryOpener.Open(Settings, disk, Guid.NewGuid, told.Add).Dispose();
 
         AssertDeletionsAreLogged(["1-store.hdb"], told);
     }
@@ -433,7 +433,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Shortened(Others);
         var told = new List<string>();
-        NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid, told.Add);
+        NodeFiles files = DirectoryOpener.Open(Settings, disk, Guid.NewGuid, told.Add);
         files.Dispose();
         disk.CreateDirectory(QuarantineDirectory);
         Write(disk, Path.Combine(QuarantineDirectory, "1-store.hdb"), new byte[4096]);
@@ -465,7 +465,7 @@ public sealed class DamageTests
         Write(disk, Path.Combine(QuarantineDirectory, "7-removed-store.hdb"), new byte[4096]);
         var told = new List<string>();
 
-        NodeFiles.Open(Discovers, disk, () => BirthId(2), told.Add).Dispose();
+        DirectoryOpener.Open(Discovers, disk, () => BirthId(2), told.Add).Dispose();
 
         AssertDeletionsAreLogged(["7-removed-store.hdb"], told);
     }
@@ -557,7 +557,7 @@ public sealed class DamageTests
         byte[][] before = [.. paths.Select(p => ReadIfPossible(disk, p))];
         for (int start = 0; start < 2; start++)
         {
-            string refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(settings, disk, Guid.NewGuid))
+            string refusal = Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(settings, disk, Guid.NewGuid))
                 .Message;
             Assert.All(why, w => Assert.Contains(w, refusal, StringComparison.Ordinal));
             Assert.Equal(before, paths.Select(p => ReadIfPossible(disk, p)));

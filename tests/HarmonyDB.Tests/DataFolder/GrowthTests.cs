@@ -132,5 +132,5 @@ public sealed class GrowthTests : IDisposable
     }
 
     private NodeFiles Open(string settings = "") =>
-        NodeFiles.Open(TestSettings.Read(settings), _disk, () => FolderFixture.BirthId(1));
+        DirectoryOpener.Open(TestSettings.Read(settings), _disk, () => FolderFixture.BirthId(1));
 }

@@ -51,7 +51,7 @@ public sealed class NodeFilesTests
     {
         using SimulatedDisk disk = Member();
         DataFolderException refusal = Assert.Throws<DataFolderException>(
-            () => NodeFiles.Open(SettingsWith("harmony.name = n2"), disk, Guid.NewGuid));
+            () => DirectoryOpener.Open(SettingsWith("harmony.name = n2"), disk, Guid.NewGuid));
         Assert.Contains("\"n1\"", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("\"n2\"", refusal.Message, StringComparison.Ordinal);
         AssertOpens(disk);
@@ -65,7 +65,7 @@ public sealed class NodeFilesTests
             "harmony.cluster { members-from-akka-cluster = on, members = [{ name = n1, "
             + "raft-address = \"127.0.0.1:4053\" }] }");
 
-        using NodeFiles files = NodeFiles.Open(settings, disk, Guid.NewGuid);
+        using NodeFiles files = DirectoryOpener.Open(settings, disk, Guid.NewGuid);
 
         NodeIdentity identity = files.Restore(settings.Self).Identity;
         Assert.Equal(("127.0.0.1:4053", 1ul), (identity.Name, identity.MemberId));
@@ -169,8 +169,8 @@ public sealed class NodeFilesTests
         var settings = SettingsWith(
             $"harmony.name = {name}\nharmony.cluster.members = [{{ name = {name}, raft-address = \"127.0.0.1:1\" }}]");
         using var disk = new SimulatedDisk();
-        NodeFiles.Open(settings, disk, Guid.NewGuid).Dispose();
-        using NodeFiles again = NodeFiles.Open(settings, disk, Guid.NewGuid);
+        DirectoryOpener.Open(settings, disk, Guid.NewGuid).Dispose();
+        using NodeFiles again = DirectoryOpener.Open(settings, disk, Guid.NewGuid);
         Assert.Equal(name, again.Identity.Name);
     }
 

@@ -180,7 +180,7 @@ public sealed class SystemFolderTests : IDisposable
     }
 
     private static NodeFiles Open(string directory) =>
-        NodeFiles.Open(
+        DirectoryOpener.Open(
             FolderFixture.SettingsWith($"harmony.data-dir = {HoconPath.Quote(directory)}"),
             new SystemDisk(),
             Guid.NewGuid);

@@ -60,7 +60,10 @@ public sealed class SecondReleaseFilesTests : IDisposable
     {
         await RunAsync("data", "harmony.cluster.auto-upgrade = off", async database =>
         {
-            await database.Streams().AppendAsync(new AppendRequest("later", [new StreamEvent(1, "x"u8.ToArray())]));
+            var later = new AppendRequest("later", [new StreamEvent(1, "x"u8.ToArray())]);
+            var refusal =
+                await Assert.ThrowsAsync<ClusterVersionException>(() => database.Streams().AppendAsync(later));
+            Assert.Contains("harmony upgrade finalize", refusal.Message, StringComparison.Ordinal);
             Assert.Equal(ClusterVersion.V2, (await database.StatusAsync()).ClusterVersion);
         });
 

@@ -56,18 +56,13 @@ public sealed class RemoteClientActorTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Range_IsBinary_OnlyForAMemberThatHasSaidSo(bool hasBinaryReads)
+    public void Member_OfAReleaseWithoutBinaryReads_IsNotUsed(bool hasBinaryReads)
     {
-        var channel = new MemberChannel("a", "a", ActorRefs.Nobody, ActorRefs.Nobody);
-        channel.Receive(new MemberFrames { Sequence = 1, State = new() { HasBinaryReads = hasBinaryReads } });
-        byte[] request = RemoteMethod.Encode(new RangeRequest("key"u8.ToArray()) { Limit = 7 });
-        var opening = new ClientFrame { IsBinary = true, Request = ByteString.CopyFrom(request) };
+        var member = new MemberState { ClusterId = 7, ClusterVersion = 7, HasBinaryReads = hasBinaryReads };
+        var database = new UsedDatabase(pinnedClusterId: 0);
 
-        channel.Open(new RemoteCall(RemoteMethods.Range, opening));
-
-        Assert.Equal(hasBinaryReads, opening.IsBinary);
-        Assert.Equal(hasBinaryReads, opening.Request[0] != '{');
-        Assert.Equal(7, RemoteMethod.Decode<RangeRequest>(new(opening.Request.Memory), hasBinaryReads).Limit);
+        Assert.Equal(hasBinaryReads, database.Accepts(member));
+        Assert.True(hasBinaryReads || database.Explain(member)!.Contains("before 0.10.0", StringComparison.Ordinal));
     }
 
     private sealed class Member : ICanTell

@@ -54,9 +54,8 @@ internal static class RemoteContract
 
     private static string ResendAs<T>(string json)
     {
-        T decoded = RemoteMethod.Decode<T>(new(Encoding.UTF8.GetBytes(json)), isBinary: false);
-        T received = RemoteMethod.Decode<T>(new(RemoteMethod.Encode(decoded)), isBinary: true);
-        return Encoding.UTF8.GetString(RemoteMethod.Encode(received, isBinary: false));
+        T decoded = JsonSerializer.Deserialize<T>(json, RemoteMethod.Json)!;
+        return JsonSerializer.Serialize(RemoteMethod.Decode<T>(new(RemoteMethod.Encode(decoded))), RemoteMethod.Json);
     }
 
     private static IEnumerable<string> Failures()

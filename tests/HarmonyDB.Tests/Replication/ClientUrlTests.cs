@@ -41,10 +41,10 @@ public sealed class ClientUrlTests
     }
 
     [Fact]
-    public void Restart_InAClusterOfVersion1_PublishesWithoutRaisingTheVersion()
+    public void Restart_InAClusterOfTheLastRelease_PublishesWithoutRaisingTheVersion()
     {
         var cluster = new ReplicaCluster("n1", "n2", "n3");
-        cluster.Releases["n3"] = 1;
+        cluster.Releases["n3"] = HarmonyDB.Messages.ClusterVersion.Oldest;
         cluster.Wipe("n3", birth: 3);
         cluster.Run(AWhile);
 
@@ -52,7 +52,7 @@ public sealed class ClientUrlTests
         cluster.Run(AWhile);
 
         Assert.Equal(Urls, UrlsOf("n2", cluster["n3"]));
-        Assert.Equal(1, cluster["n3"].Replica.View.Configuration!.Version);
+        Assert.Equal(HarmonyDB.Messages.ClusterVersion.Oldest, cluster["n3"].Replica.View.Configuration!.Version);
     }
 
     [Fact]

@@ -9,13 +9,15 @@ namespace HarmonyDB.Tests.Replication;
 /// <summary>When the cluster version rises, and what becomes of nodes that are too old.</summary>
 public sealed class ClusterVersionTests
 {
+    private const int Last = ClusterVersion.Oldest;
+
     private static readonly string[] Names = ["n1", "n2", "n3"];
     private static readonly TimeSpan AWhile = TimeSpan.FromSeconds(5);
 
     [Theory]
     [InlineData(ClusterVersion.Newest)]
-    [InlineData(1, "n1")]
-    [InlineData(1, "n3")]
+    [InlineData(Last, "n1")]
+    [InlineData(Last, "n3")]
     public void Bootstrap_StartsAtTheNewestVersionOfAllFounders(int expected, params string[] old)
     {
         ReplicaCluster cluster = Start(old);
@@ -32,8 +34,8 @@ public sealed class ClusterVersionTests
 
         Upgrade(cluster, "n1");
         Upgrade(cluster, "n2");
-        AssertVersion(1, cluster);
-        Assert.Equal(["n3 (supports version 1)"], LocalVersionGate.MembersBelow(2, cluster["n1"].Replica.View));
+        AssertVersion(Last, cluster);
+        Assert.Equal(["n3 (supports version 9)"], LocalVersionGate.MembersBelow(10, cluster["n1"].Replica.View));
         Upgrade(cluster, "n3");
 
         AssertVersion(ClusterVersion.Newest, cluster);
@@ -47,13 +49,13 @@ public sealed class ClusterVersionTests
         ReplicaCluster cluster = Start("n3");
         cluster.Change(new AddMember(ReplicaCluster.Address("n4"), IsLearner: true));
         Upgrade(cluster, "n3");
-        AssertVersion(1, cluster);
-        Assert.Equal(["n4:4053 (not heard from)"], LocalVersionGate.MembersBelow(2, cluster.Leader.Replica.View));
+        AssertVersion(Last, cluster);
+        Assert.Equal(["n4:4053 (not heard from)"], LocalVersionGate.MembersBelow(10, cluster.Leader.Replica.View));
 
-        cluster.Releases["n4"] = 1;
+        cluster.Releases["n4"] = Last;
         cluster.Join("n4");
         cluster.Run(AWhile);
-        AssertVersion(1, cluster);
+        AssertVersion(Last, cluster);
 
         Upgrade(cluster, "n4");
         AssertVersion(ClusterVersion.Newest, cluster);
@@ -73,7 +75,7 @@ public sealed class ClusterVersionTests
         cluster.Holding.Clear();
         Upgrade(cluster, "n3");
 
-        AssertVersion(1, cluster);
+        AssertVersion(Last, cluster);
         Assert.Equal(ChangeOutcome.MembersTooOld, cluster.Change(new FinalizeUpgrade()).Outcome);
     }
 
@@ -87,7 +89,7 @@ public sealed class ClusterVersionTests
         Upgrade(cluster, "n3");
         cluster.Transfer(new MemberId(2));
         cluster.Run(AWhile);
-        AssertVersion(1, cluster);
+        AssertVersion(Last, cluster);
 
         Assert.Equal(ChangeOutcome.Done, cluster.Change(new FinalizeUpgrade()).Outcome);
 
@@ -100,7 +102,7 @@ public sealed class ClusterVersionTests
         ReplicaCluster cluster = Start();
         cluster.Change(new AddMember(ReplicaCluster.Address("n4"), IsLearner: true));
 
-        cluster.Releases["n4"] = 1;
+        cluster.Releases["n4"] = Last;
         cluster.Join("n4");
         cluster.Run(AWhile);
 
@@ -114,7 +116,7 @@ public sealed class ClusterVersionTests
     {
         ReplicaCluster cluster = Start();
         string name = ReplicaCluster.Follower(cluster);
-        cluster.Releases[name] = 1;
+        cluster.Releases[name] = Last;
         cluster.Restart(name);
 
         // Even if its Hello messages are lost at first.
@@ -132,12 +134,30 @@ public sealed class ClusterVersionTests
         Assert.Empty(cluster[name].StopReasons);
     }
 
+    [Fact]
+    public void Peer_OfAReleaseBeforeTheLast_GetsNothing_AndTheLeaderNamesTheRemedy()
+    {
+        ReplicaCluster cluster = Start(Names);
+        string name = ReplicaCluster.Follower(cluster);
+        cluster.Releases[name] = Last - 1;
+        cluster.Restart(name);
+        cluster.Run(AWhile);
+        int entries = cluster[name].Log.Count;
+
+        cluster.Write(3);
+
+        Assert.Equal(entries, cluster[name].Log.Count);
+        Assert.Contains(
+            cluster.Leader.Told.OfType<NoticeEffect>(),
+            notice => notice.Text.Contains("upgrade all members to 0.10.0 first", StringComparison.Ordinal));
+    }
+
     private static ReplicaCluster Start(params string[] old)
     {
         var cluster = new ReplicaCluster(Names);
         foreach (string name in old)
         {
-            cluster.Releases[name] = 1;
+            cluster.Releases[name] = Last;
             cluster.Wipe(name, birth: name[^1]);
         }
 

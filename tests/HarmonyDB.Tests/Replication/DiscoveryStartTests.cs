@@ -10,21 +10,6 @@ public sealed class DiscoveryStartTests
 {
     private const ulong ClusterId = 7;
 
-    [Theory]
-    [InlineData("n1:1", (int)HealthLevel.Degraded)]
-    [InlineData("moved:1", (int)HealthLevel.Unhealthy)]
-    public void OthersRunRelease020_AMemberThatHasMovedIsNotReady(string address, int level)
-    {
-        Replica replica = Start(address, voters: 3, "n2:1", "n3:1");
-
-        foreach (NodeIdentity older in new[] { Member(2), Member(3) })
-        {
-            replica.Receive(new HelloResponse(older with { SupportedVersion = ClusterVersion.V2 }, null, ""));
-        }
-
-        Assert.Equal((HealthLevel)level, replica.View.Readiness.IfNotReadable.Level);
-    }
-
     [Fact]
     public void SoleVoter_WaitsAWhileForTheExpectedNodes()
     {

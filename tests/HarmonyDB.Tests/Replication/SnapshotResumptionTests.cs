@@ -6,7 +6,7 @@ using SnapshotProgress = HarmonyDB.Client.SnapshotProgress;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>A long transfer across restarts, leader changes, slow links and older releases.</summary>
+/// <summary>A long transfer across restarts, leader changes and slow links.</summary>
 public sealed class SnapshotResumptionTests
 {
     private const int Chunk = SnapshotWindow.ChunkBytes;
@@ -161,11 +161,11 @@ public sealed class SnapshotResumptionTests
     [InlineData(false, SnapshotWindow.MaxBytes)]
     [InlineData(true, SnapshotWindow.MinBytes)]
     [Trait("Speed", "Slow")]
-    public void RoundTripOfTenMilliseconds_CarriesAsMuchAsTheReceiverAccepts(bool isOldReceiver, int windowBytes)
+    public void RoundTripOfTenMilliseconds_CarriesAsMuchAsTheReceiverAccepts(bool isNarrow, int windowBytes)
     {
         SetSize(48 << 20);
         _cluster.Delays = message => message is SnapshotChunk;
-        _cluster.Rewrites = isOldReceiver ? FromOldReceiver : _cluster.Rewrites;
+        _cluster.Rewrites = isNarrow ? FromNarrowReceiver : _cluster.Rewrites;
         long most = 0;
         for (int i = 0; i < 100 && Receiver.Installed.Count == 0; i++)
         {
@@ -177,50 +177,13 @@ public sealed class SnapshotResumptionTests
         Assert.Equal(windowBytes, most);
     }
 
-    [Fact]
-    public void OldReceiver_LeaderChanges_FormerLeaderReleasesItsState()
-    {
-        _cluster.Rewrites = FromOldReceiver;
-        StallAt(10 * Chunk);
-        MakeLeader(_second);
-
-        Assert.Equal((0, 1), (_first.Snapshots.Open, _second.Snapshots.Open));
-        Finish();
-    }
-
-    [Fact]
-    public void OldSender_ReceiverRestarts_StartsOver()
-    {
-        _cluster.Rewrites = FromOldSender;
-        StallAt(10 * Chunk);
-        _cluster.Restart(_away);
-        Finish();
-
-        Assert.Equal((0, 2), (Receiver.Written[0], _first.Snapshots.Opened));
-    }
-
-    [Fact]
-    public void OldSender_LeadsNoMore_WhatWasReceivedIsDeleted()
-    {
-        _cluster.Rewrites = FromOldSender;
-        StallAt(10 * Chunk);
-        _cluster.Loses = (_, _, message) => message is SnapshotChunk;
-        MakeLeader(_second);
-
-        Assert.Equal(0, Receiver.StagedBytes);
-    }
-
     private static ulong Id(ReplicaCluster.Node node) => node.Replica.View.Identity.MemberId;
 
-    private static IPeerMessage FromOldReceiver(IPeerMessage message) => message switch
+    private static IPeerMessage FromNarrowReceiver(IPeerMessage message) => message switch
     {
-        SnapshotAck answer => answer with { WindowBytes = 0, IsGap = false },
-        PeerFrame frame => frame with { IncomingSnapshot = null },
+        SnapshotAck answer => answer with { WindowBytes = SnapshotWindow.MinBytes },
         _ => message,
     };
-
-    private static IPeerMessage FromOldSender(IPeerMessage message) =>
-        message is SnapshotChunk chunk ? chunk with { TotalBytes = 0 } : message;
 
     private void SetSize(int bytes) =>
         _first.Snapshots.StreamBytes = _second.Snapshots.StreamBytes = Receiver.StreamBytes = bytes;

@@ -46,19 +46,30 @@ public sealed class RequestGatewayTests : TestKit
     }
 
     [Theory]
-    [InlineData(ClusterVersion.V1, null)]
-    [InlineData(ClusterVersion.V2, "ann")]
-    public void Write_OnANodeThatKnowsOnlyVersion1_KeepsItsCallerUnlessTheLeaderAgrees(int confirmed, string? user)
+    [InlineData(ClusterVersion.Oldest - 1)]
+    [InlineData(ClusterVersion.Oldest)]
+    public async Task Write_OnANodeThatLags_IsSentWithItsCaller_OnlyFromTheOldestVersionOn(int confirmed)
     {
         var gateway = new RequestGateway(TestSettings.Read("").Limits, _time, new LaggingGate(confirmed));
         gateway.Connect(_client);
-        var command = new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8("k") } };
         var options = new RequestOptions(Timeout, UsesSession: false) { Caller = () => new Caller { User = "ann" } };
 
-        _ = gateway.WriteAsync(command, options, CancellationToken.None);
+        Task write = gateway.WriteAsync(Put(1), options, CancellationToken.None);
 
-        Assert.Equal(user, _client.ExpectMsg<SubmitCommand>(WaitLimit).Command.Caller?.User);
+        if (confirmed < ClusterVersion.Oldest)
+        {
+            await Assert.ThrowsAsync<ClusterVersionException>(() => write);
+        }
+        else
+        {
+            Assert.Equal("ann", _client.ExpectMsg<SubmitCommand>(WaitLimit).Command.Caller.User);
+        }
     }
+
+    [Fact]
+    public void Login_BelowTheOldestVersion_IsSent_SoThatAnOperatorCanFinalize() => Assert.Equal(
+        ClusterVersion.V2,
+        ClusterVersion.AwaitedBy(new() { Auth = new() { Action = AuthCommand.Types.Action.Login } }));
 
     [Fact]
     public void Connect_WritesWereWaiting_SendsThemInOrderWithTheRestOfTheirTimeout()
@@ -146,18 +157,16 @@ public sealed class RequestGatewayTests : TestKit
     public void Write_TheLimitIsRaised_MoreMayWait(int setting, int writes) => Assert.Equal(
         writes, TestSettings.Read($"harmony.limits.max-pending-requests = {setting}").Limits.MaxWaitingWrites);
 
-    [Theory]
-    [InlineData(true, WorkClass.None)]
-    [InlineData(false, WorkClass.Queue)]
-    internal void Write_CarriesItsClass_UnlessOldMembersCouldNotReadIt(bool isOld, WorkClass expected)
+    [Fact]
+    public void Write_CarriesItsClass()
     {
-        var gateway = new RequestGateway(TestSettings.Read("").Limits, _time, isOld ? new LaggingGate(1) : null);
+        var gateway = new RequestGateway(TestSettings.Read("").Limits, _time, new LaggingGate(ClusterVersion.Oldest));
         gateway.Connect(_client);
         var txn = new TxnCommand { Success = { new OperationCommand { Put = Put(1).Put } } };
 
         _ = gateway.WriteAsync(new() { Txn = txn, WorkClass = (uint)WorkClass.Queue }, new(Timeout, false), default);
 
-        Assert.Equal(expected, CommandSpace.ClassOf(_client.ExpectMsg<SubmitCommand>(WaitLimit).Command));
+        Assert.Equal(WorkClass.Queue, CommandSpace.ClassOf(_client.ExpectMsg<SubmitCommand>(WaitLimit).Command));
     }
 
     [Fact]

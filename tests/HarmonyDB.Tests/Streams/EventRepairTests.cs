@@ -114,7 +114,7 @@ public sealed class EventRepairTests : IDisposable
         using var old = new StreamFixture(ClusterVersion.V7);
         var skipped = new StoredEvent("a", 1, 1, 0, [], default) { IsSkipped = true };
 
-        await Assert.ThrowsAsync<ClusterVersionException>(() => old.Journal().ImportAsync(new(0, [skipped])));
+        await Assert.ThrowsAsync<InvalidRequestException>(() => old.Journal().ImportAsync(new(0, [skipped])));
 
         Assert.Equal(0, (await old.Journal().StatisticsAsync()).Position);
         Assert.False(ClusterVersion.Allows(ClusterVersion.V7, new() { Stream = new() { Repair = new() } }));

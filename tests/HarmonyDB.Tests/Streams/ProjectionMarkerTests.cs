@@ -36,7 +36,7 @@ public sealed class ProjectionMarkerTests : IDisposable
     {
         long before = await BeginAsync(checkpoint);
 
-        Assert.True((await RepairAsync(RepairKind.Skip)).CoversProjections);
+        Assert.Equal(RepairOutcome.Done, (await RepairAsync(RepairKind.Skip)).Outcome);
 
         Assert.Equal(isRestarted, Get("owner") is null);
         Assert.Equal(isRestarted, Get("checkpoint")!.ModRevision > before);
@@ -96,7 +96,7 @@ public sealed class ProjectionMarkerTests : IDisposable
     {
         long before = await BeginAsync(Checkpoint(3), ClusterVersion.V8);
 
-        Assert.False((await RepairAsync(RepairKind.Skip)).CoversProjections);
+        Assert.Equal(RepairOutcome.Done, (await RepairAsync(RepairKind.Skip)).Outcome);
 
         Assert.Equal(before, _fixture.Keyspace.StateMachine.Revision);
     }

@@ -40,12 +40,7 @@ internal sealed class StreamFixture : IDisposable
     public Action<StreamQuery>? AfterPage { get; set; }
 
     public IEventStreams Journal(string name = "") =>
-        new EventStreams(
-            new(RequestLimit, (command, _, token) => WriteAsync(command, token), ReadAsync)
-            {
-                KnownVersion = () => Keyspace.StateMachine.State.ClusterVersion,
-            },
-            name);
+        new EventStreams(new(RequestLimit, (command, _, token) => WriteAsync(command, token), ReadAsync), name);
 
     public StreamResult Apply(StreamCommand command)
     {

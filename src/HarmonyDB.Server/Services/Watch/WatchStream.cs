@@ -12,40 +12,24 @@ namespace HarmonyDB.Server.Services;
 internal sealed class WatchStream : IDisposable
 {
     /// <summary>Stands for no watch, or for all of the stream.</summary>
-    private const long NoWatch = -1;
+    public const long NoWatch = -1;
 
     private const int MaxCompactedIds = 10_000;
 
     private readonly Db.IHarmonyDb _database;
     private readonly RpcStream<WatchRequest, WatchResponse> _stream;
-    private readonly WholeRevisions _wholes;
-    private readonly LargeResponses _large;
     private readonly WatchCapacity _capacity;
-    private readonly StreamCaller _caller;
     private readonly CancellationTokenSource _end;
-    private readonly Db.WatchProgress _progress = new();
+    private readonly WatchSender _sender;
+    private readonly ProgressRequests _progress;
     private readonly object _gate = new();
-    private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Dictionary<long, RunningWatch> _watches = [];
     private readonly HashSet<RunningWatch> _ending = [];
-
-    // The watches that the response to a progress request waits for.
-    private readonly HashSet<RunningWatch> _progressAwaited = [];
 
     // As in etcd, a watch that a compaction ended keeps its id until the caller cancels it, which gets a response.
     private readonly HashSet<long> _compacted = [];
     private long _nextId;
-    private bool _isProgressAsked;
-
-    // A watch's progress from before the current progress request is too old for it. A newer request is served after
-    // that one.
-    private long _progressFrom;
-    private long _progressNext;
-    private ResponseHeader? _progressHeader;
     private Exception? _failure;
-
-    // The watch that keeps the turn between its fragments.
-    private RunningWatch? _turnHolder;
 
     public WatchStream(
         Db.IHarmonyDb database,
@@ -58,10 +42,9 @@ internal sealed class WatchStream : IDisposable
         _capacity = capacity;
         _database = database;
         _stream = stream;
-        _wholes = wholes;
-        _large = large;
-        _caller = caller;
         _end = CancellationTokenSource.CreateLinkedTokenSource(stream.Cancellation);
+        _sender = new WatchSender(stream, wholes, large, caller, _end.Token);
+        _progress = new ProgressRequests(_watches.Values);
     }
 
     /// <summary>
@@ -115,7 +98,7 @@ internal sealed class WatchStream : IDisposable
     public void Dispose()
     {
         _end.Dispose();
-        _turn.Dispose();
+        _sender.Dispose();
     }
 
     private async Task CreateAsync(WatchCreateRequest request)
@@ -123,7 +106,7 @@ internal sealed class WatchStream : IDisposable
         if (Refusal(request) is { } refusal)
         {
             var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
-            await SendAsync(new WatchResponse
+            await _sender.SendAsync(new WatchResponse
             {
                 Header = header,
                 WatchId = NoWatch,
@@ -152,13 +135,13 @@ internal sealed class WatchStream : IDisposable
             _watches.Add(id, watch);
 
             // A progress notice is for all watches of the stream, so it waits for those that are created meanwhile.
-            isAwaited = _isProgressAsked && _progressAwaited.Add(watch);
+            isAwaited = _progress.Awaits(watch);
         }
 
         watch.Completion = ServeAsync(watch);
         if (isAwaited)
         {
-            _progress.Request();
+            _progress.Signal.Request();
         }
 
         // Only the order of the responses tells a caller which request got which id.
@@ -216,7 +199,7 @@ internal sealed class WatchStream : IDisposable
 
         if (isCompacted)
         {
-            await SendAsync(new WatchResponse
+            await _sender.SendAsync(new WatchResponse
             {
                 Header = (await _database.StatusAsync(_end.Token)).Header.ToWire(),
                 WatchId = id,
@@ -231,27 +214,13 @@ internal sealed class WatchStream : IDisposable
         bool isAlone;
         lock (_gate)
         {
-            _progressNext = now.Revision;
-            isAlone = _watches.Count == 0;
-            if (!isAlone && !_isProgressAsked)
-            {
-                BeginProgress();
-            }
+            isAlone = !_progress.TryAsk(now.Revision);
         }
 
         if (isAlone)
         {
-            await SendAsync(new WatchResponse { Header = now.ToWire(), WatchId = NoWatch });
+            await _sender.SendAsync(new WatchResponse { Header = now.ToWire(), WatchId = NoWatch });
         }
-    }
-
-    // Under the lock.
-    private void BeginProgress()
-    {
-        _progressFrom = _progressNext;
-        _isProgressAsked = true;
-        _progressAwaited.UnionWith(_watches.Values);
-        _progress.Request();
     }
 
     private async Task ServeAsync(RunningWatch watch)
@@ -268,7 +237,7 @@ internal sealed class WatchStream : IDisposable
             while (await next)
             {
                 await (responses.Current.IsFragment && !watch.Request.Fragment
-                    ? SendWholeAsync(watch, responses)
+                    ? _sender.SendWholeAsync(watch, responses)
                     : SendResponsesAsync(watch, responses.Current));
                 next = responses.MoveNextAsync();
             }
@@ -311,15 +280,14 @@ internal sealed class WatchStream : IDisposable
                 await responses.DisposeAsync();
             }
 
-            EndTurn(watch);
+            _sender.EndTurn(watch);
             watch.Answered.TrySetResult();
             ResponseHeader? progress;
             lock (_gate)
             {
                 _watches.Remove(watch.Id);
-                _progressAwaited.Remove(watch);
                 _ending.Add(watch);
-                progress = TakeProgress();
+                progress = _progress.Remove(watch);
             }
 
             watch.Cancellation.Dispose();
@@ -336,119 +304,15 @@ internal sealed class WatchStream : IDisposable
         }
     }
 
-    /// <summary>
-    /// The response to a progress request, once all watches have reported. The caller holds the lock.
-    /// </summary>
-    private ResponseHeader? TakeProgress()
-    {
-        if (_progressAwaited.Count > 0)
-        {
-            return null;
-        }
-
-        var header = _progressHeader;
-        if (header is not null && _watches.Count > 0)
-        {
-            // Every watch of the stream has reached at least the lowest revision.
-            header.Revision = _watches.Values.Min(watch => watch.Revision);
-        }
-
-        _progressHeader = null;
-        _isProgressAsked = false;
-        if (header is not null && _watches.Count > 0 && header.Revision < _progressNext)
-        {
-            BeginProgress();
-        }
-
-        return header;
-    }
-
-    /// <summary>
-    /// Responds to a progress request, as etcd does, with one revision for all watches. Clients resume from it after a
-    /// disconnect, so it must not precede an event that was sent meanwhile. If it would, each watch gets its own
-    /// response.
-    /// </summary>
-    private async Task SendStreamProgressAsync(ResponseHeader header)
-    {
-        await _turn.WaitAsync(_end.Token);
-        try
-        {
-            foreach (var answer in ProgressAnswers(header))
-            {
-                await _stream.WriteAsync(answer);
-            }
-        }
-        finally
-        {
-            _turn.Release();
-        }
-    }
-
-    private List<WatchResponse> ProgressAnswers(ResponseHeader header)
+    private Task SendStreamProgressAsync(ResponseHeader header) => _sender.SendLatestAsync(() =>
     {
         lock (_gate)
         {
             // A failed watch has been removed and may have undelivered events, which its caller would skip on resuming.
             _end.Token.ThrowIfCancellationRequested();
-
-            // A watch that was created since has not reported.
-            var least = _watches.Values.Min(watch => (long?)watch.Revision) ?? header.Revision;
-            return least >= header.Revision && _watches.Values.All(watch => watch.EventRevision <= least)
-                ? [Answer(NoWatch, least)]
-                :
-                [
-                    .. _watches.Values.Where(watch => watch.Revision >= header.Revision)
-                        .Select(watch => Answer(watch.Id, watch.Revision)),
-                ];
+            return _progress.Answers(header);
         }
-
-        WatchResponse Answer(long id, long revision) =>
-            new() { Header = new ResponseHeader(header) { Revision = revision }, WatchId = id };
-    }
-
-    /// <summary>
-    /// Sends a response when it is its turn. A watch keeps the turn from its first fragment to its last: etcd's clients
-    /// lose events when anything else comes in between.
-    /// </summary>
-    /// <param name="response">The response.</param>
-    /// <param name="watch">The watch; null for the whole stream.</param>
-    /// <param name="restart">For a large response: called with the size of each piece before it is written.</param>
-    private async ValueTask SendAsync(WatchResponse response, RunningWatch? watch = null, Action<long>? restart = null)
-    {
-        if (watch is null || watch != _turnHolder)
-        {
-            await _turn.WaitAsync(_end.Token);
-        }
-
-        _turnHolder = response.Fragment ? watch : null;
-        if (watch is not null && response.Events.Count > 0 && !response.Fragment)
-        {
-            watch.Revision = watch.EventRevision = response.Events[^1].Kv.ModRevision;
-        }
-
-        try
-        {
-            _caller.Take();
-            await _stream.WriteAsync(response, restart is null ? null : WatchPieces.Of(response, restart));
-        }
-        finally
-        {
-            if (!response.Fragment)
-            {
-                _turn.Release();
-            }
-        }
-    }
-
-    /// <summary>For a watch that ends between its fragments.</summary>
-    private void EndTurn(RunningWatch watch)
-    {
-        if (watch == _turnHolder)
-        {
-            _turnHolder = null;
-            _turn.Release();
-        }
-    }
+    });
 
     private async Task TryAsync(Func<Task> send)
     {
@@ -474,7 +338,7 @@ internal sealed class WatchStream : IDisposable
     private Task SendCanceledAsync(RunningWatch watch, long compactRevision = 0) => TryAsync(async () =>
     {
         var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
-        await SendAsync(
+        await _sender.SendAsync(
             new WatchResponse
             {
                 Header = header,
@@ -497,14 +361,14 @@ internal sealed class WatchStream : IDisposable
             Canceled = true,
             CancelReason = EtcdErrors.CancelReasonOf(reason),
         };
-        await SendAsync(response, watch);
+        await _sender.SendAsync(response, watch);
     });
 
     private async ValueTask SendResponsesAsync(RunningWatch watch, Db.WatchResponse response)
     {
         if (response.IsCreated)
         {
-            await SendAsync(
+            await _sender.SendAsync(
                 new WatchResponse { Header = response.Header.ToWire(), WatchId = watch.Id, Created = true }, watch);
             watch.Answered.TrySetResult();
         }
@@ -514,52 +378,17 @@ internal sealed class WatchStream : IDisposable
         }
         else
         {
-            var wire = new WatchResponse
-            {
-                Header = response.Header.ToWire(),
-                WatchId = watch.Id,
-                Fragment = response.IsFragment,
-            };
-            wire.Events.AddRange(response.Events.Select(EtcdConversions.ToWire));
-            await (wire.CalculateSize() > WatchPieces.PieceBytes
-                ? SendLargeAsync(watch, wire)
-                : SendAsync(wire, watch));
+            await _sender.SendEventsAsync(watch, response);
         }
-    }
-
-    private ValueTask SendLargeAsync(RunningWatch watch, WatchResponse response) =>
-        _large.CountAsync(response, _caller, isCopied: !_stream.SendsPieces, () =>
-            UnlessCutOff(() => SendAsync(response, watch, _ => _caller.Take())));
-
-    // After a disconnect the data is no longer in the budget, and JSON would copy all of it.
-    private ValueTask UnlessCutOff(Func<ValueTask> wait) =>
-        _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchOverCapacity) : wait();
-
-    /// <summary>Sends a fragmented revision whole, to a caller that does not accept fragments.</summary>
-    private async ValueTask SendWholeAsync(RunningWatch watch, IAsyncEnumerator<Db.WatchResponse> parts)
-    {
-        var first = new WatchResponse { Events = { parts.Current.Events.Select(EtcdConversions.ToWire) } };
-        await _large.CountAsync(first, _caller, isCopied: false, () =>
-            UnlessCutOff(() => _wholes.EnterAsync(_turn, watch.Cancellation.Token)));
-        _turnHolder = watch;
-        await _wholes.SendAsync(
-            watch.Id, parts, (whole, restart) => SendAsync(whole, watch, restart + (_ => _caller.Take())),
-            _stream.Abort);
     }
 
     private async ValueTask SendProgressAsync(RunningWatch watch, Db.ResponseHeader header)
     {
-        ResponseHeader? ofAll = null;
+        ResponseHeader? ofAll;
         bool isAwaited;
         lock (_gate)
         {
-            isAwaited = header.Revision >= _progressFrom && _progressAwaited.Remove(watch);
-            if (isAwaited)
-            {
-                watch.Revision = header.Revision;
-                _progressHeader = header.ToWire();
-                ofAll = TakeProgress();
-            }
+            isAwaited = _progress.TryTake(watch, header, out ofAll);
         }
 
         if (ofAll is not null)
@@ -568,7 +397,7 @@ internal sealed class WatchStream : IDisposable
         }
         else if (!isAwaited && watch.Request.ProgressNotify)
         {
-            await SendAsync(new WatchResponse { Header = header.ToWire(), WatchId = watch.Id }, watch);
+            await _sender.SendAsync(new WatchResponse { Header = header.ToWire(), WatchId = watch.Id }, watch);
         }
     }
 
@@ -580,7 +409,7 @@ internal sealed class WatchStream : IDisposable
         ProgressNotify = request.ProgressNotify,
         WithoutPuts = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput),
         WithoutDeletes = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete),
-        Progress = _progress,
+        Progress = _progress.Signal,
     };
 
     /// <summary>All watches that may still write, including those that have just ended.</summary>

@@ -16,48 +16,15 @@ internal sealed class PeerTransport(
     public IEnumerable<string> Addresses => contacts();
 
     /// <inheritdoc/>
-    public int LeastClusterVersion => ClusterVersion.V1;
-
-    /// <inheritdoc/>
-    public bool SendsInline => false;
-
-    /// <inheritdoc/>
-    public bool HasLogin => false;
-
-    /// <inheritdoc/>
-    public bool IsLoginRejected => false;
-
-    /// <inheritdoc/>
     public ICanTell Locate(string address) => locate(address);
-
-    /// <inheritdoc/>
-    public string NameOf(string address) => address;
 
     /// <inheritdoc/>
     public MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster) =>
         channels.GetValueOrDefault(cluster.LeaderAddress);
 
-    /// <inheritdoc/>
-    public bool Admits(ulong cluster, IEnumerable<MemberChannel> channels) => true;
-
-    /// <inheritdoc/>
-    public bool MayServe(MemberState member, ulong cluster) => true;
-
-    /// <inheritdoc/>
-    public bool TryRouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best, out string? route)
-    {
-        route = null;
-        return false;
-    }
-
     /// <summary>Only notes a refused database: Akka.Remote reconnects by itself.</summary>
     public void Tick(IEnumerable<MemberChannel> channels, MemberChannel? preferred, bool reachesLeader) =>
         _refusal = preferred is null ? RefusalOf(channels) : null;
-
-    /// <summary>Does nothing: the connections belong to Akka.Remote.</summary>
-    public void Stop()
-    {
-    }
 
     /// <inheritdoc/>
     public string? WhyUnserved(ThreadPoolProbe pool) => _refusal;

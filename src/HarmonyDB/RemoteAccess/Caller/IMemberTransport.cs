@@ -10,38 +10,11 @@ internal interface IMemberTransport
     /// <summary>The addresses at which members may be found now.</summary>
     IEnumerable<string> Addresses { get; }
 
-    /// <summary>The lowest cluster version at which members can be reached in this way.</summary>
-    int LeastClusterVersion { get; }
-
-    /// <summary>Whether a caller's own thread may run the actor and send its call.</summary>
-    bool SendsInline { get; }
-
-    /// <summary>Whether the members check requests against a login.</summary>
-    bool HasLogin { get; }
-
-    /// <summary>Whether no member can be used, and one has rejected the login.</summary>
-    bool IsLoginRejected { get; }
-
     /// <summary>What takes the frames for an address.</summary>
     ICanTell Locate(string address);
 
-    /// <summary>What error messages call the member at an address.</summary>
-    string NameOf(string address);
-
     /// <summary>The channel that ends at the leader which <paramref name="cluster"/> names; null for none.</summary>
     MemberChannel? FindLeader(IReadOnlyDictionary<string, MemberChannel> channels, MemberState cluster);
-
-    /// <summary>Whether the node may follow a cluster that has just reported a leader.</summary>
-    bool Admits(ulong cluster, IEnumerable<MemberChannel> channels);
-
-    /// <summary>Whether a member may serve the reads of a node that follows a cluster, which is 0 at first.</summary>
-    bool MayServe(MemberState member, ulong cluster);
-
-    /// <summary>Chooses the way of the writes, unless they go to the leader's own address.</summary>
-    /// <param name="channels">All channels.</param>
-    /// <param name="best">The one that is nearest to the leader; null if none knows it.</param>
-    /// <param name="route">What counts as the leader's address; null if writes must wait.</param>
-    bool TryRouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best, out string? route);
 
     /// <summary>Counts a keep-alive.</summary>
     /// <param name="channels">All channels.</param>
@@ -54,7 +27,23 @@ internal interface IMemberTransport
 
     /// <summary>The cause of a write's timeout, with its remedy; null if none is known.</summary>
     string? WhyUnserved(ThreadPoolProbe pool);
+}
 
-    /// <summary>Closes the connections that it has opened.</summary>
-    void Stop();
+/// <summary>A transport whose addresses are endpoints, which say nothing of the member or database behind.</summary>
+internal interface IEndpointTransport : IMemberTransport
+{
+    /// <summary>What error messages call the member at an address.</summary>
+    string NameOf(string address);
+
+    /// <summary>Whether the node may follow a cluster that has just reported a leader.</summary>
+    bool Admits(ulong cluster, IEnumerable<MemberChannel> channels);
+
+    /// <summary>Whether a member may serve the reads of a node that follows a cluster, which is 0 at first.</summary>
+    bool MayServe(MemberState member, ulong cluster);
+
+    /// <summary>Chooses the way of the writes.</summary>
+    /// <param name="channels">All channels.</param>
+    /// <param name="best">The one that is nearest to the leader; null if none knows it.</param>
+    /// <returns>What counts as the leader's address; null if writes must wait.</returns>
+    string? RouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best);
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
@@ -77,6 +76,8 @@ internal sealed class RemoteClientActor : ReceiveActor
 
     private IMemberTransport Transport => _settings.Transport;
 
+    private IEndpointTransport? Endpoints => Transport as IEndpointTransport;
+
     private MemberChannel? LeaderChannel => Transport.FindLeader(_channels, _cluster);
 
     /// <summary>Props of the actor.</summary>
@@ -125,7 +126,7 @@ internal sealed class RemoteClientActor : ReceiveActor
 
         channel.Receive(message);
         if (channel.State is { Leader: not 0 } state && message.State is not null
-            && Transport.Admits(state.ClusterId, _channels.Values))
+            && Endpoints?.Admits(state.ClusterId, _channels.Values) != false)
         {
             Follow(state);
         }
@@ -204,7 +205,8 @@ internal sealed class RemoteClientActor : ReceiveActor
         {
             if (!_channels.TryGetValue(address, out MemberChannel? channel))
             {
-                channel = new MemberChannel(address, Transport.NameOf(address), Transport.Locate(address), Self);
+                string name = Endpoints?.NameOf(address) ?? address;
+                channel = new MemberChannel(address, name, Transport.Locate(address), Self);
                 _channels.Add(address, channel);
             }
 
@@ -252,9 +254,9 @@ internal sealed class RemoteClientActor : ReceiveActor
     {
         MemberChannel? best =
             LeaderChannel ?? (IsCurrent(_preferred) ? _preferred : _channels.Values.FirstOrDefault(KnowsLatestLeader));
-        if (Transport.TryRouteWrites(_channels.Values, best, out string? route))
+        if (Endpoints is { } endpoints)
         {
-            ReportLeader(route);
+            ReportLeader(endpoints.RouteWrites(_channels.Values, best));
         }
     }
 
@@ -273,7 +275,7 @@ internal sealed class RemoteClientActor : ReceiveActor
         }
 
         MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true } state
-            && Transport.MayServe(state, _cluster.ClusterId))];
+            && Endpoints?.MayServe(state, _cluster.ClusterId) != false)];
         Random.Shared.Shuffle(serving);
         return serving.FirstOrDefault(IsCurrent)
             ?? (serving.Contains(_preferred) ? _preferred : serving.FirstOrDefault());
@@ -305,7 +307,7 @@ internal sealed class RemoteClientActor : ReceiveActor
             var witness = RemoteCall.Of(
                 RemoteMethods.Witness, EmptyRequest, call.Deadline - _settings.Clock(), call.Opening.IsAnonymous);
             call.Opening.HasWitness = true;
-            call.Witness = new WitnessCall(witness, follower.Address, Stopwatch.GetTimestamp());
+            call.Witness = call.Witnesses.Begin(witness, follower);
             follower.Open(witness);
         }
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -8,7 +7,7 @@ namespace HarmonyDB.RemoteAccess;
 
 /// <summary>The application's part in witnessed reads: which read asks which follower, and whether it agrees.</summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class Witnesses
+internal sealed class Witnesses(TimeProvider time)
 {
     // A witness is slow if it doubles the time of a read, as a round of heartbeats would.
     private const int MaxSlowResponses = 8;
@@ -50,6 +49,9 @@ internal sealed class Witnesses
         return null;
     }
 
+    /// <summary>Records that a witness is asked now.</summary>
+    public WitnessCall Begin(RemoteCall call, MemberChannel witness) => new(call, witness.Address, time.GetTimestamp());
+
     /// <summary>Waits for the witness of a read that has its response.</summary>
     /// <param name="claim">The leader's claim.</param>
     /// <param name="witness">The call that was opened together with the read.</param>
@@ -60,10 +62,10 @@ internal sealed class Witnesses
         bool isSlow = false;
         if (report is null)
         {
-            TimeSpan readTime = Stopwatch.GetElapsedTime(witness.OpenedAt);
-            await arrived.WaitAsync(readTime + MinPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            TimeSpan readTime = time.GetElapsedTime(witness.OpenedAt);
+            await arrived.WaitAsync(readTime + MinPatience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             report = TryRead(witness.Call, out _);
-            isSlow = Stopwatch.GetElapsedTime(witness.OpenedAt) > 2 * readTime;
+            isSlow = time.GetElapsedTime(witness.OpenedAt) > 2 * readTime;
         }
 
         bool isConfirmed = report is not null && Confirms(report, claim);
@@ -71,7 +73,7 @@ internal sealed class Witnesses
         _slowResponses = isSlow ? _slowResponses + 1 : 0;
         if (!isConfirmed || _slowResponses >= MaxSlowResponses)
         {
-            _avoidedSince[witness.Address] = Stopwatch.GetTimestamp();
+            _avoidedSince[witness.Address] = time.GetTimestamp();
             _slowResponses = 0;
         }
 
@@ -98,7 +100,7 @@ internal sealed class Witnesses
     }
 
     private bool IsAvoided(string address) =>
-        _avoidedSince.TryGetValue(address, out long since) && Stopwatch.GetElapsedTime(since) < AvoidanceTime;
+        _avoidedSince.TryGetValue(address, out long since) && time.GetElapsedTime(since) < AvoidanceTime;
 }
 
 /// <summary>The request to the witness of one read. It ends by itself, so nobody has to read it.</summary>

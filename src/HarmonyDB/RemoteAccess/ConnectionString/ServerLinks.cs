@@ -10,7 +10,7 @@ namespace HarmonyDB.RemoteAccess;
 /// <remarks>
 /// Only <see cref="RemoteClientActor"/> may call the methods that take channels. The rest is thread-safe.
 /// </remarks>
-internal sealed class ServerLinks : IMemberTransport
+internal sealed class ServerLinks : IEndpointTransport
 {
     // In keep-alives. The least is longer than an election.
     private const int MinSearchPause = 6;
@@ -26,13 +26,11 @@ internal sealed class ServerLinks : IMemberTransport
     private readonly List<string> _names = [];
     private readonly Queue<ulong> _rivals = [];
     private readonly NodeLog _log;
-    private (string Endpoint, string Text)[] _rejections = [];
+    private readonly LinkWarnings _warnings;
     private ulong _cluster;
-    private string? _loggedRefusal;
     private string _leaderLink = "";
     private string _separatedFrom = "";
     private volatile string? _problem;
-    private bool _hasWarnedOfSizeLimit;
     private bool _hasLoggedConnection;
     private bool _hasOneMember;
     private int _ticksWithoutRoute;
@@ -43,6 +41,7 @@ internal sealed class ServerLinks : IMemberTransport
     public ServerLinks(EtcdClientOptions options, NodeLog log)
     {
         _log = log;
+        _warnings = new LinkWarnings(_links, log);
         AddLinks(options with
         {
             ConnectTimeout = OpenTimeout,
@@ -58,16 +57,7 @@ internal sealed class ServerLinks : IMemberTransport
     /// <summary>Why no server leads to a leader, with the remedy; null if one does.</summary>
     public string? Problem => _problem;
 
-    /// <inheritdoc/>
-    public int LeastClusterVersion => ClusterVersion.Oldest;
-
-    /// <inheritdoc/>
-    public bool SendsInline => true;
-
-    /// <inheritdoc/>
-    public bool HasLogin => true;
-
-    /// <inheritdoc/>
+    /// <summary>Whether no member can be used, and one has rejected the login.</summary>
     public bool IsLoginRejected =>
         _problem is not null && _links.Any(link => link.Value.Failure is { RejectsLogin: true });
 
@@ -107,11 +97,10 @@ internal sealed class ServerLinks : IMemberTransport
 
     /// <inheritdoc/>
     /// <remarks>Any server gives a batch to its leader.</remarks>
-    public bool TryRouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best, out string? route)
+    public string? RouteWrites(IEnumerable<MemberChannel> channels, MemberChannel? best)
     {
         Report(channels, best);
-        route = best is null ? null : _links[best.Address].Route;
-        return true;
+        return best is null ? null : _links[best.Address].Route;
     }
 
     /// <inheritdoc/>
@@ -166,9 +155,7 @@ internal sealed class ServerLinks : IMemberTransport
             }
         }
 
-        LogNewRejections();
-        LogRefusedDatabase(channels);
-        WarnOfSizeLimit();
+        _warnings.Tick(channels);
         if (_problem is { } problem && ++_ticksWithoutRoute == TicksUntilWarning)
         {
             _hasLoggedConnection = false;
@@ -185,7 +172,7 @@ internal sealed class ServerLinks : IMemberTransport
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>Closes the connections.</summary>
     public void Stop()
     {
         foreach (ServerLink link in _links.Values)
@@ -298,45 +285,6 @@ internal sealed class ServerLinks : IMemberTransport
         _ticksSinceSearch = 0;
         _searchPause = Math.Min(_searchPause + 2, MaxSearchPause);
         return true;
-    }
-
-    private void WarnOfSizeLimit()
-    {
-        if (!_hasWarnedOfSizeLimit && _links.Values.FirstOrDefault(link => link.MeetsSizeLimit) is { } limited)
-        {
-            _hasWarnedOfSizeLimit = true;
-            _log.DoubtfulSetting(
-                $"The streams to {limited.Endpoint} keep ending during large writes, which makes those slow. A proxy "
-                + "may limit the size of a request, as with HTTP status 413. In nginx, set client_max_body_size 0.");
-        }
-    }
-
-    private void LogNewRejections()
-    {
-        (string Endpoint, string Text)[] current =
-        [
-            .. from link in _links.Values
-               let failure = link.Failure
-               where failure is { NeedsOperator: true }
-               select (link.Endpoint, failure.Text),
-        ];
-        foreach ((string endpoint, string text) in current.Except(_rejections))
-        {
-            _log.ServerRejected(endpoint, text);
-        }
-
-        _rejections = current;
-    }
-
-    // Once for each cluster: the link to it keeps reconnecting.
-    private void LogRefusedDatabase(IEnumerable<MemberChannel> channels)
-    {
-        if (channels.FirstOrDefault(channel => channel.Refusal is not null) is { Refusal: { } refusal } refused
-            && refusal != _loggedRefusal)
-        {
-            _loggedRefusal = refusal;
-            _log.ServerRejected(_links[refused.Address].Endpoint, refusal);
-        }
     }
 
     private string Describe(MemberChannel channel) => channel.State switch

@@ -114,12 +114,6 @@ internal sealed class ReadinessJudge(
             : HealthLevel.Degraded,
         conflict);
 
-        && census.Responding.FirstOrDefault(entry => entry.Identity!.ClusterId == state.Identity.ClusterId
-            && entry.Identity.SupportedVersion < ClusterVersion.V3) is { } older
-            ? $"This member has moved from {state.Self!.RaftAddress}, and {older.Address} runs a release before 0.3.0, "
-                + "which ignores a move. Start it at its old address, or call UpdateMemberAsync on another node."
-            : null;
-
     private HealthVerdict Blank(NodeReport own, HealthVerdict? joining)
     {
         int up = census.Nodes.Count(entry => entry.Node.Status == ClusterNodeStatus.Up);
