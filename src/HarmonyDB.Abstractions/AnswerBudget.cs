@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Client;
 
 /// <summary>
 /// Bounds the total memory of responses to reads, from when they are read until the caller releases them.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AnswerBudget
+internal sealed class AnswerBudget
 {
     /// <summary>
     /// Requests up to this size go ahead of those that wait, so point reads do not queue behind scans.

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Client;
 
 /// <summary>One response's share of an <see cref="AnswerBudget"/>. Not thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AnswerShare : IDisposable
+internal sealed class AnswerShare : IDisposable
 {
     // A key's record and those of its message, with the arrays and lists that they are in.
     private const int KeyOverheadBytes = 320;

@@ -120,7 +120,7 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// The budget that the result's memory is charged to, or null. Only an in-process node charges it, and not for the
     /// reads of a transaction that writes.
     /// </summary>
-    public AnswerShare? Share { get; init; }
+    internal AnswerShare? Share { get; init; }
 }
 
 /// <summary>The order of a read's result.</summary>
@@ -188,7 +188,7 @@ public sealed record TimeToLiveRequest(long Id)
     /// <summary>
     /// The budget share that these keys are charged to; null for none. Only a node in this process charges it.
     /// </summary>
-    public AnswerShare? Share { get; init; }
+    internal AnswerShare? Share { get; init; }
 }
 
 /// <summary>

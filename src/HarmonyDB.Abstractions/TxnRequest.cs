@@ -35,7 +35,7 @@ public sealed record TxnRequest : TxnOperation
     /// <summary>
     /// The budget share for all its reads, if it only reads; null for none. The shares of its operations are ignored.
     /// </summary>
-    public AnswerShare? Share { get; init; }
+    internal AnswerShare? Share { get; init; }
 
     /// <summary>Lets its write wait out a burst, without a promised order; null for an ordinary write.</summary>
     internal Ticket? Ticket { get; init; }

@@ -43,7 +43,7 @@ public sealed class HarmonyNode : IAsyncDisposable
     public IHarmonyDb Database => _database;
 
     /// <summary>The settings it runs with.</summary>
-    public HarmonySettings Settings => _database.Settings;
+    internal NodeSettings Settings => _database.Settings.All;
 
     /// <summary>Completes when the database has stopped, on request or after a failure.</summary>
     public Task<NodeStopReason> Completion => _database.Completion;
@@ -67,7 +67,7 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// </exception>
     public static async Task<HarmonyNode> StartAsync(Config config, CancellationToken cancellationToken = default)
     {
-        HarmonySettings settings = Check(config);
+        NodeSettings settings = Check(config);
         IEnumerable<Uri> urls = settings.Server.ListenUrls.Concat(settings.Server.MetricsUrls);
         foreach (string host in urls.Select(url => url.DnsSafeHost).Union([settings.Server.Listen!.Host]))
         {
@@ -100,10 +100,10 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// <param name="config">As for <see cref="StartAsync"/>.</param>
     /// <returns>The settings that the node would run with.</returns>
     /// <exception cref="ConfigurationProblemException">Settings are wrong, or a TLS file cannot be used.</exception>
-    public static HarmonySettings Check(Config config)
+    internal static NodeSettings Check(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
-        HarmonySettings settings = HarmonySettings.From(config);
+        NodeSettings settings = NodeSettings.From(config);
         _ = HarmonyServerOptions.ListenOf(settings);
         if (settings.Server.Tls is { } tls)
         {
@@ -161,7 +161,7 @@ public sealed class HarmonyNode : IAsyncDisposable
     private static void Warn(string text) => Console.WriteLine($"[WARNING] {text}");
 
     private static async Task<ActorSystem> CreateSystemAsync(
-        Config config, HarmonySettings settings, CancellationToken cancellationToken)
+        Config config, NodeSettings settings, CancellationToken cancellationToken)
     {
         try
         {

@@ -56,13 +56,13 @@ public sealed record HarmonyServerOptions
     /// The server's certificate and its requirements for clients' certificates; null for clear text. Its files are read
     /// again when they change. Default: null.
     /// </summary>
-    public ServerTlsSettings? Tls { get; init; }
+    internal ServerTlsSettings? Tls { get; init; }
 
     /// <summary>
     /// Whether clients are also served at 127.0.0.1, with the same port and TLS, if <see cref="Host"/> is one of the
     /// machine's other addresses. No effect with <see cref="ListenUrls"/>. Default: false.
     /// </summary>
-    public bool ListensOnLoopback { get; init; }
+    internal bool ListensOnLoopback { get; init; }
 
     /// <summary>Whether the web console is served at <c>/console/</c>. Default: true.</summary>
     public bool ServesConsole { get; init; } = true;
@@ -74,7 +74,7 @@ public sealed record HarmonyServerOptions
     public IReadOnlyList<string> ConsoleHosts { get; init; } = [];
 
     /// <summary>Tokens and password hashes. Default: simple tokens of 5 min, bcrypt cost 10.</summary>
-    public ServerAuthSettings Auth { get; init; } = new();
+    internal ServerAuthSettings Auth { get; init; } = new();
 
     /// <summary>
     /// Largest request in bytes, 1 KiB to 16 MiB; the same as the database's own limit. Default: 1.5 MiB.
@@ -109,7 +109,7 @@ public sealed record HarmonyServerOptions
     /// Most memory that responses to reads take together until they are sent. Reads wait for memory, and large ranges
     /// are sent in pieces. 1 MiB to 1 TiB. Default: 128 MiB.
     /// </summary>
-    public long MaxAnswerBytes { get; init; } = 128 * 1024 * 1024;
+    internal long MaxAnswerBytes { get; init; } = 128 * 1024 * 1024;
 
     /// <summary>
     /// The maximum number of connections. New ones beyond it are closed, except 16 clear-text HTTP/1.1 connections for
@@ -122,29 +122,29 @@ public sealed record HarmonyServerOptions
     /// Most concurrent streams in one HTTP/2 connection. A client's further calls wait without an error, so the default
     /// leaves room for <see cref="MaxStreams"/> and <see cref="MaxPendingRequests"/>. 1 to 1,000,000. Default: 120,000.
     /// </summary>
-    public int MaxStreamsPerConnection { get; init; } = 120_000;
+    internal int MaxStreamsPerConnection { get; init; } = 120_000;
 
     /// <summary>
     /// The number of concurrent unary calls at which the server applies backpressure: it lowers concurrency to 1/8 of
     /// this and reads busy connections round-robin, so the excess waits in the clients. A call counts once more per 16
     /// KiB of its message, and queued thread pool work counts too. 1 to 1,000,000. Default: 2,000.
     /// </summary>
-    public int MaxUnpacedCalls { get; init; } = 2_000;
+    internal int MaxUnpacedCalls { get; init; } = 2_000;
 
     /// <summary>
     /// How long a connection may take to send the first byte, the TLS handshake, and the headers of a request. 10 ms to
     /// 10 min. Default: 10 s.
     /// </summary>
-    public TimeSpan RequestHeadersTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan RequestHeadersTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long <c>/health</c> waits for a linearizable read. 10 ms to 1 min. Default: 1.5 s.</summary>
-    public TimeSpan HealthTimeout { get; init; } = TimeSpan.FromSeconds(1.5);
+    internal TimeSpan HealthTimeout { get; init; } = TimeSpan.FromSeconds(1.5);
 
     /// <summary>
     /// How long a node may be without a leader before it ends the watches that sent <c>hasleader</c>, so that they fail
     /// over. 100 ms to 10 min. Default: 3 s, as in etcd.
     /// </summary>
-    public TimeSpan NoLeaderTimeout { get; init; } = TimeSpan.FromSeconds(3);
+    internal TimeSpan NoLeaderTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// How long stopping lets running requests finish before it aborts them. 0 to 1 min. Default: 5 s.
@@ -188,7 +188,7 @@ public sealed record HarmonyServerOptions
     }
 
     /// <summary>The options from settings. If those name no address, it is 127.0.0.1:2379.</summary>
-    internal static HarmonyServerOptions From(HarmonySettings settings, ILoggerFactory loggers)
+    internal static HarmonyServerOptions From(NodeSettings settings, ILoggerFactory loggers)
     {
         var listen = settings.Server.Listen ?? new DnsEndPoint("127.0.0.1", 2379);
         return new HarmonyServerOptions
@@ -219,7 +219,7 @@ public sealed record HarmonyServerOptions
     }
 
     /// <exception cref="ConfigurationProblemException">There is no address to listen at.</exception>
-    internal static DnsEndPoint ListenOf(HarmonySettings settings) =>
+    internal static DnsEndPoint ListenOf(NodeSettings settings) =>
         settings.Server.Listen
         ?? throw new ConfigurationProblemException(
             $"No client address is configured. Give {settings.Name} client-urls in harmony.cluster.members, or set "

@@ -81,7 +81,7 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 
     private OpenDatabase StartConnected(DatabaseSetup setup, ILoggerFactory? loggers, ILoggerFactory factory)
     {
-        HarmonySettings settings = setup.Settings;
+        NodeSettings settings = setup.Settings;
         NodeRequirements.Prepare(system, setup, loggers);
         var node = DatalessNode.Connect(
             system, settings, setup.Servers!, factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)));
@@ -144,7 +144,7 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
     private (IHarmonyDb, Func<long, ResponseHeader>) StartDataless(
         DatabaseSetup setup, ILoggerFactory? loggers)
     {
-        HarmonySettings settings = setup.Settings;
+        NodeSettings settings = setup.Settings;
         NodeLog log = NodeRequirements.Prepare(system, setup, loggers);
         string advice = setup.WithOwnPaths(MemberShortage.SingleNodeRemedy(system, setup));
         log.HoldsNoData(setup.WithOwnPaths(setup.WhyDataless!), advice);
@@ -187,4 +187,4 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 /// <param name="Loggers">Where it logs.</param>
 /// <param name="Shortage">The members that it is waiting for.</param>
 internal sealed record OpenDatabase(
-    IHarmonyDb Database, HarmonySettings Settings, ILoggerFactory Loggers, MemberShortage Shortage);
+    IHarmonyDb Database, NodeSettings Settings, ILoggerFactory Loggers, MemberShortage Shortage);

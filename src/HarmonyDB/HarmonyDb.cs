@@ -77,8 +77,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// <summary>Completes when the node has stopped and released its data directory.</summary>
     public Task<NodeStopReason> Completion => _node.Completion;
 
-    /// <summary>The settings it runs with.</summary>
-    public HarmonySettings Settings => _node.Settings;
+    /// <summary>Its name and data directory.</summary>
+    public HarmonySettings Settings => field ??= new(_node.Settings);
 
     /// <summary>
     /// The same node without automatic retries: a write whose leader failed throws
@@ -616,7 +616,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     }
 
     Task<ulong> IOwnDatabase.SetMarkAsync(string name, CancellationToken cancellationToken) =>
-        Settings.IsTemporary
+        _node.Settings.IsTemporary
             ? throw new ArchiveException(
                 ArchiveFailure.Unavailable,
                 "A temporary database has no archive, so it cannot set a mark. To test marks, turn Temporary off.")

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB;
 
 /// <summary>The provider through which Akka.NET creates the extension.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HarmonyDbProvider : ExtensionIdProvider<HarmonyDb>
+internal sealed class HarmonyDbProvider : ExtensionIdProvider<HarmonyDb>
 {
     private readonly ILoggerFactory? _loggers;
 

@@ -19,7 +19,7 @@ public sealed class ConfigurationTests : IDisposable
 
         foreach (var node in layout.Nodes)
         {
-            var settings = HarmonySettings.From(HarmonyConfig.Load(node.ConfigFile));
+            var settings = NodeSettings.From(HarmonyConfig.Load(node.ConfigFile));
             Assert.Equal(node.Name, settings.Name);
             Assert.Equal(node.DataFolder, settings.DataDirectory);
             Assert.Equal(node.RaftAddress, settings.Self.RaftAddress);
@@ -33,10 +33,10 @@ public sealed class ConfigurationTests : IDisposable
     {
         var file = Path.Combine(RepositoryRoot(), "hocon", "node.conf");
         var config = HarmonyConfig.Load(file);
-        var refused = Assert.Throws<ConfigurationProblemException>(() => HarmonySettings.From(config));
+        var refused = Assert.Throws<ConfigurationProblemException>(() => NodeSettings.From(config));
         Assert.All(refused.Problems, problem => Assert.Contains("insecure", problem, StringComparison.Ordinal));
 
-        var settings = HarmonySettings.From(
+        var settings = NodeSettings.From(
             HarmonyConfig.LoadForNode(file, ["harmony.server.insecure=on", "harmony.name=n2"], Assert.Fail));
         Assert.Equal("n2", settings.Name);
         Assert.Equal("n2:4053", settings.Self.RaftAddress);

@@ -125,7 +125,7 @@ public sealed class HostingTests : IDisposable
         await Assert.ThrowsAsync<TimeoutException>(() => stalled.StopAsync());
 
         stall.End();
-        var address = IPEndPoint.Parse(HarmonySettings.From(configuration).Self.RaftAddress);
+        var address = IPEndPoint.Parse(NodeSettings.From(configuration).Self.RaftAddress);
         await Poll.UntilAsync("the port is free", () => IsFree(address));
 
         using var host = Build(configuration);

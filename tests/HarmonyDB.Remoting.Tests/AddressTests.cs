@@ -26,7 +26,7 @@ public abstract class AddressTests(string transport) : NodeSystems(transport)
     [InlineData("Node-1:04053", "Node-1:4053")]
     public void RaftAddress_InAnySpelling_IsTheOneThatRemotingUses(string given, string expected)
     {
-        Assert.Equal(expected, HarmonySettings.From(NodeConfig(Insecure, given)).Self.RaftAddress);
+        Assert.Equal(expected, NodeSettings.From(NodeConfig(Insecure, given)).Self.RaftAddress);
         Assert.True(new ClusterMember(default, default, "n1", given, [], false).IsAt(expected.ToLowerInvariant()));
     }
 
@@ -46,7 +46,7 @@ public abstract class AddressTests(string transport) : NodeSystems(transport)
     public void Listen_BeyondLoopbackWithoutTls_IsRejected() => Assert.Contains(
         "harmony.peer.listen 0.0.0.0:4053 is not loopback",
         Assert.Throws<ConfigurationProblemException>(
-            () => HarmonySettings.From(NodeConfig("harmony.peer.listen = \"0.0.0.0:4053\""))).Message,
+            () => NodeSettings.From(NodeConfig("harmony.peer.listen = \"0.0.0.0:4053\""))).Message,
         StringComparison.Ordinal);
 
     [Fact]

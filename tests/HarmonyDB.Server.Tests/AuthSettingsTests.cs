@@ -30,7 +30,7 @@ public sealed class AuthSettingsTests
     public void WrongSetting_IsRejectedByName(string section, string problem) => Assert.Contains(
         problem, Assert.Throws<ConfigurationProblemException>(() => Read(section)).Message, StringComparison.Ordinal);
 
-    private static ServerAuthSettings Read(string section) => HarmonySettings.From(HarmonyConfig.Parse($$"""
+    private static ServerAuthSettings Read(string section) => NodeSettings.From(HarmonyConfig.Parse($$"""
         harmony {
           name = n1
           data-dir = unused

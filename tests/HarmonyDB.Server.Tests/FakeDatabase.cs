@@ -240,6 +240,11 @@ internal sealed class FakeDatabase : IHarmonyDb
             : throw Failure;
     }
 
+    public Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
+    public IEventStreams Streams(string journal = "") => throw new NotSupportedException();
+
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
     {
         await Maintenance.WaitAsync(cancellationToken);

@@ -41,7 +41,7 @@ internal static class TestSettings
 
     /// <summary>The settings with some replaced.</summary>
     /// <param name="replacements">HOCON that is laid over them.</param>
-    public static HarmonySettings Read(string replacements = "") => HarmonySettings.From(Parse(replacements));
+    public static NodeSettings Read(string replacements = "") => NodeSettings.From(Parse(replacements));
 
     public static Config Parse(string replacements) => ConfigurationFactory.ParseString(Text + "\n" + replacements);
 

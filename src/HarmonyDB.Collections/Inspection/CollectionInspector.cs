@@ -7,7 +7,7 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>Which entries of a collection <see cref="CollectionInspector.ReadAsync"/> returns.</summary>
-public sealed record InspectionRange
+internal sealed record InspectionRange
 {
     /// <summary>One key as text; for tuples, the first item or a JSON array of first items. Null for all.</summary>
     public string? Key { get; init; }
@@ -23,7 +23,7 @@ public sealed record InspectionRange
 /// <remarks>
 /// All its calls read the revision of its first one, so create one for each task. For one caller at a time.
 /// </remarks>
-public sealed class CollectionInspector
+internal sealed class CollectionInspector
 {
     // Begins the position of a waiting item, which so sorts after all due times.
     private const byte WaitingMark = 0xFF;

@@ -7,7 +7,7 @@ namespace HarmonyDB.Collections;
 /// <summary>The stored definition and the size of a collection, at one revision.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="Kind">Its type, such as <c>dictionary</c> or <c>sorted-set</c>; <c>unknown</c> if unreadable.</param>
-public sealed record CollectionSummary(string Name, string Kind)
+internal sealed record CollectionSummary(string Name, string Kind)
 {
     /// <summary>The type of its keys, such as <c>guid</c> or <c>string,int</c>; empty if it has none.</summary>
     public string Key { get; init; } = "";
@@ -68,7 +68,7 @@ public sealed record CollectionSummary(string Name, string Kind)
 /// <summary>An entry, item or dead letter, decoded without the program's types.</summary>
 /// <param name="Position">Continues a read after this entry; safe in a URL.</param>
 /// <param name="Key">The key: one value, or an array for a tuple. Null for a counter and a sequence.</param>
-public sealed record InspectedEntry(string Position, JsonElement? Key)
+internal sealed record InspectedEntry(string Position, JsonElement? Key)
 {
     /// <summary>The value, if it is JSON or text. Null for the member of a set.</summary>
     public JsonElement? Value { get; init; }

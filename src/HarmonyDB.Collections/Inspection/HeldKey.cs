@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace HarmonyDB.Collections;
 
 /// <summary>Why the first item of a key keeps the later ones waiting.</summary>
-public enum HoldReason
+internal enum HoldReason
 {
     /// <summary>It is a dead letter, until someone requeues or discards it.</summary>
     DeadLetter,
@@ -20,7 +20,7 @@ public enum HoldReason
 }
 
 /// <summary>A key of an ordered queue that does not go on, at one revision. Immutable.</summary>
-public sealed class HeldKey
+internal sealed class HeldKey
 {
     internal HeldKey(string key, HoldReason reason, string itemId, QueueRecord first, long waiting)
     {

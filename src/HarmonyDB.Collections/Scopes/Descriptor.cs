@@ -5,7 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace HarmonyDB.Collections;
 
 /// <summary>The type of a collection.</summary>
-public enum CollectionKind
+internal enum CollectionKind
 {
     /// <summary>A <see cref="HarmonyDictionary{TKey, TValue}"/>.</summary>
     Dictionary,
@@ -30,7 +30,7 @@ public enum CollectionKind
 }
 
 /// <summary>The state of a stored index.</summary>
-public enum IndexState
+internal enum IndexState
 {
     /// <summary>Writes maintain it, but older entries may be missing.</summary>
     Building,
@@ -47,7 +47,7 @@ public enum IndexState
 /// <param name="Key">The type of the indexed value, such as <c>string</c> or <c>string,int</c>.</param>
 /// <param name="Unique">Whether at most one entry may have each value.</param>
 /// <param name="State">Whether it is complete.</param>
-public sealed record IndexDescriptor(string Name, string Key, bool Unique, IndexState State)
+internal sealed record IndexDescriptor(string Name, string Key, bool Unique, IndexState State)
 {
     /// <summary>Distinguishes an unfinished build from one that began after the index was dropped.</summary>
     [JsonInclude]

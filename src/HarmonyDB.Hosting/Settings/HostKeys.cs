@@ -72,7 +72,7 @@ internal sealed class HostKeys(HostConfiguration host, Config given, IReadOnlyLi
     /// <summary>What is wrong with the keys, given the settings that have resulted for a database.</summary>
     public IEnumerable<string> ProblemsOf(DatabaseSetup setup)
     {
-        HarmonySettings settings = setup.Settings;
+        NodeSettings settings = setup.Settings;
         if (settings.IsTemporary)
         {
             return

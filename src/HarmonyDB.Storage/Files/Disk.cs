@@ -2,8 +2,7 @@ namespace HarmonyDB.Storage.Files;
 
 /// <summary>
 /// The seam between this library and the disk: everything that is written goes through it, the tree and the log alike.
-/// <see cref="SystemDisk"/> is the real one; <see cref="SimulatedDisk"/> keeps files in memory and can lose what was
-/// not flushed.
+/// <see cref="SystemDisk"/> is the real one. The tests have a simulated one, which can lose what was not flushed.
 /// </summary>
 /// <remarks>
 /// Safe for use from several threads; a single <see cref="IDiskFile"/> has one writer at a time and any number of
@@ -11,7 +10,7 @@ namespace HarmonyDB.Storage.Files;
 /// write or flush through this disk throws the same <see cref="DeviceFailedException"/>, because what the kernel
 /// dropped cannot be flushed again.
 /// </remarks>
-public abstract class Disk
+internal abstract class Disk
 {
     /// <summary>The failure that latched this disk, or null while it works.</summary>
     public abstract DeviceFailedException? Failure { get; }

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>How <see cref="Disk.Open"/> opens a file.</summary>
-public enum DiskFileMode
+internal enum DiskFileMode
 {
     /// <summary>Read and write; the file must exist.</summary>
     Open,

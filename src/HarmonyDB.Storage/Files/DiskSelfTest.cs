@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace HarmonyDB.Storage.Files;
 /// directory succeed, and that written data can be read back. Some file systems, especially network and overlay ones,
 /// only pretend. Takes a few milliseconds.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DiskSelfTest
+internal static class DiskSelfTest
 {
     private const int ProbeBytes = 4096;
     private const byte Pattern = 0xA5;

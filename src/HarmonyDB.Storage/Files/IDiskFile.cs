@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>An open file on a <see cref="Disk"/>.</summary>
-public interface IDiskFile : IDisposable
+internal interface IDiskFile : IDisposable
 {
     /// <summary>Full path.</summary>
     string Path { get; }

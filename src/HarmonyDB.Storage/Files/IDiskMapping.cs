@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>A view of a file's first bytes, for reading. It shows later writes through the same file.</summary>
@@ -7,8 +5,7 @@ namespace HarmonyDB.Storage.Files;
 /// Disposing it while a pointer or span into it is in use ends the process: owners count their readers. So does
 /// touching what is beyond the file's end, and writing to the view.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public unsafe interface IDiskMapping : IDisposable
+internal unsafe interface IDiskMapping : IDisposable
 {
     /// <summary>Address of the file's first byte; valid until disposed.</summary>
     byte* Pointer { get; }

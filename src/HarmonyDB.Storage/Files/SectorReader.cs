@@ -76,7 +76,7 @@ internal static class SectorReader
         {
             return file.ReadFromDevice(offset, destination) >= (minBytes ?? destination.Length);
         }
-        catch (IOException exception) when (exception is not PowerCutException)
+        catch (IOException exception) when (exception is not DiskStoppedException)
         {
             return false;
         }

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace HarmonyDB.Storage.Files;
 /// log on the same device could wait for seconds, which a cluster takes for a failed leader.
 /// </summary>
 /// <remarks>For one thread at a time.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SteadyWriter
+internal sealed class SteadyWriter
 {
     /// <summary>The flush interval in bytes. A device writes this much in tens of milliseconds.</summary>
     public const int StepBytes = 4 << 20;

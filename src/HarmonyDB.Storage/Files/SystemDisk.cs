@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Files;
 /// have dropped the data and marked it clean, so that a second flush would succeed without having written anything. Use
 /// one object per data directory, so that one failing device does not stop another.
 /// </remarks>
-public sealed class SystemDisk : Disk
+internal sealed class SystemDisk : Disk
 {
     private DeviceFailedException? _failure;
 

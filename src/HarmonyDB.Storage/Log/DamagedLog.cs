@@ -3,7 +3,7 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>A log that does not open, because flushed data cannot be read back.</summary>
-public static class DamagedLog
+internal static class DamagedLog
 {
     // Retrying an unreadable block takes four seconds, so a segment with many is abandoned.
     private const int UnreadableBlocksMaximum = 8;

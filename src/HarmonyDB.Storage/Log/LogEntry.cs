@@ -5,4 +5,4 @@ namespace HarmonyDB.Storage.Log;
 /// <param name="Term">The term of the leader that created it; never decreases from one entry to the next.</param>
 /// <param name="Kind">What the payload is; the log stores it and gives it no meaning.</param>
 /// <param name="Payload">The content. The log copies it while appending, and gives out copies when reading.</param>
-public readonly record struct LogEntry(ulong Index, ulong Term, byte Kind, ReadOnlyMemory<byte> Payload);
+internal readonly record struct LogEntry(ulong Index, ulong Term, byte Kind, ReadOnlyMemory<byte> Payload);

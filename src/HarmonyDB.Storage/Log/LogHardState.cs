@@ -7,4 +7,4 @@ namespace HarmonyDB.Storage.Log;
 /// <param name="Term">The latest term seen.</param>
 /// <param name="Vote">The member voted for in that term, 0 for none.</param>
 /// <param name="Commit">The highest index known to be committed.</param>
-public readonly record struct LogHardState(ulong Term, ulong Vote, ulong Commit);
+internal readonly record struct LogHardState(ulong Term, ulong Vote, ulong Commit);

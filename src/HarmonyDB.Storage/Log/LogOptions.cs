@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>Settings of a <see cref="SegmentedLog"/>.</summary>
-public sealed record LogOptions
+internal sealed record LogOptions
 {
     private const int SegmentBytesMinimum = 2 * SegmentHeader.Bytes;
     private const int BytesMaximum = 1 << 30;

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>What opening a log found and did.</summary>
-public sealed record LogRecovery
+internal sealed record LogRecovery
 {
     /// <summary>Whether there was no log, so that an empty one was created.</summary>
     public required bool Created { get; init; }

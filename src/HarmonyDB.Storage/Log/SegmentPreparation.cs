@@ -10,7 +10,7 @@ namespace HarmonyDB.Storage.Log;
 /// <see cref="Run"/> may be called on any thread while the log is used on its own. The log waits for a running
 /// preparation when it needs the segment, and before it is closed.
 /// </remarks>
-public sealed class SegmentPreparation
+internal sealed class SegmentPreparation
 {
     private readonly Lock _gate = new();
     private readonly Disk _disk;

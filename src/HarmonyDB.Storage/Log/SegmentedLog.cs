@@ -13,7 +13,7 @@ namespace HarmonyDB.Storage.Log;
 /// Entries that a flush acknowledged are never lost by a crash; if the device loses them, opening says so with
 /// <see cref="LogDamagedException"/>.
 /// </remarks>
-public sealed class SegmentedLog : IDisposable
+internal sealed class SegmentedLog : IDisposable
 {
     private const int BufferBytesKept = 4 << 20;
 

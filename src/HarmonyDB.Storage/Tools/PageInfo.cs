@@ -3,7 +3,7 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>A page's type according to its first bytes, which are not verified.</summary>
-public enum PageKind
+internal enum PageKind
 {
     /// <summary>A meta page.</summary>
     Meta,
@@ -33,5 +33,5 @@ public enum PageKind
 /// Bytes in use of a branch or leaf, without its header; length in bytes of a large value.
 /// </param>
 /// <param name="TxId">The transaction that wrote it.</param>
-public readonly record struct PageInfo(
+internal readonly record struct PageInfo(
     PageId Page, PageKind Kind, int Level, int EntryCount, long UsedBytes, TxId TxId);

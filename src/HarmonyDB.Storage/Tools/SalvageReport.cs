@@ -5,10 +5,10 @@ namespace HarmonyDB.Storage.Tools;
 /// <summary>Keys of which nothing is known but their range.</summary>
 /// <param name="From">First key of the range; null if it begins with the first key there could be.</param>
 /// <param name="To">First key after the range; null if it goes to the end.</param>
-public readonly record struct LostRange(byte[]? From, byte[]? To);
+internal readonly record struct LostRange(byte[]? From, byte[]? To);
 
 /// <summary>What was salvaged of one tree.</summary>
-public sealed record SalvagedTree
+internal sealed record SalvagedTree
 {
     /// <summary>Its name; <see cref="StoreSalvage.UnnamedTree"/> if that is unknown.</summary>
     public required byte[] Name { get; init; }
@@ -38,7 +38,7 @@ public sealed record SalvagedTree
 }
 
 /// <summary>What <see cref="StoreSalvage"/> copied and what it lost.</summary>
-public sealed record SalvageReport
+internal sealed record SalvageReport
 {
     /// <summary>
     /// Whether a meta page identified the state. If not, it was found by scanning all pages, and its mark is unknown.

@@ -7,7 +7,7 @@ namespace HarmonyDB.Storage.Tools;
 /// Copies a snapshot record by record into a new store, which then has no free pages except those that the copy itself
 /// frees.
 /// </summary>
-public static class StoreCopy
+internal static class StoreCopy
 {
     /// <summary>Copies all trees and the mark; durable when this returns.</summary>
     /// <param name="store">The store the snapshot is of.</param>

@@ -5,13 +5,13 @@ namespace HarmonyDB.Storage.Tools;
 /// <summary>How many trees and records a dump has.</summary>
 /// <param name="TreeCount">Trees.</param>
 /// <param name="RecordCount">Records in all of them.</param>
-public readonly record struct DumpSummary(long TreeCount, long RecordCount);
+internal readonly record struct DumpSummary(long TreeCount, long RecordCount);
 
 /// <summary>
 /// A store as text that any program can read, and back: for moving between format versions and page sizes, for
 /// comparing, for the last resort. Described in docs/internals/format.md.
 /// </summary>
-public static class StoreDump
+internal static class StoreDump
 {
     /// <summary>The version of the text format.</summary>
     public const int FormatVersion = 1;

@@ -4,7 +4,7 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>Checks a closed store file, whatever state it is in.</summary>
-public static class StoreFileCheck
+internal static class StoreFileCheck
 {
     /// <summary>Verifies the newest durable state of a file. Writes nothing.</summary>
     /// <param name="path">

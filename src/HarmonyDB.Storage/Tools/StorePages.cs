@@ -4,7 +4,7 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>The pages of a store file one by one, whether the store opens or not. Reads only.</summary>
-public sealed unsafe class StorePages : IDisposable
+internal sealed unsafe class StorePages : IDisposable
 {
     private readonly SalvageSource _source;
 

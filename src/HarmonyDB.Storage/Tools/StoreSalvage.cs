@@ -15,7 +15,7 @@ namespace HarmonyDB.Storage.Tools;
 /// pages of a store can mislead the search; the salvaged state itself never contains a record that its pages did not
 /// prove by checksum.</para>
 /// </remarks>
-public sealed class StoreSalvage
+internal sealed class StoreSalvage
 {
     /// <summary>Most lost ranges of a tree that are listed.</summary>
     public const int LostRangesMaximum = 1000;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>A backup that was verified without being restored, and where its trees are in the stream.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BackupContent
+internal sealed class BackupContent
 {
     private readonly int _pageSizeBytes;
     private readonly IReadOnlyList<BackupTree> _trees;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Tree;
@@ -11,8 +10,7 @@ namespace HarmonyDB.Storage.Tree;
 /// For one thread at a time, and not to be used after it has thrown. Until <see cref="Finish"/>, the file has the
 /// backup's header in place of the meta pages, so it does not open as a store.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BackupReceiver
+internal sealed class BackupReceiver
 {
     // Larger writes would make later writes of single pages slow; see PageWriter.
     private const int WriteBytes = 16 << 10;

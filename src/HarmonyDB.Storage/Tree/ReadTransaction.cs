@@ -56,7 +56,7 @@ public sealed class ReadTransaction : IDisposable
 
     /// <inheritdoc cref="Store.HasRecentCacheMisses"/>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
-    public bool HasRecentCacheMisses => Snapshot.Mapping.HasRecentCacheMisses;
+    internal bool HasRecentCacheMisses => Snapshot.Mapping.HasRecentCacheMisses;
 
     /// <summary>What statistics say about it.</summary>
     internal ReaderInfo Info => new(Id, _name, new TxId(ActiveTxId), Age, IsOusted);
@@ -150,7 +150,7 @@ public sealed class ReadTransaction : IDisposable
     /// top-level tree, so a tool that copies them all copies the whole store.
     /// </summary>
     /// <inheritdoc cref="ListTrees" path="/exception"/>
-    public IReadOnlyList<byte[]> ListStoredTrees() => NestedName.List(TreeOfTrees.OpenCursor(), []);
+    internal IReadOnlyList<byte[]> ListStoredTrees() => NestedName.List(TreeOfTrees.OpenCursor(), []);
 
     /// <summary>Ends the snapshot. Further calls do nothing, until the object is handed out again.</summary>
     public void Dispose()

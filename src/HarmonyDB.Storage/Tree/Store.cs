@@ -90,7 +90,7 @@ public sealed class Store : IDisposable
     public string Path => _file.Path;
 
     /// <summary>Identity given to the store when it was created.</summary>
-    public Guid StoreId => _durable.Newest.StoreId;
+    internal Guid StoreId => _durable.Newest.StoreId;
 
     /// <summary>Page size in bytes.</summary>
     public int PageSizeBytes => _file.PageSizeBytes;
@@ -102,35 +102,35 @@ public sealed class Store : IDisposable
     /// The mark of the newest state that survives power loss. After opening it is that of the state found, which a
     /// process that was killed may have left in the page cache only: a checkpoint makes sure of it.
     /// </summary>
-    public ulong DurableMark => _durable.Newest.Mark;
+    internal ulong DurableMark => _durable.Newest.Mark;
 
     /// <summary>
     /// Whether this process has lately read mapped pages from a disk, a sign that the file is not all in memory.
     /// Always false outside Linux and on a simulated disk. Cheap, and safe on any thread.
     /// </summary>
-    public bool HasRecentCacheMisses => Current.Mapping.HasRecentCacheMisses;
+    internal bool HasRecentCacheMisses => Current.Mapping.HasRecentCacheMisses;
 
     /// <summary>
     /// The mark of the second-newest durable state, to which the store falls back if its newest meta page is lost. A
     /// write-ahead log must be kept back to here. Equals the newest mark if only one meta page was valid.
     /// </summary>
-    public ulong OlderDurableMark => (_durable.Older ?? _durable.Newest).Mark;
+    internal ulong OlderDurableMark => (_durable.Older ?? _durable.Newest).Mark;
 
     /// <summary>
     /// The commit that opening rolled back because power was lost before it returned, or null. Corruption in the very
     /// last commit looks the same, unless the store was disposed after it.
     /// </summary>
-    public TxId? DiscardedTxId { get; }
+    internal TxId? DiscardedTxId { get; }
 
     /// <summary>
     /// Whether the last process that could write the file may have crashed, or had a write fail. Opening has then
     /// dropped the file's cached pages. Always true for an existing file outside Linux or without extended attributes,
     /// unless it was opened read-only.
     /// </summary>
-    public bool WasInterrupted { get; internal init; }
+    internal bool WasInterrupted { get; internal init; }
 
     /// <summary>Whether a read, a write or a scrub has found a corrupt page since the store was opened.</summary>
-    public bool HasFoundDamage => _file.HasFoundDamage;
+    internal bool HasFoundDamage => _file.HasFoundDamage;
 
     /// <summary>The store's current statistics.</summary>
     public StoreStatistics Statistics
@@ -215,7 +215,7 @@ public sealed class Store : IDisposable
     /// </summary>
     /// <exception cref="DeviceFailedException">It has failed. Stop reading, and reopen the store.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
-    public void CheckWriteBack()
+    internal void CheckWriteBack()
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed), this);
         _file.CheckWriteBack();
@@ -288,7 +288,7 @@ public sealed class Store : IDisposable
     /// A page of the commit that the store was opened with is corrupt.
     /// </exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
-    public void CheckpointSteadily(Action<TimeSpan> rest, TimeSpan restMaximum)
+    internal void CheckpointSteadily(Action<TimeSpan> rest, TimeSpan restMaximum)
     {
         ArgumentNullException.ThrowIfNull(rest);
         _checkpoints.CheckpointSteadily(rest, restMaximum);
@@ -300,7 +300,7 @@ public sealed class Store : IDisposable
     /// thread.
     /// </summary>
     /// <inheritdoc cref="Checkpoint()" path="/exception"/>
-    public void MakeRoom() => _checkpoints.MakeRoom();
+    internal void MakeRoom() => _checkpoints.MakeRoom();
 
     /// <summary>
     /// Verifies the newest committed state and the free list: checksums, order, separators, counts, and that every page
@@ -344,7 +344,7 @@ public sealed class Store : IDisposable
     /// <param name="id">The reader, as <see cref="Statistics"/> lists it.</param>
     /// <returns>False if it has ended.</returns>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
-    public bool OustReader(long id)
+    internal bool OustReader(long id)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed), this);
         return _readers.Oust(id);

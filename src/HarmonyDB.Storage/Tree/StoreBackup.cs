@@ -69,7 +69,7 @@ public static class StoreBackup
             receiver.ReadToEnd(source, progress, cancellationToken);
             summary = receiver.Finish(storeId);
         }
-        catch (Exception exception) when (exception is not (DeviceFailedException or PowerCutException))
+        catch (Exception exception) when (exception is not (DeviceFailedException or DiskStoppedException))
         {
             disk.Delete(temporary);
             throw;

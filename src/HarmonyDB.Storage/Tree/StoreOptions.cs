@@ -9,7 +9,7 @@ public sealed class StoreOptions
     /// The disk the file lives on; a <see cref="SystemDisk"/> of its own unless set. Share one object among the files
     /// of a data directory.
     /// </summary>
-    public Disk Disk { get; init; } = new SystemDisk();
+    internal Disk Disk { get; init; } = new SystemDisk();
 
     /// <summary>
     /// Page size in bytes of a store that is created: a power of two from 4,096 (the default) to 65,536. An existing
@@ -24,7 +24,7 @@ public sealed class StoreOptions
     /// Identity that a created store carries. <see cref="Guid.Empty"/> draws a random one. Opening an existing store
     /// does not compare it.
     /// </summary>
-    public Guid StoreId { get; init; }
+    internal Guid StoreId { get; init; }
 
     /// <summary>
     /// Opens an existing store read-only; write transactions are rejected. It takes no lock and sees only the state at
@@ -36,7 +36,7 @@ public sealed class StoreOptions
     /// The caller holds <c>Disk.Lock(path + ".lock")</c> itself, because it opens one store after another under the
     /// same name; opening takes no lock then.
     /// </summary>
-    public bool IsLockedByCaller { get; init; }
+    internal bool IsLockedByCaller { get; init; }
 
     /// <summary>
     /// For tests: whether disposing the store checks all of it first, and throws if it finds a problem.
@@ -60,7 +60,7 @@ public sealed class StoreOptions
     /// once no reader keeps the space of what was deleted before; set more to delete scattered entries in larger
     /// transactions.
     /// </summary>
-    public long ReserveBytes { get; init; }
+    internal long ReserveBytes { get; init; }
 
     /// <summary>
     /// Age from which a read transaction is ousted when a write transaction begins: its next use throws

@@ -126,7 +126,7 @@ public readonly struct TreeReader
     /// <param name="keys">The keys, in any order. They need not exist.</param>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
     /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
-    public void Prefetch(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    internal void Prefetch(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
     {
         ThrowIfEnded();
         BatchLookup.Prefetch(_transaction.Pages, _root, keys);

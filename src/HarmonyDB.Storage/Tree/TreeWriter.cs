@@ -105,7 +105,7 @@ public sealed partial class TreeWriter
     /// </param>
     /// <returns>Whether the key exists.</returns>
     /// <inheritdoc cref="Put" path="/exception"/>
-    public bool TryGetForPut(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    internal bool TryGetForPut(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         ThrowIfNotPuttable(key, default);
         _transaction.BeginOperation();

@@ -29,7 +29,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     private bool _isTicking;
 
     /// <summary>Creates the actor.</summary>
-    public ClientActor(HarmonySettings settings, IClientHost host)
+    public ClientActor(NodeSettings settings, IClientHost host)
     {
         _host = host;
         _slow = new SlowOperations(NodeLog.Of(Context), settings.SlowOperationThreshold);
@@ -93,7 +93,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
-    public static Props Props(HarmonySettings settings, IClientHost host) =>
+    public static Props Props(NodeSettings settings, IClientHost host) =>
         Akka.Actor.Props.Create(() => new ClientActor(settings, host)).WithDispatcher(NodeDispatchers.Client);
 
     void IBrokerOutput.Reply(object requester, object response) => ((IActorRef)requester).Tell(response, Self);

@@ -111,7 +111,7 @@ public sealed class ArchiveOptions
     }
 
     /// <summary>Reads the settings, with the application's changes; null if there is no archive.</summary>
-    internal static ArchiveOptions? From(SettingsReader reader, HarmonySettings node)
+    internal static ArchiveOptions? From(SettingsReader reader, NodeSettings node)
     {
         const string Restores = "harmony.archive.restore-if-empty";
         bool? restores =

@@ -4,7 +4,7 @@ namespace HarmonyDB.Configuration;
 /// <param name="Directory">The full path of the directory.</param>
 /// <param name="Interval">Time from the start of one successful backup to the start of the next.</param>
 /// <param name="Keep">How many of this node's backups are kept, at least 1.</param>
-public sealed record BackupSettings(string Directory, TimeSpan Interval, int Keep)
+internal sealed record BackupSettings(string Directory, TimeSpan Interval, int Keep)
 {
     /// <summary>Whether the files are compressed with gzip.</summary>
     public bool Compress { get; init; }

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.compaction</c>: automatic history compaction, as in etcd.</summary>
-public sealed record CompactionSettings
+internal sealed record CompactionSettings
 {
     private static readonly TimeSpan DefaultRetention = TimeSpan.FromHours(1);
     private static readonly TimeSpan RetentionMinimum = TimeSpan.FromSeconds(10);
@@ -94,7 +94,7 @@ public sealed record CompactionSettings
 }
 
 /// <summary>How automatic compaction chooses the history to discard.</summary>
-public enum CompactionMode
+internal enum CompactionMode
 {
     /// <summary>Only on request.</summary>
     Off,

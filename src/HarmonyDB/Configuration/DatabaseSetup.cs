@@ -14,7 +14,7 @@ namespace HarmonyDB.Configuration;
 /// </summary>
 /// <param name="Settings">The settings. Those with problems have stand-ins.</param>
 /// <param name="Problems">What is wrong, each with its remedy.</param>
-internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnlyList<string> Problems)
+internal sealed partial record DatabaseSetup(NodeSettings Settings, IReadOnlyList<string> Problems)
 {
     /// <summary>The section that has one section like <c>harmony</c> for each named database.</summary>
     public const string Databases = "harmony.databases";
@@ -58,7 +58,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         bool findsMembers = listed.Count == 0 && system.Settings.HasCluster && !reader.Switch("harmony.temporary");
         bool namesNode = reader.Text("harmony.name").Length > 0 || (followsCluster && listed.Count > 0);
         DatabaseSetup setup = ConnectionStrings.IsInForce(config) ? Connected(system, config, reader)
-            : namesNode ? new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
+            : namesNode ? new DatabaseSetup(NodeSettings.Read(reader), reader.Problems)
             : Automatic(system, config, reader, listed, followsCluster || findsMembers);
         return setup with
         {
@@ -105,7 +105,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         var reader = new SettingsReader(derived.WithFallback(config));
         reader.Problems.AddRange(given.Problems);
         reader.Warnings.AddRange(given.Warnings);
-        return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
+        return new DatabaseSetup(NodeSettings.Read(reader), reader.Problems)
         {
             WhyDataless = "it has a connection string",
             Servers = servers,
@@ -145,7 +145,7 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
             HasRemoting = given.HasRemoting,
         };
         reader.Problems.AddRange(given.Problems);
-        return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
+        return new DatabaseSetup(NodeSettings.Read(reader), reader.Problems)
         {
             WhyDataless = whyDataless,
             Contacts = [.. listed.Select(member => member.RaftAddress)],

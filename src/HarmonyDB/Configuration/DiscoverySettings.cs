@@ -8,7 +8,7 @@ namespace HarmonyDB.Configuration;
 /// Whether and how the members follow Akka.Cluster: <c>harmony.cluster.members-from-akka-cluster</c> and related
 /// settings.
 /// </summary>
-public sealed partial record DiscoverySettings
+internal sealed partial record DiscoverySettings
 {
     private const string ZoneRolePrefix = "zone-";
     private const string ZoneForm = "1 to 63 ASCII letters, digits, '-', '_' and '.'";

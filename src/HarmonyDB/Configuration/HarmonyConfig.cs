@@ -12,7 +12,7 @@ public static class HarmonyConfig
     internal const string Tcp = "akka.remote.dot-netty.tcp";
 
     /// <summary>The text of <c>hocon/reference.conf</c>: every setting with its default.</summary>
-    public static string ReferenceText { get; } = ReadReference();
+    internal static string ReferenceText { get; } = ReadReference();
 
     /// <summary>Every setting with its default.</summary>
     public static Config Reference { get; } = Parse(ReferenceText);
@@ -69,7 +69,7 @@ public static class HarmonyConfig
     /// </param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     public static Config ForActorSystem(Config config) =>
-        ForRemoting(config).WithFallback(Parse(RemotingDefaults.ForOwnSystem(HarmonySettings.From(config))));
+        ForRemoting(config).WithFallback(Parse(RemotingDefaults.ForOwnSystem(NodeSettings.From(config))));
 
     /// <summary>
     /// Creates an ActorSystem just for a node, named <c>harmony.cluster.actor-system</c> and configured by
@@ -83,7 +83,7 @@ public static class HarmonyConfig
     /// <param name="config">As for <see cref="ForActorSystem"/>.</param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     public static ActorSystem CreateActorSystem(Config config) =>
-        ActorSystem.Create(HarmonySettings.From(config).ActorSystemName, ForActorSystem(config));
+        ActorSystem.Create(NodeSettings.From(config).ActorSystemName, ForActorSystem(config));
 
     /// <summary>
     /// Parses HOCON text. Unlike <see cref="ConfigurationFactory.ParseString(string)"/> it follows the HOCON
@@ -141,7 +141,7 @@ public static class HarmonyConfig
     /// <param name="overrides">The settings; a later one wins.</param>
     /// <param name="warn">Receives a sentence for each key that nothing reads.</param>
     /// <exception cref="ConfigurationProblemException">A setting is malformed or misplaced.</exception>
-    public static Config WithOverrides(Config config, IEnumerable<string> overrides, Action<string> warn)
+    internal static Config WithOverrides(Config config, IEnumerable<string> overrides, Action<string> warn)
     {
         ArgumentNullException.ThrowIfNull(config);
         ArgumentNullException.ThrowIfNull(overrides);

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.hash-check</c>: how often members compare their states, and scan their stores.</summary>
-public sealed record HashCheckSettings
+internal sealed record HashCheckSettings
 {
     /// <summary>Whether they do.</summary>
     public required bool Enabled { get; init; }

@@ -4,7 +4,7 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.limits</c>.</summary>
-public sealed record LimitSettings
+internal sealed record LimitSettings
 {
     /// <summary>
     /// The upper bound of <see cref="RequestBytesMaximum"/>, in bytes. Other members may have, or have had, a higher

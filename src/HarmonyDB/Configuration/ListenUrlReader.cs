@@ -23,7 +23,7 @@ internal static class ListenUrlReader
             {
                 reader.Problems.Add($"{path} has {text}, but harmony.server.tls.cert-file and key-file are not set.");
             }
-            else if (url.Scheme == Uri.UriSchemeHttp && !isInsecure && !HarmonySettings.IsLoopback(url.DnsSafeHost))
+            else if (url.Scheme == Uri.UriSchemeHttp && !isInsecure && !NodeSettings.IsLoopback(url.DnsSafeHost))
             {
                 reader.Problems.Add(
                     $"{path} has {text}, which is clear text beyond loopback. Use https. "

@@ -4,7 +4,7 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.peer</c>: the port that the other members connect to.</summary>
-public sealed record PeerSettings
+internal sealed record PeerSettings
 {
     /// <summary>Where remoting listens; null for this member's <c>raft-address</c>.</summary>
     public DnsEndPoint? Listen { get; init; }
@@ -51,7 +51,7 @@ public sealed record PeerSettings
             ($"{HostnamePath} {reader.Text(HostnamePath)}", reader.Text(HostnamePath)),
             ($"{HostnamePath}, which is empty for all addresses,", bindsAll ? "0.0.0.0" : null),
         ];
-        string? open = Array.Find(hosts, h => h.Host is { Length: > 0 } && !HarmonySettings.IsLoopback(h.Host)).Setting;
+        string? open = Array.Find(hosts, h => h.Host is { Length: > 0 } && !NodeSettings.IsLoopback(h.Host)).Setting;
         if (settings.Key is { AcceptsClearText: true })
         {
             reader.Warnings.Add(
@@ -98,7 +98,7 @@ public sealed record PeerSettings
 }
 
 /// <summary><c>harmony.peer.tls</c>: mutual TLS between the members. All files are PEM.</summary>
-public sealed record PeerTlsSettings
+internal sealed record PeerTlsSettings
 {
     internal const string Section = "harmony.peer.tls";
 

@@ -4,15 +4,19 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.raft</c>.</summary>
-public sealed record RaftSettings
+internal sealed record RaftSettings
 {
-    /// <summary>Time between a leader's heartbeats.</summary>
-    public required TimeSpan HeartbeatInterval { get; init; }
+    /// <summary>Most AppendEntries in flight to one follower.</summary>
+    public const int MaxInflightAppends = 64;
 
     /// <summary>
-    /// How long a leader waits for more entries before it sends the commit index alone; null to send it at once.
+    /// How long a leader waits for more entries, after a write of its own client, before it sends the commit index
+    /// alone. That delays watches and serializable reads on followers, but not their writes or linearizable reads.
     /// </summary>
-    public required TimeSpan? CommitNoticeDelay { get; init; }
+    public static readonly TimeSpan CommitNoticeDelay = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>Time between a leader's heartbeats.</summary>
+    public required TimeSpan HeartbeatInterval { get; init; }
 
     /// <summary>Whether a follower commits its own forwarded writes.</summary>
     internal bool DelegatesCommits { get; init; }
@@ -29,10 +33,7 @@ public sealed record RaftSettings
     /// <summary>Most bytes of entries in one AppendEntries.</summary>
     public required int AppendBytesMaximum { get; init; }
 
-    /// <summary>Most AppendEntries in flight to one follower.</summary>
-    public required int InflightAppendsMaximum { get; init; }
-
-    /// <summary>Most bytes of them.</summary>
+    /// <summary>Most bytes in flight to one follower.</summary>
     public required long InflightBytesMaximum { get; init; }
 
     /// <summary>Most bytes of recent entries in memory.</summary>
@@ -78,28 +79,29 @@ public sealed record RaftSettings
     internal static RaftSettings From(SettingsReader reader)
     {
         TimeSpan minute = TimeSpan.FromMinutes(1);
+        TimeSpan heartbeat = reader.Duration(
+            "harmony.raft.heartbeat-interval", TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(10));
         return new RaftSettings
         {
-            HeartbeatInterval = reader.Duration(
-                "harmony.raft.heartbeat-interval", TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(10)),
-            CommitNoticeDelay = reader.DurationOrOff(
-                "harmony.raft.commit-notice-delay", TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100)),
+            HeartbeatInterval = heartbeat,
             ElectionTimeoutMinimum = reader.Duration(
                 "harmony.raft.election-timeout-min", TimeSpan.FromMilliseconds(15), minute),
             ElectionTimeoutMaximum = reader.Duration(
                 "harmony.raft.election-timeout-max", TimeSpan.FromMilliseconds(15), minute),
             AppendBytesMaximum = (int)reader.Bytes("harmony.raft.max-append-bytes", 4 << 10, 1 << 20),
-            InflightAppendsMaximum = reader.Number("harmony.raft.max-inflight-appends", 1, 1024),
             InflightBytesMaximum = reader.Bytes("harmony.raft.max-inflight-bytes", 64 << 10, 1 << 30),
-            TailBytesMaximum = reader.Bytes("harmony.raft.max-tail-bytes", 1 << 20, 4L << 30),
+            TailBytesMaximum = reader.Memory("harmony.raft.max-tail-bytes", 1 << 20, 4L << 30, 8 << 20, 1 / 16.0),
             UncommittedBytesMaximum = reader.Bytes("harmony.raft.max-uncommitted-bytes", 1 << 20, 4L << 30),
             UncommittedEntriesMaximum = reader.Number("harmony.raft.max-uncommitted-entries", 16, 10_000_000),
             UnappliedEntriesMaximum = reader.Number("harmony.raft.max-unapplied-entries", 16, 10_000_000),
             PreVote = reader.Switch("harmony.raft.pre-vote"),
             CheckQuorum = reader.Switch("harmony.raft.check-quorum"),
             LeaseReads = ReadLeaseReads(reader),
-            ReadLeaseDuration = reader.Duration(
-                "harmony.raft.read-lease-duration", TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(3)),
+            ReadLeaseDuration = reader.DurationOrAuto(
+                "harmony.raft.read-lease-duration",
+                TimeSpan.FromMilliseconds(10),
+                TimeSpan.FromSeconds(3),
+                auto: 3 * heartbeat),
             DelegatesCommits = reader.Switch("harmony.raft.delegate-commits"),
             WitnessedReads = reader.Switch("harmony.raft.witnessed-reads"),
             ClockDriftPercent = reader.Number("harmony.raft.max-clock-drift-percent", 1, 90),

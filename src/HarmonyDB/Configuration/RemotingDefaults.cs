@@ -91,7 +91,7 @@ internal static class RemotingDefaults
     }
 
     /// <summary>What a system gets that is made for the node: its provider, log, scheduler and address.</summary>
-    public static string ForOwnSystem(HarmonySettings settings)
+    public static string ForOwnSystem(NodeSettings settings)
     {
         DnsEndPoint advertised = PeerAddress.Parse(settings.Self.RaftAddress)!;
         DnsEndPoint listen = settings.Peer.Listen ?? advertised;

@@ -5,7 +5,7 @@ namespace HarmonyDB.Configuration;
 /// <summary>
 /// <c>harmony.server.auth</c>: how clients log in. Whether they must is replicated state, not a setting.
 /// </summary>
-public sealed record ServerAuthSettings
+internal sealed record ServerAuthSettings
 {
     /// <summary>The setting of <see cref="RootPassword"/>.</summary>
     internal const string RootPasswordSetting = "harmony.server.auth.root-password";
@@ -68,7 +68,7 @@ public sealed record ServerAuthSettings
 }
 
 /// <summary><c>harmony.server.auth.jwt</c>. The files are read when the server starts.</summary>
-public sealed record JwtSettings
+internal sealed record JwtSettings
 {
     /// <summary><c>RS</c>, <c>PS</c>, <c>ES</c> or <c>HS</c>, followed by 256, 384 or 512. Default: RS256.</summary>
     public string SignMethod { get; init; } = "RS256";

@@ -4,7 +4,7 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.server</c>.</summary>
-public sealed record ServerSettings
+internal sealed record ServerSettings
 {
     /// <summary>The ways to serve clear text beyond loopback, for messages.</summary>
     internal const string ClearTextRemedy =
@@ -109,7 +109,8 @@ public sealed record ServerSettings
             Tls = tls,
             ConnectionsMaximum = reader.Number("harmony.server.max-connections", 1, 100_000),
             StreamsMaximum = reader.Number("harmony.server.max-streams", 1, 1_000_000),
-            AnswerBytesMaximum = reader.Bytes("harmony.server.max-answer-bytes", 1 << 20, 1L << 40),
+            AnswerBytesMaximum =
+                reader.Memory("harmony.server.max-answer-bytes", 1 << 20, 1L << 40, 128 << 20, 3 / 4.0),
             StreamsPerConnectionMaximum = reader.Number("harmony.server.max-streams-per-connection", 1, 1_000_000),
             MaxWatches = reader.Number("harmony.server.max-watches", 1, 10_000_000),
             UnpacedCallsMaximum = reader.Number("harmony.server.max-unpaced-calls", 1, 1_000_000),
@@ -130,7 +131,7 @@ public sealed record ServerSettings
         }
 
         if (endpoint is not null && settings.Tls is null && !allowsClearText
-            && !HarmonySettings.IsLoopback(endpoint.Host))
+            && !NodeSettings.IsLoopback(endpoint.Host))
         {
             reader.Problems.Add(
                 $"harmony.server.listen is {endpoint.Host}:{endpoint.Port}, which is not loopback, and without TLS. "

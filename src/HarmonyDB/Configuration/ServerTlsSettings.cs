@@ -4,7 +4,7 @@ namespace HarmonyDB.Configuration;
 /// <c>harmony.server.tls</c>: the client port's certificate, and the client certificates that it requires. All files
 /// are PEM.
 /// </summary>
-public sealed record ServerTlsSettings
+internal sealed record ServerTlsSettings
 {
     /// <summary>The node's certificate, followed by its intermediates.</summary>
     public required string CertificateFile { get; init; }

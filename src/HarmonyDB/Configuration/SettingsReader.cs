@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Configuration;
@@ -117,6 +118,16 @@ internal sealed class SettingsReader
         Text(path).Equals("auto", StringComparison.OrdinalIgnoreCase)
             ? null
             : Bytes(path, minimum, maximum, $"auto, or {Size}");
+
+    /// <summary>A size of memory. <c>auto</c> is the usual one, but at most a share of the memory budget.</summary>
+    public long Memory(string path, long minimum, long maximum, long usual, double share) =>
+        BytesOrAuto(path, minimum, maximum) ?? Math.Clamp((long)(Budgets.Process.MaxBytes * share), minimum, usual);
+
+    /// <summary>A duration. <c>auto</c> is the given one, within the range.</summary>
+    public TimeSpan DurationOrAuto(string path, TimeSpan minimum, TimeSpan maximum, TimeSpan auto) =>
+        Text(path).Equals("auto", StringComparison.OrdinalIgnoreCase)
+            ? TimeSpan.FromTicks(Math.Clamp(auto.Ticks, minimum.Ticks, maximum.Ticks))
+            : Duration(path, minimum, maximum);
 
     public TimeSpan Duration(string path, TimeSpan minimum, TimeSpan maximum)
     {

@@ -4,7 +4,7 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.store</c>.</summary>
-public sealed record StoreSettings
+internal sealed record StoreSettings
 {
     /// <summary>Page size of a new file, in bytes.</summary>
     public required int PageSizeBytes { get; init; }
@@ -39,7 +39,8 @@ public sealed record StoreSettings
             CheckpointInterval = reader.Duration(
                 "harmony.store.checkpoint-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             CheckpointBytes = reader.Bytes("harmony.store.checkpoint-bytes", 1 << 20, 16L << 30),
-            UnwrittenBytesMaximum = reader.Bytes("harmony.store.max-unwritten-bytes", 1 << 20, 16L << 30),
+            UnwrittenBytesMaximum =
+                reader.Memory("harmony.store.max-unwritten-bytes", 1 << 20, 16L << 30, 48 << 20, 1 / 4.0),
             ReadersMaximum = reader.Number("harmony.store.max-readers", 16, 65536),
             QuotaBytes = reader.Bytes("harmony.store.quota-bytes", 0, 1L << 50),
             ReverifyAfter = reader.DurationOrOff(

@@ -4,13 +4,10 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.watch</c>.</summary>
-public sealed record WatchSettings
+internal sealed record WatchSettings
 {
     /// <summary>The interval of progress notifications for idle watches that ask for them.</summary>
     public required TimeSpan ProgressInterval { get; init; }
-
-    /// <summary>Most bytes of events that wait for one watcher; beyond, it reads the history.</summary>
-    public required long BufferBytesMaximum { get; init; }
 
     /// <summary>Most bytes of events that wait for all watchers of the node together.</summary>
     public required long TotalBytesMaximum { get; init; }
@@ -19,10 +16,8 @@ public sealed record WatchSettings
     {
         ProgressInterval = reader.Duration(
             "harmony.watch.progress-interval", TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1)),
-        BufferBytesMaximum = reader.Bytes("harmony.watch.max-buffer-bytes", 1 << 10, 1 << 30),
-        TotalBytesMaximum = reader.Bytes("harmony.watch.max-total-bytes", 1 << 10, 64L << 30),
+        TotalBytesMaximum = reader.Memory("harmony.watch.max-total-bytes", 1 << 10, 64L << 30, 64 << 20, 1 / 6.0),
     };
 
-    internal WatchLimits ToLimits() =>
-        new() { BufferBytesMaximum = BufferBytesMaximum, TotalBytesMaximum = TotalBytesMaximum };
+    internal WatchLimits ToLimits() => new() { TotalBytesMaximum = TotalBytesMaximum };
 }

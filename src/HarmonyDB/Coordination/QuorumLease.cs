@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Coordination;
@@ -15,8 +14,7 @@ namespace HarmonyDB.Coordination;
 /// does not find the lease held by the node that decided on the first. No lease can resolve a partial partition:
 /// prefer the default of <see cref="QuorumSplitBrainResolverProvider"/>.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class QuorumLease(LeaseSettings settings, ExtendedActorSystem system) : Lease(settings)
+internal sealed class QuorumLease(LeaseSettings settings, ExtendedActorSystem system) : Lease(settings)
 {
     /// <summary>Always false: each decision asks again.</summary>
     public override bool CheckLease() => false;

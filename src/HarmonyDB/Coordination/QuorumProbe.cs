@@ -60,7 +60,7 @@ internal sealed class QuorumProbe(ExtendedActorSystem system, string database, T
     private static async Task<VoterSets?> ConfirmAsync(IMemberDatabase member, CancellationToken done) =>
         await member.ConfirmVotersAsync(done).ConfigureAwait(false);
 
-    private async Task<VoterSets?> AskOthersAsync(HarmonySettings settings, ReplicaView? own, CancellationToken done)
+    private async Task<VoterSets?> AskOthersAsync(NodeSettings settings, ReplicaView? own, CancellationToken done)
     {
         (long started, ulong clusterId) = (Stopwatch.GetTimestamp(), 0);
         var cluster = Cluster.Get(system);
@@ -104,7 +104,7 @@ internal sealed class QuorumProbe(ExtendedActorSystem system, string database, T
             : new VoterSets([[""]]);
     }
 
-    private static IEnumerable<string> DataNodes(IEnumerable<Member> nodes, HarmonySettings settings) => nodes
+    private static IEnumerable<string> DataNodes(IEnumerable<Member> nodes, NodeSettings settings) => nodes
         .Where(node => !settings.Discovery.IsOn || node.HasRole(settings.Discovery.Role))
         .Select(node => ClusterReader.AddressOf(node.Address));
 

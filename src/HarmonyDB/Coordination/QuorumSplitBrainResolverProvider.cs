@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.SBR;
@@ -15,8 +14,7 @@ namespace HarmonyDB.Coordination;
 /// A default in HOCON would hide what the application appends later. This one is added when Akka.Cluster starts, below
 /// all of the application's settings.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class QuorumSplitBrainResolverProvider : IDowningProvider
+internal sealed class QuorumSplitBrainResolverProvider : IDowningProvider
 {
     private readonly IDowningProvider _provider;
     private readonly Props? _resolver;

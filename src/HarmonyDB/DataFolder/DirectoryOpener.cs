@@ -28,7 +28,7 @@ internal static class DirectoryOpener
     /// <exception cref="FileLockedException">Another process has locked it.</exception>
     /// <exception cref="DiskFullException">There is no space for a new directory's files, or for a repair.</exception>
     public static NodeFiles Open(
-        HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string>? tell = null)
+        NodeSettings settings, Disk disk, Func<Guid> newBirthId, Action<string>? tell = null)
     {
         tell ??= _ => { };
         try
@@ -42,7 +42,7 @@ internal static class DirectoryOpener
         }
     }
 
-    private static NodeFiles TryOpen(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
+    private static NodeFiles TryOpen(NodeSettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
     {
         string directory = settings.DataDirectory;
         IDisposable? @lock = null;
@@ -104,7 +104,7 @@ internal static class DirectoryOpener
     }
 
     private static StoredIdentity OpenIdentity(
-        HarmonySettings settings, Disk disk, string directory, Func<Guid> newBirthId)
+        NodeSettings settings, Disk disk, string directory, Func<Guid> newBirthId)
     {
         StoredIdentity? identity = IdentityFile.Read(disk, directory);
         if (identity is null && disk.FileExists(UnfinishedMarks.RestorePath(directory)))

@@ -14,7 +14,7 @@ internal readonly record struct SegmentSizes(long MinBytes, long MaxBytes)
     private const int SegmentsPerVolume = 16;
 
     /// <summary>The sizes that the settings allow.</summary>
-    public static SegmentSizes Of(HarmonySettings settings)
+    public static SegmentSizes Of(NodeSettings settings)
     {
         // One share must let the store apply the largest request, whose value it holds twice until a compaction.
         long forRequest = 2L * (settings.Limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes);

@@ -22,7 +22,7 @@ internal static class SmallFile
             byte[] bytes = new byte[Math.Min(file.LengthBytes, MaxBytes)];
             return bytes[..file.Read(0, bytes)];
         }
-        catch (IOException e) when (e is not PowerCutException)
+        catch (IOException e) when (e is not DiskStoppedException)
         {
             return [];
         }

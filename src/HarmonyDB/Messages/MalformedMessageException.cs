@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Messages;
 
 /// <summary>
 /// A peer message or a configuration in the log is valid protobuf but violates the protocol. It is rejected as a whole.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MalformedMessageException : FormatException
+internal sealed class MalformedMessageException : FormatException
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="message">What is wrong.</param>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Serialization;
 using Google.Protobuf;
@@ -10,8 +9,7 @@ namespace HarmonyDB.Messages;
 /// Serializes peer messages as protobuf with short manifests. The set is closed: no type name is ever read from the
 /// wire, and a malformed or unknown message throws in the transport, which drops only that message (A11, A14).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerSerializer : SerializerWithStringManifest
+internal sealed class PeerSerializer : SerializerWithStringManifest
 {
     private const string FrameManifest = "raft1";
     private const string HelloManifest = "greet1";

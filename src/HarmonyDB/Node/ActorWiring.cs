@@ -28,7 +28,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
 
     HeldReads IClientHost.HeldReads => node.Gateway.HeldReads;
 
-    private HarmonySettings Settings => node.Settings;
+    private NodeSettings Settings => node.Settings;
 
     /// <summary>What the supervisor needs to start the actors.</summary>
     /// <param name="restore">The replica's state as read from the data directory.</param>
@@ -133,7 +133,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
             view => lifecycle.Publish(incarnation, view))
         {
             LateTickThreshold = Settings.Raft.ElectionTimeoutMinimum / 2,
-            CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
+            CommitNoticeDelay = RaftSettings.CommitNoticeDelay,
             Readers = node.LeaseReads,
             IsLeaderKnownAlive = () => node.IsLeaderKnownAlive(),
         });

@@ -9,7 +9,7 @@ internal static class DatabaseTraces
 {
     /// <summary>Returns what it finds; null for nothing. <see cref="AutomaticRestore"/> checks an archive.</summary>
     /// <exception cref="DataFolderException">The node has no data, and no peer that could send it any.</exception>
-    public static EarlierDatabase? Find(HarmonySettings settings)
+    public static EarlierDatabase? Find(NodeSettings settings)
     {
         EarlierDatabase? found = FindAwaitedRestore(settings)
             ?? (settings.Archive is null ? FindBackup(settings) : null);
@@ -21,7 +21,7 @@ internal static class DatabaseTraces
             : found;
     }
 
-    private static EarlierDatabase? FindAwaitedRestore(HarmonySettings settings) =>
+    private static EarlierDatabase? FindAwaitedRestore(NodeSettings settings) =>
         AwaitedRestore.Read(settings.DataDirectory) is { } awaited
             ? new EarlierDatabase(
                 $"The data directory was restored with --initial-cluster, and gets its data from {awaited.Member}. "
@@ -32,7 +32,7 @@ internal static class DatabaseTraces
             : null;
 
     /// <summary>The node's newest scheduled backup; null if it has none.</summary>
-    public static EarlierDatabase? FindBackup(HarmonySettings settings) =>
+    public static EarlierDatabase? FindBackup(NodeSettings settings) =>
         settings.Backup is { } backup && BackupDirectory.NewestOf(backup.Directory, settings.Name) is { } newest
             ? new EarlierDatabase(
                 $"It has saved the backup '{newest}', so it starts no new, empty database. Check the volume. If the "

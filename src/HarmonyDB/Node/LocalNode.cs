@@ -29,7 +29,7 @@ internal sealed class LocalNode
 
     private LocalNode(
         ExtendedActorSystem system,
-        HarmonySettings settings,
+        NodeSettings settings,
         NodeFiles files,
         ReplicaRestore restore,
         ILoggerFactory loggers,
@@ -62,7 +62,7 @@ internal sealed class LocalNode
     public ActorPaths Paths { get; }
 
     /// <summary>The settings.</summary>
-    public HarmonySettings Settings { get; }
+    public NodeSettings Settings { get; }
 
     /// <summary>Its log messages.</summary>
     public NodeLog Log { get; }
@@ -211,7 +211,7 @@ internal sealed class LocalNode
     private static LocalNode Open(
         ExtendedActorSystem system,
         ILoggerFactory? loggers,
-        HarmonySettings settings,
+        NodeSettings settings,
         NodeLog log,
         TemporaryDirectory? temporary)
     {

@@ -62,12 +62,12 @@ internal sealed class NodeLifecycle
     /// <inheritdoc cref="LocalNode.View"/>
     public ReplicaView View => Volatile.Read(ref _view);
 
-    private HarmonySettings Settings => _node.Settings;
+    private NodeSettings Settings => _node.Settings;
 
     /// <summary>Opens the data directory and reads the replica's state from it.</summary>
     /// <exception cref="ConfigurationProblemException">The cluster has peers, and this node cannot.</exception>
     public static (NodeFiles Files, ReplicaRestore Restore) Open(
-        HarmonySettings settings, NodeLog log, string? peerProblem)
+        NodeSettings settings, NodeLog log, string? peerProblem)
     {
         NodeFiles files = DirectoryOpener.Open(settings, new SystemDisk(), Guid.NewGuid, Warn(log));
         try

@@ -31,7 +31,7 @@ internal static class NodeRequirements
     public static NodeLog Prepare(ExtendedActorSystem system, DatabaseSetup setup, ILoggerFactory? loggers)
     {
         BuildCheck.Run();
-        HarmonySettings settings = setup.Settings;
+        NodeSettings settings = setup.Settings;
         if (ProblemsOf(system, setup) is [_, ..] problems)
         {
             throw new ConfigurationProblemException(problems);
@@ -85,7 +85,7 @@ internal static class NodeRequirements
         [.. setup.Problems.Concat(SystemProblemsOf(system, setup)).Distinct().Select(setup.WithOwnPaths)];
 
     /// <summary>Warns of ActorSystem settings that work but are inadvisable.</summary>
-    public static void Warn(Config config, HarmonySettings settings, NodeLog log, DotNettySslSetup? ssl = null)
+    public static void Warn(Config config, NodeSettings settings, NodeLog log, DotNettySslSetup? ssl = null)
     {
         foreach (string warning in settings.Warnings)
         {
@@ -117,7 +117,7 @@ internal static class NodeRequirements
     /// Why a node can have no peers; null when it can. Akka.Remote drops what is larger than a frame, with no more than
     /// a line in the log, and Raft would send it forever (A1).
     /// </summary>
-    public static string? PeerProblemOf(ExtendedActorSystem system, HarmonySettings settings)
+    public static string? PeerProblemOf(ExtendedActorSystem system, NodeSettings settings)
     {
         if (settings.IsTemporary)
         {
@@ -137,14 +137,14 @@ internal static class NodeRequirements
                 + $"snapshots need at least {needed}. Raise it, or lower them.";
     }
 
-    private static bool HasPeers(HarmonySettings settings) => settings.Members.Count > 1 || settings.Discovery.IsOn;
+    private static bool HasPeers(NodeSettings settings) => settings.Members.Count > 1 || settings.Discovery.IsOn;
 
     private static bool NeedsRemoting(DatabaseSetup setup) =>
         HasPeers(setup.Settings) || setup is { WhyDataless: not null, IsConnected: false };
 
     private static IEnumerable<string> SystemProblemsOf(ExtendedActorSystem system, DatabaseSetup setup)
     {
-        (HarmonySettings settings, bool hasPeers) = (setup.Settings, NeedsRemoting(setup));
+        (NodeSettings settings, bool hasPeers) = (setup.Settings, NeedsRemoting(setup));
         if (system.Name != settings.ActorSystemName)
         {
             yield return $"This ActorSystem is \"{system.Name}\", but harmony.cluster.actor-system is "

@@ -31,7 +31,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     // "clients" finds what takes the writes for a leader's address.
     private DatalessNode(
         ExtendedActorSystem system,
-        HarmonySettings settings,
+        NodeSettings settings,
         IMemberTransport transport,
         Func<string, ICanTell> clients,
         NodeLog log)
@@ -82,7 +82,7 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
     }
 
     /// <summary>The settings.</summary>
-    public HarmonySettings Settings { get; }
+    public NodeSettings Settings { get; }
 
     /// <summary>The links of its connection string; null if it uses Akka.Remote.</summary>
     public ServerLinks? Servers => _transport as ServerLinks;
@@ -116,12 +116,12 @@ internal sealed class DatalessNode : IVersionGate, IClientHost
 
     /// <summary>Starts a node that reaches the members over Akka.Remote. It does not wait for them.</summary>
     public static DatalessNode Join(
-        ExtendedActorSystem system, HarmonySettings settings, PeerTransport peers, NodeLog log) =>
+        ExtendedActorSystem system, NodeSettings settings, PeerTransport peers, NodeLog log) =>
         new(system, settings, peers, new ActorPaths(system, settings.DatabaseName).Part("client"), log);
 
     /// <summary>Starts a node that reaches the members through their servers. It does not wait for them.</summary>
     public static DatalessNode Connect(
-        ExtendedActorSystem system, HarmonySettings settings, EtcdClientOptions options, ILogger logger)
+        ExtendedActorSystem system, NodeSettings settings, EtcdClientOptions options, ILogger logger)
     {
         var log = new NodeLog(new DeferredLogger(logger), settings.DatabaseName);
         var servers = new ServerLinks(options, log);

@@ -12,7 +12,7 @@ namespace HarmonyDB.RemoteAccess;
 /// <param name="clusterId">The only cluster whose members may respond.</param>
 /// <param name="contacts">The addresses at which members may be found now.</param>
 internal sealed class OtherMembers(
-    ExtendedActorSystem system, HarmonySettings settings, ulong clusterId, Func<IEnumerable<string>> contacts)
+    ExtendedActorSystem system, NodeSettings settings, ulong clusterId, Func<IEnumerable<string>> contacts)
 {
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _closed = new();

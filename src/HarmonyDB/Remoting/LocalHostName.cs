@@ -6,7 +6,7 @@ using HarmonyDB.Configuration;
 namespace HarmonyDB.Remoting;
 
 /// <summary>Finds the address at which a node can listen under one of its own host names.</summary>
-public static class LocalHostName
+internal static class LocalHostName
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 

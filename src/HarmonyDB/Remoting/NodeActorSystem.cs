@@ -62,7 +62,7 @@ public static class NodeActorSystem
         Func<string, CancellationToken, Task<IPAddress[]>> lookUp,
         CancellationToken cancellationToken)
     {
-        HarmonySettings settings = HarmonySettings.From(config);
+        NodeSettings settings = NodeSettings.From(config);
         if (settings.Peer.Tls is { } tls)
         {
             // Remoting would report the same, but buried in its log.

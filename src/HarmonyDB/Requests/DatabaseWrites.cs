@@ -12,7 +12,7 @@ namespace HarmonyDB.Requests;
 internal sealed class DatabaseWrites
 {
     private readonly RequestGateway _gateway;
-    private readonly HarmonySettings _settings;
+    private readonly NodeSettings _settings;
     private readonly RequestOptions _options;
     private readonly Func<long, ResponseHeader> _header;
     private readonly Func<CommandResult, PutResult> _toPutResult;
@@ -23,7 +23,7 @@ internal sealed class DatabaseWrites
     /// <param name="options">How the commands are submitted.</param>
     /// <param name="header">The header of a response at a revision.</param>
     public DatabaseWrites(
-        RequestGateway gateway, HarmonySettings settings, RequestOptions options, Func<long, ResponseHeader> header)
+        RequestGateway gateway, NodeSettings settings, RequestOptions options, Func<long, ResponseHeader> header)
     {
         _gateway = gateway;
         _settings = settings;

@@ -48,10 +48,10 @@ internal static class NewClusterChecks
 
     private static void CheckMembers(IReadOnlyDictionary<string, string> members)
     {
-        if (members.Count > HarmonySettings.MaxListedMembers)
+        if (members.Count > NodeSettings.MaxListedMembers)
         {
             throw new ArgumentException(
-                $"The initial cluster has {members.Count} members; at most {HarmonySettings.MaxListedMembers} are "
+                $"The initial cluster has {members.Count} members; at most {NodeSettings.MaxListedMembers} are "
                 + "allowed.");
         }
 

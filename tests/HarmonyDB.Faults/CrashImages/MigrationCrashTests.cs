@@ -19,7 +19,7 @@ public sealed class MigrationCrashTests
     private const int MaxEnumeratedImages = 32;
     private const int DrawnImages = 12;
 
-    private static readonly HarmonySettings Settings = HarmonySettings.From(ConfigurationFactory.ParseString(
+    private static readonly NodeSettings Settings = NodeSettings.From(ConfigurationFactory.ParseString(
         $"{ReleasedFiles.Settings}\nharmony.data-dir = {HoconPath.Quote(CrashImage.StoreFolder)}"));
 
     [Fact]

@@ -35,7 +35,7 @@ internal sealed class BrokerHost : IBrokerOutput, ISpaceAdmission
 
     /// <summary>Creates the broker of a node that has just started.</summary>
     public BrokerHost(
-        ClusterSimulation simulation, SimulatedNode node, HarmonySettings settings, SimulatedRandom random)
+        ClusterSimulation simulation, SimulatedNode node, NodeSettings settings, SimulatedRandom random)
     {
         (_simulation, _node, _random) = (simulation, node, random);
         Clients = new ClientConnections(simulation, node, random);

@@ -23,13 +23,13 @@ internal static class NodeSettings
             .Select(i => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{4001 + i}")),
     ];
 
-    private static readonly HarmonySettings Shared = Read(clusterId: "");
+    private static readonly NodeSettings Shared = Read(clusterId: "");
 
     /// <summary>The settings of a node.</summary>
     /// <param name="number">Which one, from 0.</param>
     /// <param name="seed">The settings of its seed.</param>
     /// <param name="clusterId">The pinned cluster id; 0 for none.</param>
-    public static HarmonySettings Of(int number, SeedSettings seed, ulong clusterId = 0)
+    public static NodeSettings Of(int number, SeedSettings seed, ulong clusterId = 0)
     {
         string name = seed.Akka is null ? NameOf(number) : AddressOf(number);
         return (clusterId == 0 ? Shared : Read($"{clusterId:x16}")) with
@@ -48,7 +48,7 @@ internal static class NodeSettings
     /// <summary>The address of a node.</summary>
     public static string AddressOf(int number) => Addresses[number];
 
-    private static HarmonySettings Read(string clusterId) => HarmonySettings.From(ConfigurationFactory.ParseString($$"""
+    private static NodeSettings Read(string clusterId) => NodeSettings.From(ConfigurationFactory.ParseString($$"""
         harmony.store.reverify-after = off # It reads the real clock. NodeDisk.Evict takes its place.
         harmony {
           name = {{NameOf(0)}}

@@ -23,7 +23,7 @@ internal sealed partial class SimulatedNode : IDisposable
     private readonly ReplicaOptions _options;
     private readonly List<SimulatedEvent> _backlog = [];
     private readonly FolderHistory _folder;
-    private HarmonySettings _settings;
+    private NodeSettings _settings;
     private NodeFiles? _files;
     private Replica? _replica;
     private SimulatedLogDevice? _log;

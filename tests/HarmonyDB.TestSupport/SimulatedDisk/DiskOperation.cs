@@ -4,7 +4,7 @@ namespace HarmonyDB.Storage.Files;
 
 /// <summary>The kinds of changes to a <see cref="SimulatedDisk"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public enum DiskOperationKind
+internal enum DiskOperationKind
 {
     /// <summary>A file was created by opening it.</summary>
     Create,
@@ -41,11 +41,11 @@ public enum DiskOperationKind
 /// Number of bytes of a write, the requested length of an allocation or truncation, else 0.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct DiskOperation(DiskOperationKind Kind, string Path, long Offset, long LengthBytes);
+internal readonly record struct DiskOperation(DiskOperationKind Kind, string Path, long Offset, long LengthBytes);
 
 /// <summary>The faults that can be injected into a <see cref="SimulatedDisk"/>'s operations.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public enum DiskFault
+internal enum DiskFault
 {
     /// <summary>
     /// The operation fails with an I/O error and the disk latches. What a failed flush left unflushed is lost at the
@@ -65,7 +65,7 @@ public enum DiskFault
 
 /// <summary>The faults that can be injected into a <see cref="SimulatedDisk"/>'s reads.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public enum DiskReadFault
+internal enum DiskReadFault
 {
     /// <summary>It fails with an I/O error. The disk does not latch: nothing that was written is in doubt.</summary>
     DeviceError,
@@ -76,7 +76,7 @@ public enum DiskReadFault
 
 /// <summary>What is left on a <see cref="SimulatedDisk"/> after a crash.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public enum CrashKind
+internal enum CrashKind
 {
     /// <summary>Only the process ended: everything written is still there, flushed or not.</summary>
     ProcessKilled,
@@ -98,5 +98,5 @@ public enum CrashKind
 /// <param name="DirectoryFlushes">Number of directory flushes.</param>
 /// <param name="Operations">Number of all operations of any <see cref="DiskOperationKind"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct DiskCounters(
+internal readonly record struct DiskCounters(
     long Writes, long WrittenBytes, long Flushes, long DirectoryFlushes, long Operations);

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>The simulated power is off. <see cref="SimulatedDisk.Crash"/> turns it on again.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PowerCutException : IOException
+internal sealed class PowerCutException : DiskStoppedException
 {
     /// <summary>Creates the exception.</summary>
     public PowerCutException()

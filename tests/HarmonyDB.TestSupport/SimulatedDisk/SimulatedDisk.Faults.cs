@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Files;
 
 // Fault injection: operations and reads that fail, and sectors that change.
-public sealed partial class SimulatedDisk
+internal sealed partial class SimulatedDisk
 {
     private readonly List<InjectedFault> _faults = [];
     private (int Countdown, DiskReadFault Fault) _readFault;

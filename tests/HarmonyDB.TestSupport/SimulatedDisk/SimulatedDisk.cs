@@ -13,7 +13,7 @@ namespace HarmonyDB.Storage.Files;
 /// is free, as after a restart.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class SimulatedDisk : Disk, IDisposable
+internal sealed partial class SimulatedDisk : Disk, IDisposable
 {
     /// <summary>Size a file can grow to by default: 256 MiB of address space, not of memory.</summary>
     public const long DefaultMaximumFileBytes = 256L << 20;

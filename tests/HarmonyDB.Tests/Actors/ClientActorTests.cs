@@ -263,7 +263,7 @@ public sealed class ClientActorTests : ClientScenario
     [Fact]
     public void Write_RequestsAreLimitedBelowAnAppend_BatchFitsALogEntry()
     {
-        HarmonySettings settings = Settings("max-request-bytes = 1KiB");
+        NodeSettings settings = Settings("max-request-bytes = 1KiB");
         IActorRef client = Create(settings);
         for (int i = 0; i < 200; i++)
         {

@@ -64,8 +64,8 @@ public abstract class ClientScenario : TestKit, IClientHost, ISpaceAdmission
 
     private TimeSpan Time { get; set; }
 
-    internal static HarmonySettings Settings(string limits, string more = "") =>
-        HarmonySettings.From(ConfigurationFactory.ParseString($$"""
+    internal static NodeSettings Settings(string limits, string more = "") =>
+        NodeSettings.From(ConfigurationFactory.ParseString($$"""
         harmony {
           name = n1
           data-dir = "/unused"
@@ -106,7 +106,7 @@ public abstract class ClientScenario : TestKit, IClientHost, ISpaceAdmission
     ValueTask<SpaceVerdict> ISpaceAdmission.JudgeAsync(ReadOnlyMemory<byte> batch, long pendingBytes) =>
         Judge?.Invoke(batch, pendingBytes) ?? new(new SpaceVerdict(SpaceDecision.Admit));
 
-    internal IActorRef Create(HarmonySettings settings) => Sys.ActorOf(ClientActor.Props(settings, this));
+    internal IActorRef Create(NodeSettings settings) => Sys.ActorOf(ClientActor.Props(settings, this));
 
     internal void Lead() => Client.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(2)), Raft.Ref);
 

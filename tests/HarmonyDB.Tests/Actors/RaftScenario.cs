@@ -30,7 +30,7 @@ public abstract class RaftScenario : TestKit
     internal static readonly TimeSpan PastAnyElectionTimeout = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan TimerStep = TimeSpan.FromMilliseconds(20);
 
-    private readonly HarmonySettings _settings = HarmonySettings.From(ConfigurationFactory.ParseString("""
+    private readonly NodeSettings _settings = NodeSettings.From(ConfigurationFactory.ParseString("""
         harmony {
           name = n1
           data-dir = "/simulated/n1"

@@ -199,7 +199,7 @@ public sealed class HarmonyConfigTests : IDisposable
     public void Reference_AsANodesOwnFile_HasNoUnknownSettings()
     {
         IReadOnlyList<string> problems = Assert.Throws<ConfigurationProblemException>(
-            () => HarmonySettings.From(ConfigurationFactory.ParseString(HarmonyConfig.ReferenceText))).Problems;
+            () => NodeSettings.From(ConfigurationFactory.ParseString(HarmonyConfig.ReferenceText))).Problems;
         Assert.DoesNotContain(problems, p => p.Contains("is not a setting", StringComparison.Ordinal));
     }
 

@@ -9,7 +9,7 @@ public sealed class ServerLimitTests
     [Fact]
     public void Limits_WithoutSettings_AreEtcds()
     {
-        HarmonySettings settings = TestSettings.Read();
+        NodeSettings settings = TestSettings.Read();
         Assert.Equal(1536 * 1024, settings.Limits.RequestBytesMaximum);
         Assert.Equal(128, settings.Limits.TxnOperationsMaximum);
     }

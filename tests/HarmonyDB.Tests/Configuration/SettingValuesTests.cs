@@ -12,7 +12,7 @@ public sealed class SettingValuesTests
     [InlineData("Off", false)]
     public void Switch_AnySpelling_IsRead(string text, bool expected)
     {
-        HarmonySettings settings = TestSettings.Read($"harmony.raft {{ pre-vote = {text}, lease-reads = {text} }}");
+        NodeSettings settings = TestSettings.Read($"harmony.raft {{ pre-vote = {text}, lease-reads = {text} }}");
 
         Assert.Equal(expected, settings.Raft.PreVote);
         Assert.Equal(expected ? LeaseReadMode.On : LeaseReadMode.Off, settings.Raft.LeaseReads);
@@ -29,7 +29,7 @@ public sealed class SettingValuesTests
     [InlineData("1d", 86_400_000)]
     public void Duration_WithUnit_IsReadWithoutWarning(string text, long milliseconds)
     {
-        HarmonySettings settings = TestSettings.Read($"harmony.hash-check.interval = {text}");
+        NodeSettings settings = TestSettings.Read($"harmony.hash-check.interval = {text}");
 
         Assert.Equal(TimeSpan.FromMilliseconds(milliseconds), settings.HashCheck.Interval);
         Assert.Empty(settings.Warnings);
@@ -72,7 +72,7 @@ public sealed class SettingValuesTests
     [Fact]
     public void Duration_WithoutUnit_IsMillisecondsWithAWarning()
     {
-        HarmonySettings settings = TestSettings.Read("harmony.compaction { mode = periodic, retention = 60000 }");
+        NodeSettings settings = TestSettings.Read("harmony.compaction { mode = periodic, retention = 60000 }");
 
         Assert.Equal(TimeSpan.FromMinutes(1), settings.Compaction.Retention);
         Assert.StartsWith(

@@ -21,7 +21,7 @@ public sealed class ZoneAndClusterIdTests
     [InlineData("off", "zone-manager", "", false)]
     public void Zone_IsTheSetting_OrElseThatOfTheOnlyRole(string setting, string roles, string zone, bool warns)
     {
-        HarmonySettings settings = TestSettings.Read(
+        NodeSettings settings = TestSettings.Read(
             $"{InAkkaCluster}\nharmony.cluster.zone = \"{setting}\"\nakka.cluster.roles = [{roles}]");
 
         Assert.Equal(zone, settings.ToReplicaOptions().Discovery!.Zone);
@@ -33,7 +33,7 @@ public sealed class ZoneAndClusterIdTests
     [InlineData("akka.cluster.roles = [zone-a]", false)]
     public void Zone_WithListedMembers_IsIgnored(string text, bool warns)
     {
-        HarmonySettings settings = TestSettings.Read(text);
+        NodeSettings settings = TestSettings.Read(text);
 
         Assert.Equal(("", warns), (settings.Discovery.Zone, WarnsOfZone(settings)));
     }
@@ -51,7 +51,7 @@ public sealed class ZoneAndClusterIdTests
 
         Assert.All(
             [TestSettings.Parse(line), HarmonyConfig.Parse($"{TestSettings.Text}\n{line}")],
-            config => Assert.Equal(id, HarmonySettings.From(config).ToReplicaOptions().PinnedClusterId));
+            config => Assert.Equal(id, NodeSettings.From(config).ToReplicaOptions().PinnedClusterId));
     }
 
     [Theory]
@@ -63,6 +63,6 @@ public sealed class ZoneAndClusterIdTests
     public void InvalidValue_IsAProblemThatNamesTheSetting(string setting, string text) =>
         Assert.StartsWith(setting, TestSettings.Problem($"{setting} = \"{text}\""), StringComparison.Ordinal);
 
-    private static bool WarnsOfZone(HarmonySettings settings) =>
+    private static bool WarnsOfZone(NodeSettings settings) =>
         settings.Warnings.Any(warning => warning.Contains("harmony.cluster.zone", StringComparison.Ordinal));
 }

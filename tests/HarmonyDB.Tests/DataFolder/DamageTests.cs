@@ -24,13 +24,13 @@ public sealed class DamageTests
 
     private static readonly string[] Others = ["n2", "n3"];
 
-    private static readonly HarmonySettings Stays = SettingsWith("harmony.recovery.rejoin-when-damaged = off");
+    private static readonly NodeSettings Stays = SettingsWith("harmony.recovery.rejoin-when-damaged = off");
 
-    private static readonly HarmonySettings Discovers = SettingsWith("""
+    private static readonly NodeSettings Discovers = SettingsWith("""
         harmony.cluster { members-from-akka-cluster = on, members = [{ name = n1, raft-address = "127.0.0.1:4053" }] }
         """);
 
-    private static readonly HarmonySettings Alone = SettingsWith(
+    private static readonly NodeSettings Alone = SettingsWith(
         "harmony.cluster.members = [{ name = n1, raft-address = \"127.0.0.1:4053\" }]");
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Member(lastIndex: 5);
         DamageLog(disk);
-        foreach (HarmonySettings settings in new[] { Alone, Settings })
+        foreach (NodeSettings settings in new[] { Alone, Settings })
         {
             AssertRefusedUnchanged(disk, settings, "No other member has the data");
         }
@@ -550,7 +550,7 @@ public sealed class DamageTests
         told.Where(text => text.StartsWith("Deleted", StringComparison.Ordinal)).Select(text => text.Split('\'')[1]));
 
     // Twice: what the first start says the second must find as well.
-    private static void AssertRefusedUnchanged(SimulatedDisk disk, HarmonySettings settings, params string[] why)
+    private static void AssertRefusedUnchanged(SimulatedDisk disk, NodeSettings settings, params string[] why)
     {
         string[] paths =
             [.. Segments(disk), IdentityPath, .. disk.FileExists(StorePath) ? [StorePath] : Array.Empty<string>()];

@@ -21,10 +21,10 @@ internal static class FolderFixture
     private const string Small =
         "harmony { limits.max-request-bytes = 4KiB, raft.max-append-bytes = 4KiB, log.segment-bytes = 128KiB }\n";
 
-    public static HarmonySettings Settings { get; } = TestSettings.Read(Small);
+    public static NodeSettings Settings { get; } = TestSettings.Read(Small);
 
     /// <summary>The same node with other settings.</summary>
-    public static HarmonySettings SettingsWith(string replacements) => TestSettings.Read(Small + replacements);
+    public static NodeSettings SettingsWith(string replacements) => TestSettings.Read(Small + replacements);
 
     public static Guid BirthId(int number) => new(number, 0, 0, new byte[8]);
 

@@ -225,7 +225,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         Assert.Contains("lists this node alone", TestSettings.Problem(On), StringComparison.Ordinal);
         Assert.Contains(
             "must be odd", TestSettings.Problem("harmony.cluster.expected-members = 4"), StringComparison.Ordinal);
-        var settings = HarmonySettings.From(ConfigurationFactory.ParseString("""
+        var settings = NodeSettings.From(ConfigurationFactory.ParseString("""
             harmony {
               name = n1
               data-dir = "/simulated/n1"

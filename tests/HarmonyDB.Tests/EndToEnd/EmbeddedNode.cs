@@ -20,7 +20,7 @@ internal sealed record EmbeddedNode(TestNode Node)
     /// <exception cref="Exception">What <see cref="HarmonyDb.Get"/> throws; the system has ended then.</exception>
     public static async Task<EmbeddedNode> StartAsync(Config config, LeaderKeeper? keeper = null)
     {
-        var settings = HarmonySettings.From(config);
+        var settings = NodeSettings.From(config);
         TestNode node = await TestNode.StartAsync(
             settings.Name, settings.ActorSystemName, settings.Self.RaftAddress, config, new());
         keeper?.Add(node.Database);

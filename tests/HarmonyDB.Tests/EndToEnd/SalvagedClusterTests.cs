@@ -20,7 +20,7 @@ public sealed class SalvagedClusterTests : IAsyncLifetime
     {
         string files = _cluster.DataFolder("released");
         ReleasedArchive.Extract("0.7.0", files);
-        string address = HarmonySettings.From(_cluster.Configuration("n1")).Self.RaftAddress;
+        string address = NodeSettings.From(_cluster.Configuration("n1")).Self.RaftAddress;
 
         SalvagedMember salvaged = DataDirectoryRecovery.Salvage(
             Path.Combine(files, "quarantined"), _cluster.DataFolder("n1"), new() { RaftAddress = address });

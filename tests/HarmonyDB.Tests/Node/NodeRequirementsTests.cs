@@ -104,7 +104,7 @@ public sealed class NodeRequirementsTests : TestKit
             .WithFallback(ConfigurationFactory.ParseString($"akka.remote.use-passive-connections = {passive}"));
         var logger = new RecordingLogger();
 
-        NodeRequirements.Warn(config, HarmonySettings.From(config), new NodeLog(logger));
+        NodeRequirements.Warn(config, NodeSettings.From(config), new NodeLog(logger));
 
         Assert.Equal(
             isWarned,

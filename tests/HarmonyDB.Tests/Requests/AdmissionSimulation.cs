@@ -17,7 +17,7 @@ internal sealed class AdmissionSimulation : IBrokerOutput
 {
     public const int Large = 250_000;
 
-    private static readonly HarmonySettings Settings = TestSettings.Read("");
+    private static readonly NodeSettings Settings = TestSettings.Read("");
     private static readonly byte[] Data = new byte[Large];
 
     private readonly RequestBroker _broker;

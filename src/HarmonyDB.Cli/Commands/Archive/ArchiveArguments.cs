@@ -73,7 +73,7 @@ internal sealed class ArchiveArguments(CommandHost host, GlobalOptions globals)
         // In an application, the ActorSystem says which node it is.
         bool namesNode = globals.Database(arguments) is null || config.HasPath("harmony.name");
         config = namesNode ? config : HarmonyConfig.Parse(AnyNode).WithFallback(config);
-        var node = HarmonySettings.From(config, options => Complete(options, arguments));
+        var node = NodeSettings.From(config, options => Complete(options, arguments));
         return new GivenArchive(node.Archive!, namesNode ? node : null);
     }
 
@@ -136,4 +136,4 @@ internal sealed class ArchiveArguments(CommandHost host, GlobalOptions globals)
 /// <summary>The archive that a command line names.</summary>
 /// <param name="Options">Its location and keys.</param>
 /// <param name="Node">The settings from <c>--config</c>; null without it.</param>
-internal sealed record GivenArchive(ArchiveOptions Options, HarmonySettings? Node);
+internal sealed record GivenArchive(ArchiveOptions Options, NodeSettings? Node);

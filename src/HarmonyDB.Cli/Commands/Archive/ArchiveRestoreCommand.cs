@@ -76,7 +76,7 @@ internal sealed class ArchiveRestoreCommand(CommandHost host, GlobalOptions glob
                 + $"harmony archive choose URL --cluster-id {result.Member.ClusterId:x16}");
     }
 
-    private NewClusterOptions ReadMember(ParseResult arguments, HarmonySettings? node)
+    private NewClusterOptions ReadMember(ParseResult arguments, NodeSettings? node)
     {
         NewClusterOptions member = _member.Read(arguments);
         member = member with
@@ -115,7 +115,7 @@ internal sealed class ArchiveRestoreCommand(CommandHost host, GlobalOptions glob
             OtherMembers = member.Joiners,
         };
 
-    private void ExplainStart(NewClusterOptions member, HarmonySettings? node, ulong clusterId)
+    private void ExplainStart(NewClusterOptions member, NodeSettings? node, ulong clusterId)
     {
         if (node is { ClusterId: not 0 })
         {

@@ -132,7 +132,7 @@ internal sealed class NodeArguments(CommandHost host)
         string.IsNullOrEmpty(value) ? [] : [$"{path}={HoconText.Quote(value)}"];
 
     // The archive's store rejects a URL with a credential, before a command can print it.
-    private HarmonySettings Check(Config config)
+    private NodeSettings Check(Config config)
     {
         if (DatabaseSetup.NamesIn(config) is [_, ..] names)
         {
@@ -140,7 +140,7 @@ internal sealed class NodeArguments(CommandHost host)
                 + $"for each of: {string.Join(", ", names)}.");
         }
 
-        HarmonySettings settings = HarmonyNode.Check(config);
+        NodeSettings settings = HarmonyNode.Check(config);
         if (settings.Archive is { } archive)
         {
             // Opening the store checks its settings.
@@ -198,4 +198,4 @@ internal sealed class NodeArguments(CommandHost host)
 /// <param name="Config">What was given, without defaults.</param>
 /// <param name="Settings">The settings that the node derives from it.</param>
 /// <param name="Source">The file that it came from, or words for another source.</param>
-internal sealed record LoadedConfig(Config Config, HarmonySettings Settings, string Source);
+internal sealed record LoadedConfig(Config Config, NodeSettings Settings, string Source);

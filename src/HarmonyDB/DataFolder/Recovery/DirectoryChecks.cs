@@ -22,7 +22,7 @@ internal static class DirectoryChecks
     /// Rejects a removed member's directory. The cluster no longer accounts for its votes and acknowledgements, and
     /// must not rely on them again (R5, R9).
     /// </summary>
-    public static void RefuseRemoved(StoredIdentity identity, HarmonySettings settings)
+    public static void RefuseRemoved(StoredIdentity identity, NodeSettings settings)
     {
         // With members from Akka.Cluster the files are quarantined instead.
         if (identity.IsRemoved && !settings.Discovery.IsOn)
@@ -36,7 +36,7 @@ internal static class DirectoryChecks
     }
 
     /// <summary>Rejects the directory of another cluster than the one that the settings pin.</summary>
-    public static void RefuseOtherCluster(StoredIdentity identity, HarmonySettings settings)
+    public static void RefuseOtherCluster(StoredIdentity identity, NodeSettings settings)
     {
         if (settings.ClusterId != 0 && identity.ClusterId != 0 && identity.ClusterId != settings.ClusterId)
         {
@@ -48,7 +48,7 @@ internal static class DirectoryChecks
     }
 
     /// <summary>Rejects another node's directory. With members from Akka.Cluster a node has no lasting name.</summary>
-    public static void RefuseOtherName(StoredIdentity identity, HarmonySettings settings)
+    public static void RefuseOtherName(StoredIdentity identity, NodeSettings settings)
     {
         if (identity.Name != settings.Name && !settings.Discovery.IsOn)
         {

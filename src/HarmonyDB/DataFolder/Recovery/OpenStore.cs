@@ -16,21 +16,14 @@ internal sealed record OpenStore(Store Store, KeyspaceStateMachine Keyspace) : I
     /// <summary>Why the member's store cannot be used, if this is only a placeholder.</summary>
     public string? Loss { get; private init; }
 
-    private SimulatedDisk? Memory { get; init; }
-
     /// <summary>An empty store in memory, so that a member can vote without its store and without disk space.</summary>
     public static OpenStore Placeholder(string loss, string path, int maxReaders)
     {
-        var memory = new SimulatedDisk(0, PlaceholderBytes);
-        memory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        var memory = new MemoryDisk(PlaceholderBytes);
         var store = Store.Open(path, new StoreOptions { Disk = memory, MaximumReaders = maxReaders });
-        return new OpenStore(store, new KeyspaceStateMachine(store)) { Loss = loss, Memory = memory };
+        return new OpenStore(store, new KeyspaceStateMachine(store)) { Loss = loss };
     }
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        Store.Dispose();
-        Memory?.Dispose();
-    }
+    public void Dispose() => Store.Dispose();
 }

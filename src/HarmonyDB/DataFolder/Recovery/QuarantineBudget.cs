@@ -57,7 +57,7 @@ internal sealed class QuarantineBudget(Disk disk, string directory, Action<strin
 
     // An operator may delete or hold the files at any time, and a reader may still have the store mapped.
     private static bool IsTransient(Exception e) =>
-        e is (IOException and not (DeviceFailedException or PowerCutException)) or UnauthorizedAccessException;
+        e is (IOException and not (DeviceFailedException or DiskStoppedException)) or UnauthorizedAccessException;
 
     private void DeleteWhile(Func<bool> condition, string reason)
     {

@@ -23,7 +23,7 @@ internal static class RefusalMark
 
     /// <summary>Rejects a refused directory, unless an operator has chosen its cluster over the other.</summary>
     /// <exception cref="DataFolderException">It was refused.</exception>
-    public static void Check(Disk disk, StoredIdentity identity, HarmonySettings settings)
+    public static void Check(Disk disk, StoredIdentity identity, NodeSettings settings)
     {
         string path = PathIn(settings.DataDirectory);
         if (identity.ClusterId == 0 || !disk.FileExists(path))

@@ -20,7 +20,7 @@ internal sealed class StartupRecovery
     private const string Remedy = "Put an intact copy of the whole directory back, or restore a backup with harmony "
         + "snapshot restore or harmony archive restore. Without one, run harmony recover --salvage-to.";
 
-    private readonly HarmonySettings _settings;
+    private readonly NodeSettings _settings;
     private readonly Disk _disk;
     private readonly Func<Guid> _newBirthId;
     private readonly Action<string> _tell;
@@ -31,7 +31,7 @@ internal sealed class StartupRecovery
     /// <param name="disk">The disk.</param>
     /// <param name="newBirthId">Creates a birth id for a directory that is reinitialized.</param>
     /// <param name="tell">Receives messages for the operator.</param>
-    public StartupRecovery(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
+    public StartupRecovery(NodeSettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
     {
         _settings = settings;
         _disk = disk;

@@ -86,7 +86,7 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
             Open(resume.Transfer, DiskFileMode.Open);
             Receiver.Resume(stopping);
         }
-        catch (IOException e) when (e is not (DiskFullException or DeviceFailedException or PowerCutException))
+        catch (IOException e) when (e is not (DiskFullException or DeviceFailedException or DiskStoppedException))
         {
             throw new InvalidDataException($"what was received before the restart cannot be read: {e.Message}", e);
         }

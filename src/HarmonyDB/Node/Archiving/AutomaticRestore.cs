@@ -17,7 +17,7 @@ internal sealed class AutomaticRestore(ArchiveSource source)
     /// <summary>The progress of the restore, for the health check; null if none runs.</summary>
     public string? Activity { get; private set; }
 
-    private HarmonySettings Settings => source.Node.Settings;
+    private NodeSettings Settings => source.Node.Settings;
 
     /// <exception cref="ArchiveException">The node must wait, for this reason.</exception>
     public async Task StepAsync(CancellationToken token)

@@ -20,7 +20,7 @@ internal sealed class FrameSizeCheckActor : ReceiveActor, IWithTimers
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(5);
 
     /// <summary>Creates the actor.</summary>
-    public FrameSizeCheckActor(HarmonySettings settings, NodeLog log)
+    public FrameSizeCheckActor(NodeSettings settings, NodeLog log)
     {
         var cluster = Cluster.Get(Context.System);
         cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.MemberUp));

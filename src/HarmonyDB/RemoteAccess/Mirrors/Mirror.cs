@@ -33,7 +33,7 @@ internal sealed class Mirror : IMirror, IDisposable
     /// <param name="caller">Calls the members. It has a <see cref="RemoteCaller.Seen"/>.</param>
     /// <param name="gateway">Takes the node's writes.</param>
     /// <param name="log">The node's log.</param>
-    public Mirror(HarmonySettings settings, RemoteCaller caller, RequestGateway gateway, NodeLog log)
+    public Mirror(NodeSettings settings, RemoteCaller caller, RequestGateway gateway, NodeLog log)
     {
         _caller = caller;
         _seen = caller.Seen!;

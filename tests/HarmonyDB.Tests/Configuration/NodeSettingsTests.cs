@@ -5,7 +5,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Configuration;
 
-public sealed class HarmonySettingsTests
+public sealed class NodeSettingsTests
 {
     /// <summary>The path of every setting, and whether its default begins like a number or size or duration.</summary>
     public static TheoryData<string, bool> Leaves
@@ -21,7 +21,7 @@ public sealed class HarmonySettingsTests
     [Fact]
     public void From_NothingButWhatHasNoDefault_GivesTheDefaultsOfTheReference()
     {
-        HarmonySettings settings = TestSettings.Read();
+        NodeSettings settings = TestSettings.Read();
         Assert.Equal("n1", settings.Name);
         Assert.Equal(Path.GetFullPath("/simulated/n1"), settings.DataDirectory);
         Assert.Equal("harmony", settings.ActorSystemName);
@@ -30,7 +30,7 @@ public sealed class HarmonySettingsTests
         Assert.Equal(TimeSpan.FromMilliseconds(400), settings.Raft.ElectionTimeoutMinimum);
         Assert.Equal(TimeSpan.FromMilliseconds(600), settings.Raft.ElectionTimeoutMaximum);
         Assert.Equal(256 << 10, settings.Raft.AppendBytesMaximum);
-        Assert.Equal(64, settings.Raft.InflightAppendsMaximum);
+        Assert.Equal(64, settings.RaftSettings.MaxInflightAppends);
         Assert.Equal(4 << 20, settings.Raft.InflightBytesMaximum);
         Assert.Equal(8 << 20, settings.Raft.TailBytesMaximum);
         Assert.Equal(64 << 20, settings.Raft.UncommittedBytesMaximum);
@@ -54,7 +54,7 @@ public sealed class HarmonySettingsTests
     [Fact]
     public void From_MembersList_KeepsItsOrderAndKnowsWhichIsThisNode()
     {
-        HarmonySettings settings = TestSettings.Read("harmony.name = n2");
+        NodeSettings settings = TestSettings.Read("harmony.name = n2");
         Assert.Equal(["n1", "n2", "n3"], settings.Members.Select(m => m.Name));
         Assert.Equal("127.0.0.1:4063", settings.Self.RaftAddress);
         Assert.Equal(["http://127.0.0.1:2379"], settings.Members[0].ClientUrls);
@@ -64,7 +64,7 @@ public sealed class HarmonySettingsTests
     [Fact]
     public void From_NoListenAddress_ListensWhereTheFirstClientUrlSays()
     {
-        HarmonySettings settings = TestSettings.Read();
+        NodeSettings settings = TestSettings.Read();
         Assert.Equal(("127.0.0.1", 2379), (settings.Server.Listen!.Host, settings.Server.Listen.Port));
         settings = TestSettings.Read("harmony.server.listen = \"localhost:1234\"");
         Assert.Equal(("localhost", 1234), (settings.Server.Listen!.Host, settings.Server.Listen.Port));
@@ -145,7 +145,7 @@ public sealed class HarmonySettingsTests
             harmony {
               name = n9
               data-dir = ""
-              raft { heartbeat-interval = -50ms, max-append-bytes = 1GiB, max-inflight-appends = several }
+              raft { heartbeat-interval = -50ms, max-append-bytes = 1GiB, max-unapplied-entries = several }
               store { page-size = 5000, max-readers = 1 }
               limits.max-key-bytes = 0
               server { insecure = perhaps, listen = nowhere }
@@ -155,7 +155,7 @@ public sealed class HarmonySettingsTests
         string[] wrong =
         [
             "harmony.name", "harmony.data-dir", "harmony.raft.heartbeat-interval", "harmony.raft.max-append-bytes",
-            "harmony.raft.max-inflight-appends",
+            "harmony.raft.max-unapplied-entries",
             "harmony.store.page-size", "harmony.store.max-readers", "harmony.limits.max-key-bytes",
             "harmony.server.insecure", "harmony.server.listen",
             "harmony.typo",
@@ -203,7 +203,7 @@ public sealed class HarmonySettingsTests
     public void From_NoHarmonySectionAtAll_AsksForWhatHasNoDefault()
     {
         ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(
-            () => HarmonySettings.From(ConfigurationFactory.ParseString("akka.loglevel = INFO")));
+            () => NodeSettings.From(ConfigurationFactory.ParseString("akka.loglevel = INFO")));
         string[] needed = ["harmony.name", "harmony.data-dir", "harmony.cluster.members"];
         Assert.Equal(needed.Order(), exception.Problems.Select(p => p.Split(' ')[0]).Order());
     }
