@@ -1,7 +1,5 @@
 using Akka.Actor;
-using Akka.Actor.Setup;
 using Akka.Configuration;
-using Akka.DependencyInjection;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
 using HarmonyDB.Client;
@@ -9,7 +7,6 @@ using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Node;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -35,7 +35,7 @@ internal sealed class UnfinishedMove(PluginSettings settings)
         IHarmonyDb database = HarmonyDb.Connect(system, settings.Database);
         Task<ConfigurationException?> check = new UnfinishedMove(settings).FindAsync(system, database);
         bool isLone =
-            database is HarmonyDb { Settings: { Members.Count: <= 1, Discovery.IsOn: false, Joins: false } };
+            database is HarmonyDb { Settings.All: { Members.Count: <= 1, Discovery.IsOn: false, Joins: false } };
         if (!isLone || await Task.WhenAny(check, Task.Delay(MaxStartDelay)).ConfigureAwait(false) != check)
         {
             _ = StopHostAsync(system, check);

@@ -265,7 +265,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         StartupGate? startup = null;
         if (database is HarmonyDb node)
         {
-            startup = new StartupGate(node.Settings.Limits.RequestTimeout, options.MaxPendingRequests)
+            startup = new StartupGate(node.Settings.All.Limits.RequestTimeout, options.MaxPendingRequests)
             {
                 IsStalled = () => node.Serving.IsStalled,
             };
@@ -301,7 +301,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
             return gate;
         }
 
-        var first = new RootLoginGate(gate, node.Auth, node.Settings.Limits.RequestTimeout, options.MaxPendingRequests);
+        var first = new RootLoginGate(gate, node.Auth, node.Settings.All.Limits.RequestTimeout, options.MaxPendingRequests);
         _ = first.EnableAsync(password, options.Auth.BcryptCost, stopping);
         return first;
     }

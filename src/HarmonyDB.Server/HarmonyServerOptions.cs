@@ -183,8 +183,8 @@ public sealed record HarmonyServerOptions
     public static HarmonyServerOptions From(HarmonyDb database)
     {
         ArgumentNullException.ThrowIfNull(database);
-        _ = ListenOf(database.Settings);
-        return From(database.Settings, database.LoggerFactory);
+        _ = ListenOf(database.Settings.All);
+        return From(database.Settings.All, database.LoggerFactory);
     }
 
     /// <summary>The options from settings. If those name no address, it is 127.0.0.1:2379.</summary>

@@ -23,8 +23,8 @@ internal sealed class MemberServers(ClusterLayout layout, TestNetwork network) :
             var options = new HarmonyServerOptions
             {
                 Port = 0,
-                Auth = member.Settings.Server.Auth,
-                MaxRequestBytes = member.Settings.Limits.RequestBytesMaximum,
+                Auth = member.Settings.All.Server.Auth,
+                MaxRequestBytes = member.Settings.All.Limits.RequestBytesMaximum,
             };
             _servers[(node.Name, database)] = await HarmonyServer.StartAsync(member, options).ConfigureAwait(false);
         }

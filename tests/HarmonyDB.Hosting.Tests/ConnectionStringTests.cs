@@ -180,7 +180,7 @@ public sealed class ConnectionStringTests : IAsyncLifetime
             host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = "Test";
             await host.StartAsync();
 
-            Assert.True(host.Services.GetRequiredService<HarmonyDb>().Settings.IsTemporary);
+            Assert.True(host.Services.GetRequiredService<HarmonyDb>().Settings.All.IsTemporary);
         }
     }
 

@@ -61,7 +61,7 @@ public sealed class HostConfigurationTests : IAsyncLifetime
         Set(host, $"Harmony:DataDirectory={Volume}", "Harmony:Hocon=limits.max-txn-operations = 9");
         await host.StartAsync();
 
-        NodeSettings settings = HarmonyDb.Get(host.Services.GetRequiredService<ActorSystem>()).Settings;
+        NodeSettings settings = HarmonyDb.Get(host.Services.GetRequiredService<ActorSystem>()).Settings.All;
         Assert.Equal(Volume, settings.DataDirectory);
         Assert.Equal((9, 7.0), (settings.Limits.TxnOperationsMaximum, settings.Limits.RequestTimeout.TotalSeconds));
 

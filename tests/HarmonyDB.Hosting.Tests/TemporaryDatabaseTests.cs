@@ -82,7 +82,7 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
         await host.StopAsync();
 
         Assert.Equal(before, Files());
-        Assert.Null(Database(host).Settings.Backup);
+        Assert.Null(Database(host).Settings.All.Backup);
         Assert.Equal(LogLevel.Warning, Assert.Single(_hosts.Log.Events, e => e.Id.Name == "Temporary").Level);
 
         (string, DateTime)[] Files() =>
@@ -102,7 +102,7 @@ public sealed class TemporaryDatabaseTests : IAsyncLifetime
         host.Services.GetRequiredService<IHostEnvironment>().EnvironmentName = "Test";
         await host.StartAsync();
 
-        Assert.True(host.Services.GetRequiredKeyedService<HarmonyDb>("orders").Settings.IsTemporary);
+        Assert.True(host.Services.GetRequiredKeyedService<HarmonyDb>("orders").Settings.All.IsTemporary);
         Assert.Equal(["kept"], Directory.GetDirectories(_hosts.Root).Select(Path.GetFileName));
     }
 

@@ -94,7 +94,7 @@ public sealed class AuthNode : IAsyncLifetime
     }
 
     /// <summary>Another server in front of the same node.</summary>
-    public Task<HarmonyServer> ServeAsync(ServerAuthSettings? auth = null, ServerTlsSettings? tls = null) =>
+    internal Task<HarmonyServer> ServeAsync(ServerAuthSettings? auth = null, ServerTlsSettings? tls = null) =>
         HarmonyServer.StartAsync(
             Database,
             new HarmonyServerOptions

@@ -152,7 +152,7 @@ public sealed class BackupTests : IDisposable
 
         await WithTwoMembersAsync($"backup {{ dir = {HoconPath.Quote(Backups)}, interval = 1d }}", async node =>
         {
-            using var http = new HttpClient { BaseAddress = new Uri(node.Settings.Self.ClientUrls[0]) };
+            using var http = new HttpClient { BaseAddress = new Uri(node.Settings.All.Self.ClientUrls[0]) };
             await Poll.UntilAsync("a leader", async () => (await node.StatusAsync()).Leader != 0);
             await UntilAsync(() => Metric("failures") > 0);
             foreach (string call in (string[])["status", "snapshot"])

@@ -20,7 +20,7 @@ public sealed class DatalessClientTests : ClientContractTests
 
     private protected override IHarmonyDb Connect(HarmonyNode node)
     {
-        _system = Start(((HarmonyDb)node.Database).Settings.Self.RaftAddress);
+        _system = Start(((HarmonyDb)node.Database).Settings.All.Self.RaftAddress);
         return HarmonyDb.Connect(_system);
     }
 

@@ -241,9 +241,9 @@ internal sealed class FakeDatabase : IHarmonyDb
     }
 
     public Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException();
+        throw new NotSupportedException("The fake has no cluster version.");
 
-    public IEventStreams Streams(string journal = "") => throw new NotSupportedException();
+    public IEventStreams Streams(string journal = "") => throw new NotSupportedException("The fake has only keys.");
 
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
     {

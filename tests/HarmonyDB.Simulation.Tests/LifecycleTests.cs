@@ -410,7 +410,7 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
         SimulatedNode[] old = _world.Bootstrap(3);
         _world.Stop(old);
         VolumeImage lost = old[0].Unmount();
-        IdentityFile.Write(lost.Disk, NodeSettings.DataDirectory, lost.Identity! with { IsRemoved = true });
+        IdentityFile.Write(lost.Disk, SimulatedSettings.DataDirectory, lost.Identity! with { IsRemoved = true });
         Cluster.MinMembers = 4;
 
         SimulatedNode corrupt = _world.Start(lost);
@@ -429,7 +429,7 @@ public sealed class LifecycleTests(ITestOutputHelper output) : IDisposable
         SimulatedNode[] old = _world.Bootstrap(3);
         _world.Stop(old);
         VolumeImage lost = old[0].Unmount();
-        IdentityFile.Write(lost.Disk, NodeSettings.DataDirectory, lost.Identity! with { IsRemoved = true });
+        IdentityFile.Write(lost.Disk, SimulatedSettings.DataDirectory, lost.Identity! with { IsRemoved = true });
         SimulatedNode corrupt = _world.Start(lost);
         _world.Run(seconds: 1);
         _world.Kill(corrupt);

@@ -1,3 +1,5 @@
+using System.Reflection;
+using HarmonyDB.Replication;
 using HarmonyDB.Testing;
 using Mono.Cecil;
 using Xunit;
@@ -5,32 +7,41 @@ using static HarmonyDB.Testing.TypeUsage;
 
 namespace HarmonyDB.Tests;
 
-/// <summary>Checks the compiled assembly <c>HarmonyDB</c> for the dependencies that its design forbids.</summary>
+/// <summary>Checks <c>HarmonyDB</c> and <c>HarmonyDB.Core</c> for the dependencies that their designs forbid.</summary>
 public sealed class ArchitectureTests
 {
-    // The top-level folders of src/HarmonyDB, top to bottom; "" is the project's root.
-    private static readonly string[] Layers =
-    [
-        "Coordination", "", "Node", "RemoteAccess", "Streams", "Actors", "Requests", "Archive", "Restore", "DataFolder",
-        "Housekeeping", "Remoting", "Configuration", "Telemetry", "Replication",
-        "Leases", "Watches", "Keyspace", "Messages", "Dispatch",
-    ];
+    private static readonly ProjectFolders Folders = ProjectFolders.Of(typeof(HarmonyDb), "Runtime/Messages");
+    private static readonly ProjectFolders Core = ProjectFolders.Of(typeof(Replica), "Messages");
 
-    private static readonly ProjectFolders Folders = ProjectFolders.Of(typeof(HarmonyDb), "Messages");
+    // Top to bottom.
+    [Fact]
+    public void Rooms_ReferenceOnlyRoomsBelowThem() => AssertNone(
+        Folders.UpwardReferences(["Node", "RemoteAccess", "Actors", "Requests", "Backup", "DataFolder", "Runtime"]));
 
     [Fact]
-    public void Folders_ReferenceOnlyFoldersBelowThem() => AssertNone(Folders.UpwardReferences(Layers));
+    public void CoreFolders_ReferenceOnlyFoldersBelowThem() =>
+        AssertNone(Core.UpwardReferences(["Replication", "Leases", "Keyspace", "Messages"]));
 
     [Fact]
-    public void SiblingFolders_FormNoCycle() => AssertNone(Folders.SiblingCycles());
+    public void SiblingFolders_FormNoCycle() => AssertNone(Folders.SiblingCycles() + Core.SiblingCycles());
 
-    // The analyzer has one list for a whole project, so it can enforce this list only in HarmonyDB.Raft.
+    [Fact]
+    public void Core_HasNoPublicType_AndNoReferenceToActorsOrTheNetwork()
+    {
+        Assembly core = typeof(Replica).Assembly;
+        IEnumerable<string> references = core.GetReferencedAssemblies().Select(reference => reference.Name!)
+            .Where(name => !name.StartsWith("System.", StringComparison.Ordinal));
+
+        Assert.Empty(core.GetExportedTypes());
+        Assert.Equal(
+            ["Google.Protobuf", "HarmonyDB.Abstractions", "HarmonyDB.Raft", "HarmonyDB.Storage"],
+            references.Order(StringComparer.Ordinal));
+    }
+
+    // The analyzer has one list for a whole project, so it can enforce this list only in Raft and the core.
     [Theory]
     [InlineData("DataFolder/Checkpoints")]
-    [InlineData("Housekeeping")]
-    [InlineData("Replication")]
-    [InlineData("Leases")]
-    [InlineData("Keyspace")]
+    [InlineData("DataFolder/Housekeeping")]
     public void PureFolders_UseNoClockThreadIoOrRandomness(string folder)
     {
         HashSet<string> banned =
@@ -50,15 +61,10 @@ public sealed class ArchitectureTests
         AssertNone(string.Join('\n', violations.Distinct()));
     }
 
-    // A type's namespace and all that contain it. System.IO.Hashing only computes, despite its name.
+    // A type's namespace and all that contain it.
     private static IEnumerable<string> NamespacesOf(TypeReference type)
     {
         string[] parts = Outermost(type).Namespace.Split('.');
-        if (parts is ["System", "IO", "Hashing"])
-        {
-            return [];
-        }
-
         return Enumerable.Range(1, parts.Length).Select(length => string.Join('.', parts[..length]));
     }
 

@@ -2,7 +2,7 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>A membership change. The set is closed: <see cref="PeerSerializer"/> knows each kind.</summary>
+/// <summary>A membership change. The set is closed: <c>PeerSerializer</c> knows each kind.</summary>
 internal abstract record MemberChange;
 
 /// <summary>A new member, first as a learner.</summary>

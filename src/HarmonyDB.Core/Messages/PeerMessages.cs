@@ -1,12 +1,10 @@
-using Akka.Event;
 using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>A message between nodes. The set is closed: <see cref="PeerSerializer"/> knows each of them.</summary>
-/// <remarks>Losing one is normal while a peer is down, so it is not logged as a dead letter.</remarks>
-internal interface IPeerMessage : IDeadLetterSuppression;
+/// <summary>A message between nodes. The set is closed: <c>PeerSerializer</c> knows each of them.</summary>
+internal interface IPeerMessage;
 
 /// <summary>A Raft message and the cluster it belongs to.</summary>
 internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage
@@ -110,18 +108,6 @@ internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? 
     public HistoryReport? History { get; init; }
 }
 
-/// <summary>
-/// Commands forwarded to the leader; <see cref="Payload"/> is a serialized <see cref="CommandBatch"/>.
-/// </summary>
-internal sealed record ForwardedBatch(ulong ClusterId, ulong BatchId, ReadOnlyMemory<byte> Payload) : IPeerMessage
-{
-    /// <summary>The batch that the leader must have accepted first; 0 for none.</summary>
-    public ulong After { get; init; }
-
-    /// <summary>Set if the sender is a member that wants to commit the batch itself.</summary>
-    public BatchTicket? Ticket { get; init; }
-}
-
 /// <summary>A follower's request to commit its forwarded batch itself.</summary>
 /// <param name="Follower">The follower.</param>
 /// <param name="Number">Identifies the batch there, also across restarts.</param>
@@ -131,10 +117,6 @@ internal sealed record BatchTicket(MemberId Follower, ulong Number);
 /// <param name="Ticket">Its number.</param>
 /// <param name="Index">The batch's entry, which has the term of the frame.</param>
 internal sealed record BatchReceipt(ulong Ticket, LogIndex Index);
-
-/// <summary>The outcome of a <see cref="ForwardedBatch"/>.</summary>
-internal sealed record ForwardedBatchResponse(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results)
-    : IPeerMessage, Akka.Actor.INoSerializationVerificationNeeded;
 
 /// <summary>The outcome of a batch of commands.</summary>
 internal enum BatchOutcome
@@ -159,49 +141,6 @@ internal enum BatchOutcome
     /// Each command may be retried alone.
     /// </summary>
     Invalid,
-}
-
-/// <summary>Lease requests, forwarded to the leader.</summary>
-internal sealed record LeaseQuestions(ulong ClusterId, IReadOnlyList<LeaseQuestion> Questions) : IPeerMessage
-{
-    /// <summary>The most requests in one message: about 25 KiB, which fits the smallest frame.</summary>
-    public const int Maximum = 1024;
-}
-
-/// <summary>A request to renew or inspect a lease.</summary>
-/// <param name="Id">Its number at the requesting node.</param>
-/// <param name="Lease">The lease.</param>
-/// <param name="Renews">Whether to renew the lease, or only to read its remaining time.</param>
-internal readonly record struct LeaseQuestion(ulong Id, long Lease, bool Renews);
-
-/// <summary>The responses to <see cref="LeaseQuestions"/>.</summary>
-internal sealed record LeaseResponses(IReadOnlyList<LeaseResponse> Answers) : IPeerMessage
-{
-    /// <summary>The most responses in one message: about 40 KiB, which fits the smallest frame.</summary>
-    public const int Maximum = 1024;
-}
-
-/// <summary>A request to renew or inspect a lease.</summary>
-/// <param name="Id">The request's number.</param>
-/// <param name="Outcome">The outcome.</param>
-/// <param name="TimeToLive">The granted time to live, in seconds.</param>
-/// <param name="Remaining">The remaining time, to the millisecond.</param>
-internal readonly record struct LeaseResponse(ulong Id, LeaseOutcome Outcome, long TimeToLive, TimeSpan Remaining);
-
-/// <summary>The outcome of a lease request.</summary>
-internal enum LeaseOutcome
-{
-    /// <summary>The receiver does not lead, or has not confirmed its leadership yet.</summary>
-    NotLeader,
-
-    /// <summary>The lease exists, and was renewed if that was requested.</summary>
-    Found,
-
-    /// <summary>There is no such lease, or it is being revoked.</summary>
-    NotFound,
-
-    /// <summary>Too many requests are already waiting.</summary>
-    Overloaded,
 }
 
 /// <summary>
@@ -260,10 +199,3 @@ internal enum SnapshotStatus
     /// <summary>It cannot use this transfer; the sender restarts it.</summary>
     Failed,
 }
-
-/// <summary>A membership change, forwarded to the leader.</summary>
-internal sealed record ForwardedChange(ulong ClusterId, ulong ChangeId, MemberChange Change) : IPeerMessage;
-
-/// <summary>The outcome of a <see cref="ForwardedChange"/>, with the resulting members if it succeeded.</summary>
-internal sealed record ForwardedChangeResponse(
-    ulong ChangeId, ChangeOutcome Outcome, MemberId Member, ClusterConfiguration? Configuration) : IPeerMessage;

@@ -8,7 +8,7 @@ namespace HarmonyDB.Replication;
 /// An action that the host must execute, in the given order. The host reports back through an event of
 /// <see cref="Replica"/>.
 /// </summary>
-internal abstract record ReplicaEffect : ILocalMessage;
+internal abstract record ReplicaEffect;
 
 /// <summary>
 /// Append to the log: hard state and entries in one write. Report <see cref="Replica.Appended"/> with the number when

@@ -18,7 +18,7 @@ internal sealed class MetricsEndpoint(IHarmonyDb database, RpcMetrics calls)
         MeterSeries.WriteFamilies(text, all);
         if (database is HarmonyDb node)
         {
-            EtcdMetrics.Write(text, all, node.Settings.Name, node.Settings.DatabaseName);
+            EtcdMetrics.Write(text, all, node.Settings.Name, node.Settings.All.DatabaseName);
         }
 
         calls.Write(text);

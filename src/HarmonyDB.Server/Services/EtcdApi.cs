@@ -42,14 +42,14 @@ internal static class EtcdApi
         // would take the lock from its next holder.
         var turns = new WaiterQueue(database);
         var journal = new JournalService(database, sendTimeout);
-        var peerScheme = (database as HarmonyDb)?.Settings.Peer.UrlScheme ?? "tcp";
+        var peerScheme = (database as HarmonyDb)?.Settings.All.Peer.UrlScheme ?? "tcp";
         var own = new NodeDatabase
         {
-            Name = (database as HarmonyDb)?.Settings.DatabaseName ?? "",
+            Name = (database as HarmonyDb)?.Settings.All.DatabaseName ?? "",
             IsCurrent = true,
             HoldsData = database is HarmonyDb,
         };
-        var quotaBytes = (database as HarmonyDb)?.Settings.Store.QuotaBytes ?? 0;
+        var quotaBytes = (database as HarmonyDb)?.Settings.All.Store.QuotaBytes ?? 0;
         database = database is HarmonyDb node ? node.WithoutSession : database;
 
         var locks = new LockService(database, turns);

@@ -127,7 +127,7 @@ public sealed class Store : IDisposable
     /// dropped the file's cached pages. Always true for an existing file outside Linux or without extended attributes,
     /// unless it was opened read-only.
     /// </summary>
-    internal bool WasInterrupted { get; internal init; }
+    internal bool WasInterrupted { get; init; }
 
     /// <summary>Whether a read, a write or a scrub has found a corrupt page since the store was opened.</summary>
     internal bool HasFoundDamage => _file.HasFoundDamage;

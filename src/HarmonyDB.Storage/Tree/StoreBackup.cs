@@ -13,7 +13,6 @@ public static class StoreBackup
     /// </summary>
     /// <param name="source">The backup, read up to its end and not beyond.</param>
     /// <param name="path">The file to create.</param>
-    /// <param name="disk">The disk it lives on.</param>
     /// <param name="progress">Called with the number of pages restored so far, periodically.</param>
     /// <param name="cancellationToken">Ends the work; no file is left.</param>
     /// <returns>What the backup holds. The store carries the identity of the one that was backed up.</returns>
@@ -25,6 +24,11 @@ public static class StoreBackup
     /// </exception>
     /// <exception cref="DiskFullException">No space is left.</exception>
     public static BackupSummary Restore(
+        Stream source, string path, IProgress<long>? progress = null, CancellationToken cancellationToken = default) =>
+        Restore(source, path, new SystemDisk(), progress, cancellationToken);
+
+    /// <summary>The same on a given disk.</summary>
+    internal static BackupSummary Restore(
         Stream source,
         string path,
         Disk disk,
@@ -40,8 +44,8 @@ public static class StoreBackup
     /// <param name="progress">Called with the number of pages restored so far, periodically.</param>
     /// <param name="cancellationToken">Ends the work; no file is left.</param>
     /// <returns>What the backup holds, with the identity of the store that was backed up.</returns>
-    /// <inheritdoc cref="Restore(Stream, string, Disk, IProgress{long}, CancellationToken)" path="/exception"/>
-    public static BackupSummary Restore(
+    /// <inheritdoc cref="Restore(Stream, string, IProgress{long}, CancellationToken)" path="/exception"/>
+    internal static BackupSummary Restore(
         Stream source,
         string path,
         Disk disk,

@@ -10,7 +10,7 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Actors;
 
 /// <summary>Owns the <see cref="RequestBroker"/>: gives it the messages and the time, and sends its output.</summary>
-internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
+internal sealed class ClientActor : ReplicaPartActor, IWithTimers, IBrokerOutput
 {
     private const int FewReads = 4;
 
@@ -41,7 +41,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers, IBrokerOutput
             this,
             _slow);
         _gate = host.Space is { } space
-            ? new SpaceGate(space, batch => _raft.Tell(batch), rejection => Self.Tell(rejection), WakeAfter)
+            ? new SpaceGate(
+                space, batch => _raft.Tell(batch), refused => Self.Tell(new CoreMessage(refused)), WakeAfter)
             : null;
 
         OnRequest<SubmitCommand>(_broker.Submit);

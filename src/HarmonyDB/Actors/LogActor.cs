@@ -14,7 +14,7 @@ namespace HarmonyDB.Actors;
 /// is durable. It has its own thread, so a slow disk never delays a heartbeat. Any exception stops the node; a full
 /// disk does not.
 /// </summary>
-internal sealed class LogActor : ReceiveActor, IWithTimers
+internal sealed class LogActor : ReplicaPartActor, IWithTimers
 {
     private const int FlushAfterAppends = 256;
     private static readonly TimeSpan SpaceInterval = TimeSpan.FromMilliseconds(500);

@@ -11,7 +11,7 @@ namespace HarmonyDB.Actors;
 /// Sends membership changes to the leader, local or remote, retries while another change is in progress, and responds
 /// by the deadline. A change that was forwarded is never resent. It makes no quorum decisions.
 /// </summary>
-internal sealed class MembershipActor : ReceiveActor, IWithTimers
+internal sealed class MembershipActor : ReplicaPartActor, IWithTimers
 {
     private const int PendingMaximum = 256;
 

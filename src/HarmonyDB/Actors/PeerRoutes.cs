@@ -84,7 +84,7 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
                     or AppendEntriesResponse or HeartbeatResponse or ReadIndexRequest or ReadIndexResponse
                 || (raft is Heartbeat && !IsSilent);
             IsSilent |= raft is Heartbeat;
-            (isDirect && LastHeard is { } heard ? heard : byName).Tell(message, sender);
+            (isDirect && LastHeard is { } heard ? heard : byName).Tell(new CoreMessage(message), sender);
         }
     }
 }

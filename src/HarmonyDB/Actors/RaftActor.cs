@@ -18,7 +18,7 @@ namespace HarmonyDB.Actors;
 /// Runs on its own thread and never waits for a disk. Any exception stops the node, because a restarted actor would
 /// have forgotten its vote (A17).
 /// </remarks>
-internal sealed class RaftActor : ReceiveActor
+internal sealed class RaftActor : ReplicaPartActor
 {
     private readonly RaftActorSettings _settings;
     private readonly PartRefs _parts;
@@ -163,13 +163,12 @@ internal sealed class RaftActor : ReceiveActor
     }
 
     private void RejectReads() =>
-        Receive<AskReadIndex>(ask => _parts.Client.Tell(new CompleteReadEffect(ask.RequestId, Confirmed: false)));
+        Receive<AskReadIndex>(ask => Execute(new CompleteReadEffect(ask.RequestId, Confirmed: false)));
 
     // Requests are returned to their senders for the next leader. Leftover messages of an ended leadership are dropped.
     private void RejectLeaderWork()
     {
-        Receive<ProposeBatch>(
-            batch => _parts.Client.Tell(new CompleteBatchEffect(batch.BatchId, BatchOutcome.NotTaken, [])));
+        Receive<ProposeBatch>(batch => Execute(new CompleteBatchEffect(batch.BatchId, BatchOutcome.NotTaken, [])));
         Receive<ProposeChange>(change => RejectChange(change.ChangeId, MemberId.None));
         Receive<PrepareTransfer>(prepare => RejectChange(prepare.Transfer.ChangeId, prepare.Transfer.Target));
         Receive<ProposeTransfer>(transfer => RejectChange(transfer.ChangeId, transfer.Target));
@@ -177,7 +176,7 @@ internal sealed class RaftActor : ReceiveActor
     }
 
     private void RejectChange(ulong changeId, MemberId member) =>
-        _parts.Members.Tell(new CompleteChangeEffect(changeId, ChangeOutcome.NotTaken, member, null));
+        Execute(new CompleteChangeEffect(changeId, ChangeOutcome.NotTaken, member, null));
 
     private void Ignore<TMessage>() => Receive<TMessage>(_ => { });
 
@@ -288,20 +287,20 @@ internal sealed class RaftActor : ReceiveActor
                 break;
             case AppendEffect or ReadLogEffect or TruncateLogEffect or InstallSnapshotEffect or SaveIdentityEffect:
             case MeasureDiskEffect:
-                _parts.Log.Tell(effect);
+                _parts.Log.Tell(new CoreMessage(effect));
                 break;
             case ApplyEffect or SwapStoreEffect or RewriteMetadataEffect:
-                _parts.Storage.Tell(effect);
+                _parts.Storage.Tell(new CoreMessage(effect));
                 break;
             case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect:
             case WriteSnapshotEffect or ResumeSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
-                _parts.Snapshots.Tell(effect);
+                _parts.Snapshots.Tell(new CoreMessage(effect));
                 break;
             case CompleteBatchEffect or CompleteForwardedEffect or CompleteReadEffect:
-                _parts.Client.Tell(effect);
+                _parts.Client.Tell(new CoreMessage(effect));
                 break;
             case CompleteChangeEffect:
-                _parts.Members.Tell(effect);
+                _parts.Members.Tell(new CoreMessage(effect));
                 break;
             case NoticeEffect notice:
                 _log.Notice(notice);

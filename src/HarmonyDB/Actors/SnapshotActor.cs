@@ -11,7 +11,7 @@ namespace HarmonyDB.Actors;
 /// Reads outgoing snapshots from the store, and stages and verifies an incoming one. It has its own thread, so it
 /// delays neither applying nor heartbeats. The replica makes all decisions. Any exception stops the node.
 /// </summary>
-internal sealed class SnapshotActor : ReceiveActor
+internal sealed class SnapshotActor : ReplicaPartActor
 {
     private readonly NodeFiles _files;
     private readonly IncomingSnapshot _incoming;

@@ -21,7 +21,7 @@ namespace HarmonyDB.Actors;
 /// not be served. While the disk is full or an entry needs a damaged page, nothing is applied, and reads continue.
 /// <see cref="CheckpointPolicy"/> makes the decisions, and this actor executes them.
 /// </summary>
-internal sealed class StorageActor : ReceiveActor, IWithTimers, ICheckpointHost
+internal sealed class StorageActor : ReplicaPartActor, IWithTimers, ICheckpointHost
 {
     private readonly NodeFiles _files;
     private readonly StoreSettings _settings;

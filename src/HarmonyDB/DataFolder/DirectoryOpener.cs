@@ -1,5 +1,4 @@
 using HarmonyDB.Configuration;
-using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -7,7 +6,6 @@ using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
 using HarmonyDB.Storage.Tree;
-using HarmonyDB.Watches;
 
 namespace HarmonyDB.DataFolder;
 

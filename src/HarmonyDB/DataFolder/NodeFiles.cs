@@ -1,7 +1,5 @@
-using HarmonyDB.Configuration;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
-using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;

@@ -1,12 +1,9 @@
 using HarmonyDB.Configuration;
-using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
-using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
-using HarmonyDB.Storage.Tree;
 using HarmonyDB.Watches;
 
 namespace HarmonyDB.DataFolder;

@@ -165,7 +165,7 @@ internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeI
         {
             node.Log.Recovery(
                 LogLevel.Warning, "A meta page or the space map is corrupt, and is written again. Check the disk.");
-            parts.Storage.Tell(new RewriteMetadataEffect(), parts.Raft);
+            parts.Storage.Tell(new CoreMessage(new RewriteMetadataEffect()), parts.Raft);
         }
     }
 

@@ -10,7 +10,6 @@ using HarmonyDB.Raft;
 using HarmonyDB.RemoteAccess;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
-using HarmonyDB.Storage.Tree;
 using HarmonyDB.Streams;
 using HarmonyDB.Telemetry;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
-using HarmonyDB.Replication;
 
 namespace HarmonyDB.Requests;
 

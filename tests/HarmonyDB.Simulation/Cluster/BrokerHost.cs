@@ -44,7 +44,7 @@ internal sealed class BrokerHost : IBrokerOutput, ISpaceAdmission
             settings.Limits with { BatchCommandsMaximum = load.BatchCommandsMaximum },
             settings.Raft with
             {
-                AppendBytesMaximum = NodeSettings.EntryBytesMaximum,
+                AppendBytesMaximum = SimulatedSettings.EntryBytesMaximum,
                 HeartbeatInterval = simulation.Settings.Raft.HeartbeatInterval,
 
                 // The broker resends after two election timeouts.

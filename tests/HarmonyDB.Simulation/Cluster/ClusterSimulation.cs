@@ -159,12 +159,12 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>A node without a volume, at a new address as long as there are any.</summary>
     public SimulatedNode FreeNode()
     {
-        if (_nodes.Count == NodeSettings.NodesMaximum)
+        if (_nodes.Count == SimulatedSettings.NodesMaximum)
         {
             return _nodes.First(node => !node.Folder.IsInUse);
         }
 
-        _numbers.Add(NodeSettings.AddressOf(_nodes.Count), _nodes.Count);
+        _numbers.Add(SimulatedSettings.AddressOf(_nodes.Count), _nodes.Count);
         _nodes.Add(new SimulatedNode(this, _nodes.Count, _random.Fork()));
         return _nodes[^1];
     }

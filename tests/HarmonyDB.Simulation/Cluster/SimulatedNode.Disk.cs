@@ -29,7 +29,7 @@ internal sealed partial class SimulatedNode
         _simulation.Note(Number, $"mounts {image?.Kind.ToString() ?? "an empty volume"} {image?.Identity?.MemberId}");
         Site.Nodes.Remove(this);
         Profile = profile;
-        _settings = NodeSettings.Of(Number, _simulation.Settings, profile.PinnedClusterId);
+        _settings = SimulatedSettings.Of(Number, _simulation.Settings, profile.PinnedClusterId);
         Site.Nodes.Add(this);
         Timeline = image?.Timeline ?? Site.Timeline;
         Disk.Replace(image?.Disk.CrashedCopy(CrashKind.ProcessKilled, _random.NextUInt64()));

@@ -41,7 +41,7 @@ internal sealed partial class SimulatedNode : IDisposable
         Number = number;
         _random = random;
         SeedSettings seed = simulation.Settings;
-        _settings = NodeSettings.Of(number, seed);
+        _settings = SimulatedSettings.Of(number, seed);
         _options = new ReplicaOptions([], TimeSpan.FromMilliseconds(100), id => seed.Raft with { Id = id })
         {
             MayEvict = true,
@@ -300,7 +300,7 @@ internal sealed partial class SimulatedNode : IDisposable
                 // The timer fires only at deadlines; a message must not be timestamped with the last firing.
                 _replica!.SetTime(Clock.At(_simulation.Now));
                 _replica.Receive(
-                    InOwnRelease((IPeerMessage)happening.Payload!), NodeSettings.AddressOf((int)happening.Argument));
+                    InOwnRelease((IPeerMessage)happening.Payload!), SimulatedSettings.AddressOf((int)happening.Argument));
                 break;
             case EventKind.Gossip:
                 Gossip();

@@ -14,12 +14,12 @@ namespace HarmonyDB.Simulation;
 internal sealed record VolumeImage(SimulatedDisk Disk, Timeline Timeline, VolumeKind Kind)
 {
     /// <summary>Its identity file; null if no node has started on it.</summary>
-    public StoredIdentity? Identity => IdentityFile.Read(Disk, NodeSettings.DataDirectory);
+    public StoredIdentity? Identity => IdentityFile.Read(Disk, SimulatedSettings.DataDirectory);
 
     /// <summary>Backs up a running node, and restores the backup as <see cref="SnapshotFile"/> does.</summary>
     public static VolumeImage Restore(ClusterSimulation simulation, SimulatedNode source, SimulatedRandom random)
     {
-        const string Directory = NodeSettings.DataDirectory;
+        const string Directory = SimulatedSettings.DataDirectory;
         using var backup = new MemoryStream();
         using ReadTransaction state = source.Files!.Store.BeginRead();
         source.Files.Store.Backup(state, backup);

@@ -84,7 +84,7 @@ internal sealed class NetworkFaults(ClusterSimulation simulation, FaultSchedule 
 
     private void Set(int node, bool clogged)
     {
-        foreach (int to in Enumerable.Range(0, NodeSettings.NodesMaximum).Where(n => n != node))
+        foreach (int to in Enumerable.Range(0, SimulatedSettings.NodesMaximum).Where(n => n != node))
         {
             if (clogged)
             {

@@ -77,11 +77,11 @@ internal sealed class Operators(ClusterSimulation simulation)
             return
             [
                 .. simulation.Nodes.Take(simulation.Settings.Nodes)
-                    .Select(n => Listed(NodeSettings.NameOf(n.Number), n.Address)),
+                    .Select(n => Listed(SimulatedSettings.NameOf(n.Number), n.Address)),
             ];
         }
 
-        string self = NodeSettings.NameOf(node.Number);
+        string self = SimulatedSettings.NameOf(node.Number);
         IEnumerable<ClusterMember> members =
             simulation.Checks.CommittedLog.Configurations is [.., (_, ClusterConfiguration newest)]
                 ? newest.Members.Where(m => m.IsBound && m.Name != self)

@@ -10,7 +10,7 @@ internal sealed class SimulatedNetwork
 {
     private readonly ClusterSimulation _simulation;
     private readonly SimulatedRandom _random;
-    private readonly Link?[] _links = new Link?[NodeSettings.NodesMaximum * NodeSettings.NodesMaximum];
+    private readonly Link?[] _links = new Link?[SimulatedSettings.NodesMaximum * SimulatedSettings.NodesMaximum];
     private NetworkSettings _settings;
     private bool _healed;
 
@@ -158,7 +158,7 @@ internal sealed class SimulatedNetwork
         _simulation.Schedule(new SimulatedEvent(arrival, EventKind.Deliver, to, Argument: from, Payload: message));
     }
 
-    private Link LinkOf(int from, int to) => _links[(from * NodeSettings.NodesMaximum) + to] ??= new Link();
+    private Link LinkOf(int from, int to) => _links[(from * SimulatedSettings.NodesMaximum) + to] ??= new Link();
 
     private sealed class Link
     {

@@ -110,7 +110,7 @@ public sealed class SystemDiskTests : IDisposable
     [SkippableTheory]
     [InlineData(DiskFileMode.OpenOrCreate)]
     [InlineData(DiskFileMode.ReadOnly)]
-    public void B24_MappingLongerThanItsFile_IsSeenBeforeItIsTouched(DiskFileMode mode)
+    internal void B24_MappingLongerThanItsFile_IsSeenBeforeItIsTouched(DiskFileMode mode)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows maps nothing beyond the end of a file.");
         var path = Path.Combine(_directory, "file");

@@ -39,15 +39,15 @@ public sealed class PeerRoutesTests : TestKit
     public void Entries_GoByName_UntilThePeerIsHeard_ThenToTheActorThatWasHeardLast()
     {
         _routes.Send(Address, Entries, TestActor);
-        _byName.ExpectMsg(Entries);
+        _byName.ExpectMsg(new CoreMessage(Entries));
 
         foreach (TestProbe incarnation in new[] { CreateTestProbe(), CreateTestProbe() })
         {
             _routes.Heard(Address, incarnation.Ref);
             _routes.Send(Address, Entries, TestActor);
-            incarnation.ExpectMsg(Entries);
+            incarnation.ExpectMsg(new CoreMessage(Entries));
             _routes.Send(Address, Answer, TestActor);
-            incarnation.ExpectMsg(Answer);
+            incarnation.ExpectMsg(new CoreMessage(Answer));
         }
     }
 
@@ -79,13 +79,13 @@ public sealed class PeerRoutesTests : TestKit
     {
         TestProbe stopped = CreateTestProbe();
         _routes.Send(Address, Heartbeat, TestActor);
-        _byName.ExpectMsg(Heartbeat);
+        _byName.ExpectMsg(new CoreMessage(Heartbeat));
 
         _routes.Heard(Address, stopped.Ref);
         _routes.Send(Address, Heartbeat, TestActor);
-        stopped.ExpectMsg(Heartbeat);
+        stopped.ExpectMsg(new CoreMessage(Heartbeat));
 
         _routes.Send(Address, Heartbeat, TestActor);
-        _byName.ExpectMsg(Heartbeat);
+        _byName.ExpectMsg(new CoreMessage(Heartbeat));
     }
 }

@@ -288,7 +288,7 @@ public abstract class RaftScenario : TestKit
         now => new HarmonyDB.Replication.Replica(options, restore, new SeededRandomSource(7), now),
         () => _now,
         TimeSpan.FromHours(1),
-        address => address.EndsWith("4063", StringComparison.Ordinal) ? PeerTwo.Ref : PeerThree.Ref,
+        address => new OpenedAt(address.EndsWith("4063", StringComparison.Ordinal) ? PeerTwo.Ref : PeerThree.Ref),
         parts,
         view => View = view)
     {
@@ -318,6 +318,6 @@ public abstract class RaftScenario : TestKit
     /// <summary>A child of the supervisor in ClientActor's place that hands everything to a probe.</summary>
     private sealed class Relay : ReceiveActor
     {
-        public Relay(IActorRef probe) => ReceiveAny(probe.Forward);
+        public Relay(IActorRef probe) => ReceiveAny(message => probe.Forward(CoreMessage.Open(message)));
     }
 }

@@ -91,7 +91,7 @@ public sealed class ArchiveModelTests(ITestOutputHelper output) : IDisposable
     // The new cluster gets no base before the next pruning.
     private async Task TakeOverAsync(TestCluster cluster)
     {
-        IReadOnlyList<MemberSettings> members = ((HarmonyDb)cluster["n1"].Database).Settings.Members;
+        IReadOnlyList<MemberSettings> members = ((HarmonyDb)cluster["n1"].Database).Settings.All.Members;
         await WipeAsync(cluster);
         _releaseParts = Bucket.HoldParts();
         ArchiveTimeline current = (await _scenario.Archive.StatusAsync()).Timelines.Single(t => t.State == "current");

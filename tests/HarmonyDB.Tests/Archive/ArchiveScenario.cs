@@ -27,7 +27,7 @@ internal sealed class ArchiveScenario : IDisposable
     public static Task<ArchiveException> Refused(Task request) => Assert.ThrowsAsync<ArchiveException>(() => request);
 
     public static void SetClock(TestNode node, TimeSpan ahead) =>
-        ((HarmonyDb)node.Database).Settings.Archive!.WallClock = () => TimeProvider.System.GetUtcNow() + ahead;
+        ((HarmonyDb)node.Database).Settings.All.Archive!.WallClock = () => TimeProvider.System.GetUtcNow() + ahead;
 
     public static Task HealthyAsync(TestCluster cluster) => Poll.UntilAsync(
         "all members are healthy",

@@ -30,7 +30,6 @@ public sealed class NodeSettingsTests
         Assert.Equal(TimeSpan.FromMilliseconds(400), settings.Raft.ElectionTimeoutMinimum);
         Assert.Equal(TimeSpan.FromMilliseconds(600), settings.Raft.ElectionTimeoutMaximum);
         Assert.Equal(256 << 10, settings.Raft.AppendBytesMaximum);
-        Assert.Equal(64, settings.RaftSettings.MaxInflightAppends);
         Assert.Equal(4 << 20, settings.Raft.InflightBytesMaximum);
         Assert.Equal(8 << 20, settings.Raft.TailBytesMaximum);
         Assert.Equal(64 << 20, settings.Raft.UncommittedBytesMaximum);

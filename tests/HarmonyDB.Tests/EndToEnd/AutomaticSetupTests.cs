@@ -35,7 +35,7 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
         Assert.Null(await main.GetAsync(Bytes("k")));
         Assert.Same(orders, HarmonyDb.Connect(system, "orders"));
         Assert.Equal(
-            (5, 128), (main.Settings.Limits.TxnOperationsMaximum, orders.Settings.Limits.TxnOperationsMaximum));
+            (5, 128), (main.Settings.All.Limits.TxnOperationsMaximum, orders.Settings.All.Limits.TxnOperationsMaximum));
         await system.ActorSelection("/user/harmony/raft").ResolveOne(TimeSpan.FromSeconds(30));
         await system.ActorSelection("/user/harmony-orders/raft").ResolveOne(TimeSpan.FromSeconds(30));
         Assert.Contains((2, "database=orders"), Observe("harmonydb.revision"));

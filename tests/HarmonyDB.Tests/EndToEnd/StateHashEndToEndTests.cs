@@ -205,7 +205,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
             });
             await _cluster.StopAsync(name);
             Directory.Delete(_cluster.DataFolder(name), recursive: true);
-            await right.AddMemberAsync(new AddMemberRequest(member.Settings.Self.RaftAddress));
+            await right.AddMemberAsync(new AddMemberRequest(member.Settings.All.Self.RaftAddress));
             await _cluster.StartAsync(name, settings: Unchecked + "harmony.cluster.join = on");
             await Poll.UntilAsync(
                 $"{name} votes", async () => (await right.StatusAsync()).Members.Count(m => !m.IsLearner) == 3);

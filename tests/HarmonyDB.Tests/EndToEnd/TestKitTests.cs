@@ -27,7 +27,7 @@ public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
 
         leader.LocalNode.IsLeaderKnownAlive = () =>
         {
-            SpinWait.SpinUntil(() => resumed.Task.IsCompleted, 3 * leader.Settings.Raft.ElectionTimeoutMaximum);
+            SpinWait.SpinUntil(() => resumed.Task.IsCompleted, 3 * leader.Settings.All.Raft.ElectionTimeoutMaximum);
             resumed.TrySetResult();
             return keeper();
         };

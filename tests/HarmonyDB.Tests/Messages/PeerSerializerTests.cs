@@ -25,7 +25,7 @@ public sealed class PeerSerializerTests : TestKit
     [Fact]
     public void Samples_OfThisTest_CoverEveryKindThatTravels()
     {
-        Assert.Equal(PeerSerializer.Types.ToHashSet(), All.Select(m => m.GetType()).ToHashSet());
+        Assert.Equal(PeerSerializer.Types.ToHashSet(), All.Select(m => AsSent(m).GetType()).ToHashSet());
         IEnumerable<Type> raft =
             typeof(RaftMessage).Assembly.GetTypes().Where(t => t.IsSubclassOf(typeof(RaftMessage)));
 
@@ -41,7 +41,7 @@ public sealed class PeerSerializerTests : TestKit
     public void RoundTrip_AnyMessage_SaysTheSame(int sample)
     {
         IPeerMessage message = All[sample];
-        object back = _serializer.FromBinary(_serializer.ToBinary(message), _serializer.Manifest(message));
+        object back = FromBinary(_serializer.ToBinary(message), _serializer.Manifest(message));
         Assert.IsType(message.GetType(), back);
         Assert.Equal(Text(message), Text(back));
     }
@@ -56,9 +56,9 @@ public sealed class PeerSerializerTests : TestKit
         var append = new AppendEntries(
             new MemberId(1), new MemberId(2), new Term(1), default, default,
             [new Entry(new LogIndex(1), new Term(1), EntryKind.Command, payload)], default);
-        var frame = (PeerFrame)_serializer.FromBinary(_serializer.ToBinary(new PeerFrame(1, append)), "raft1");
+        var frame = (PeerFrame)FromBinary(_serializer.ToBinary(new PeerFrame(1, append)), "raft1");
         Assert.True(((AppendEntries)frame.Message).Entries[0].Payload.Span.SequenceEqual(payload));
-        var batch = (ForwardedBatch)_serializer.FromBinary(
+        var batch = (ForwardedBatch)FromBinary(
             _serializer.ToBinary(new ForwardedBatch(1, 1, payload)), "forward1");
         Assert.True(batch.Payload.Span.SequenceEqual(payload));
     }
@@ -75,7 +75,7 @@ public sealed class PeerSerializerTests : TestKit
 
     [Fact]
     public void A11_System_UsesThisSerializerForAllThatTravels() =>
-        Assert.All(All, m => Assert.IsType<PeerSerializer>(Sys.Serialization.FindSerializerFor(m)));
+        Assert.All(All, m => Assert.IsType<PeerSerializer>(Sys.Serialization.FindSerializerFor(AsSent(m))));
 
     [Theory]
     [InlineData("")]
@@ -85,8 +85,8 @@ public sealed class PeerSerializerTests : TestKit
     [InlineData("HarmonyDB.Messages.PeerFrame, HarmonyDB")]
     public void A11_A12_FromBinary_ManifestItDoesNotKnow_IsRefusedEachTime(string manifest)
     {
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary([], manifest));
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary([], manifest));
+        Assert.Throws<MalformedMessageException>(() => FromBinary([], manifest));
+        Assert.Throws<MalformedMessageException>(() => FromBinary([], manifest));
     }
 
     [Fact]
@@ -100,12 +100,12 @@ public sealed class PeerSerializerTests : TestKit
     public void FromBinary_FieldOfANewerVersion_IsPassedOver()
     {
         byte[] bytes = [.. _serializer.ToBinary(All[0]), 0xF8, 0x3F, 1];
-        Assert.Equal(Text(All[0]), Text(_serializer.FromBinary(bytes, "raft1")));
+        Assert.Equal(Text(All[0]), Text(FromBinary(bytes, "raft1")));
     }
 
     [Fact]
     public void FromBinary_FrameWithoutABody_IsRefused() =>
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(
+        Assert.Throws<MalformedMessageException>(() => FromBinary(
             new PeerFrameMessage { ClusterId = 1, From = 1, To = 2, Term = 3 }.ToByteArray(), "raft1"));
 
     [Theory]
@@ -119,7 +119,7 @@ public sealed class PeerSerializerTests : TestKit
             AppendEntries =
                 new AppendEntriesMessage { Entries = { new EntryMessage { Index = 1, Term = 1, Kind = kind } } },
         };
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(wire.ToByteArray(), "raft1"));
+        Assert.Throws<MalformedMessageException>(() => FromBinary(wire.ToByteArray(), "raft1"));
     }
 
     [Theory]
@@ -130,9 +130,9 @@ public sealed class PeerSerializerTests : TestKit
     {
         ByteString birthId = ByteString.CopyFrom(new byte[length]);
         Assert.Throws<MalformedMessageException>(
-            () => _serializer.FromBinary(new HelloMessage { BirthId = birthId }.ToByteArray(), "greet1"));
+            () => FromBinary(new HelloMessage { BirthId = birthId }.ToByteArray(), "greet1"));
         Assert.Throws<MalformedMessageException>(() =>
-            _serializer.FromBinary(new HelloResponseMessage { BirthId = birthId }.ToByteArray(), "greet-answer1"));
+            FromBinary(new HelloResponseMessage { BirthId = birthId }.ToByteArray(), "greet-answer1"));
     }
 
     [Fact]
@@ -143,6 +143,12 @@ public sealed class PeerSerializerTests : TestKit
                 new ForwardedBatchAnswerMessage { BatchId = 1, Outcome = (ForwardedBatchAnswerMessage.Types.Outcome)9 }
             .ToByteArray();
         Assert.Equal(
-            BatchOutcome.Unknown, ((ForwardedBatchResponse)_serializer.FromBinary(bytes, "forward-answer1")).Outcome);
+            BatchOutcome.Unknown, ((ForwardedBatchResponse)FromBinary(bytes, "forward-answer1")).Outcome);
     }
+
+    private object FromBinary(byte[] bytes, string manifest) =>
+        CoreMessage.Open(_serializer.FromBinary(bytes, manifest));
+
+    private static object AsSent(IPeerMessage message) =>
+        message is IActorPeerMessage ? message : new CoreMessage(message);
 }

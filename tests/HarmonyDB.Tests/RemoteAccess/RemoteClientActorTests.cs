@@ -1,8 +1,6 @@
 using System.Threading.Channels;
 using Akka.Actor;
-using Google.Protobuf;
 using HarmonyDB.Actors;
-using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.RemoteAccess;
 using Xunit;

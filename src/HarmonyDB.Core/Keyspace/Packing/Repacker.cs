@@ -1,4 +1,3 @@
-using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;

@@ -17,7 +17,7 @@ namespace HarmonyDB.Server.Services;
 internal sealed class ApplicationService(IHarmonyDb database, AnswerBudget responses, TimeSpan sendTimeout)
 {
     private readonly ApplicationBudgets _budgets = new(
-        responses, sendTimeout, (database as HarmonyDb)?.Settings.Limits.PendingBytesMaximum ?? 0);
+        responses, sendTimeout, (database as HarmonyDb)?.Settings.All.Limits.PendingBytesMaximum ?? 0);
 
     /// <summary>Its only method.</summary>
     public RpcMethod Method =>

@@ -1,6 +1,4 @@
-using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;

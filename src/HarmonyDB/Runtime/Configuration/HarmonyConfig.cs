@@ -26,13 +26,9 @@ public static class HarmonyConfig
         akka.actor {
           serializers.harmony-peers = "HarmonyDB.Messages.PeerSerializer, HarmonyDB"
           serialization-bindings {
-            "HarmonyDB.Messages.PeerFrame, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.Hello, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.HelloResponse, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.CoreMessage, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedBatch, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedBatchResponse, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.SnapshotChunk, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.SnapshotAck, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedChange, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedChangeResponse, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.LeaseQuestions, HarmonyDB" = harmony-peers

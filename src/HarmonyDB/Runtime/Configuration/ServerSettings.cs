@@ -1,5 +1,4 @@
 using System.Net;
-using HarmonyDB.Watches;
 
 namespace HarmonyDB.Configuration;
 

@@ -1,4 +1,3 @@
-using System.Net;
 using HarmonyDB.Watches;
 
 namespace HarmonyDB.Configuration;

@@ -33,9 +33,8 @@ internal sealed class PeerSerializer : SerializerWithStringManifest
     /// <summary>All peer message types.</summary>
     internal static IReadOnlyList<Type> Types { get; } =
     [
-        typeof(PeerFrame), typeof(Hello), typeof(HelloResponse), typeof(ForwardedBatch), typeof(ForwardedBatchResponse),
-        typeof(SnapshotChunk), typeof(SnapshotAck), typeof(ForwardedChange), typeof(ForwardedChangeResponse),
-        typeof(LeaseQuestions), typeof(LeaseResponses),
+        typeof(CoreMessage), typeof(ForwardedBatch), typeof(ForwardedBatchResponse),
+        typeof(ForwardedChange), typeof(ForwardedChangeResponse), typeof(LeaseQuestions), typeof(LeaseResponses),
         typeof(ClientFrames), typeof(MemberFrames),
     ];
 
@@ -49,7 +48,7 @@ internal sealed class PeerSerializer : SerializerWithStringManifest
     public override int Identifier => 4053;
 
     /// <inheritdoc/>
-    public override string Manifest(object o) => o switch
+    public override string Manifest(object o) => CoreMessage.Open(o) switch
     {
         PeerFrame => FrameManifest,
         Hello => HelloManifest,
@@ -70,6 +69,7 @@ internal sealed class PeerSerializer : SerializerWithStringManifest
     /// <inheritdoc/>
     public override byte[] ToBinary(object obj)
     {
+        obj = CoreMessage.Open(obj);
         byte[] bytes = Encode(obj);
         Interlocked.Increment(ref _sentMessages);
         PeerTraffic.Sent.Add((obj as PeerFrame)?.Message.To ?? MemberId.None, bytes.Length);
@@ -84,7 +84,7 @@ internal sealed class PeerSerializer : SerializerWithStringManifest
     {
         object message = Decode(bytes, manifest);
         PeerTraffic.Received.Add((message as PeerFrame)?.Message.From ?? MemberId.None, bytes.Length);
-        return message;
+        return message is IActorPeerMessage ? message : new CoreMessage(message);
     }
 
     private static byte[] Encode(object obj) => WireWriter.ToBytes(obj switch

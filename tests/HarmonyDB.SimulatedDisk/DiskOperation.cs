@@ -4,7 +4,7 @@ namespace HarmonyDB.Storage.Files;
 
 /// <summary>The kinds of changes to a <see cref="SimulatedDisk"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-internal enum DiskOperationKind
+public enum DiskOperationKind
 {
     /// <summary>A file was created by opening it.</summary>
     Create,
@@ -45,7 +45,7 @@ internal readonly record struct DiskOperation(DiskOperationKind Kind, string Pat
 
 /// <summary>The faults that can be injected into a <see cref="SimulatedDisk"/>'s operations.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-internal enum DiskFault
+public enum DiskFault
 {
     /// <summary>
     /// The operation fails with an I/O error and the disk latches. What a failed flush left unflushed is lost at the
@@ -65,7 +65,7 @@ internal enum DiskFault
 
 /// <summary>The faults that can be injected into a <see cref="SimulatedDisk"/>'s reads.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-internal enum DiskReadFault
+public enum DiskReadFault
 {
     /// <summary>It fails with an I/O error. The disk does not latch: nothing that was written is in doubt.</summary>
     DeviceError,
@@ -76,7 +76,7 @@ internal enum DiskReadFault
 
 /// <summary>What is left on a <see cref="SimulatedDisk"/> after a crash.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-internal enum CrashKind
+public enum CrashKind
 {
     /// <summary>Only the process ended: everything written is still there, flushed or not.</summary>
     ProcessKilled,

@@ -6,7 +6,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Simulation;
 
 /// <summary>The settings of simulated nodes, read as those of real ones are, but for the list of members.</summary>
-internal static class NodeSettings
+internal static class SimulatedSettings
 {
     /// <summary>Largest entry that the log takes.</summary>
     public const int EntryBytesMaximum = (4 << 10) + LimitSettings.RequestOverheadBytes;
