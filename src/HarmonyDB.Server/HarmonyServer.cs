@@ -301,7 +301,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
             return gate;
         }
 
-        var first = new RootLoginGate(gate, node.Auth, node.Settings.All.Limits.RequestTimeout, options.MaxPendingRequests);
+        var first = new RootLoginGate(
+            gate, node.Auth, node.Settings.All.Limits.RequestTimeout, options.MaxPendingRequests);
         _ = first.EnableAsync(password, options.Auth.BcryptCost, stopping);
         return first;
     }

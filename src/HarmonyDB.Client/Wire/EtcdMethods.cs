@@ -11,7 +11,7 @@ internal static class EtcdMethods
     /// </summary>
     public const string FailFastHeader = "harmony-fail-fast";
 
-    /// <summary>Its value. A server of release 0.10.0 sends <see cref="EtcdErrors.Overloaded"/> only for this.</summary>
+    /// <summary>Its value, without which a server of 0.10.0 sends no <see cref="EtcdErrors.Overloaded"/>.</summary>
     public const string KnowsOverload = "2";
 
     /// <summary>The header with the token of a login. <c>authorization</c> is accepted too.</summary>

@@ -66,7 +66,8 @@ internal sealed class ValueForms
         {
             if (_database is IOwnDatabase { Versions: { } versions } node)
             {
-                await versions.RequireAsync(NewSince, node.RequestTimeout, CancellationToken.None).ConfigureAwait(false);
+                await versions.RequireAsync(NewSince, node.RequestTimeout, CancellationToken.None)
+                    .ConfigureAwait(false);
                 _areNew = true;
             }
             else if (await HasNewVersionAsync().ConfigureAwait(false))

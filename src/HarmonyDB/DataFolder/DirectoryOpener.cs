@@ -1,5 +1,4 @@
 using HarmonyDB.Configuration;
-using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;

@@ -1,6 +1,4 @@
-using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
-using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;

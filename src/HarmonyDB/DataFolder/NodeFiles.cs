@@ -1,6 +1,5 @@
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
-using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;

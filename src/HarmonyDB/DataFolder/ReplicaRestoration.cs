@@ -1,10 +1,8 @@
 using HarmonyDB.Configuration;
-using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Log;
-using HarmonyDB.Watches;
 
 namespace HarmonyDB.DataFolder;
 
@@ -16,15 +14,17 @@ internal static class ReplicaRestoration
     public static ReplicaRestore Restore(this NodeFiles files, MemberSettings self)
     {
         SegmentedLog log = files.Log;
+        string directory = files.Directory;
         ConfigurationCopy applied = files.ReadApplied();
         List<(LogIndex Index, ClusterConfiguration Configuration)> configurations =
             ReadConfigurations(log, applied);
         ClusterConfiguration? configuration = configurations.Count == 0 ? null : configurations[^1].Configuration;
         // A member that has joined and has no entry yet has at least a term.
-        if (files.Identity.ClusterId != 0 && log.LastIndex == 0 && (log.HardState.Term == 0 || configuration is not null))
+        if (files.Identity.ClusterId != 0 && log.LastIndex == 0
+            && (log.HardState.Term == 0 || configuration is not null))
         {
             throw new DataFolderException(
-                $"'{files.Directory}' belongs to cluster {files.Identity.ClusterId:x16}, but its log is empty: part of the "
+                $"'{directory}' belongs to cluster {files.Identity.ClusterId:x16}, but its log is empty: part of the "
                     + "directory was lost. "
                 + DirectoryChecks.RemedyForLoss);
         }
@@ -34,20 +34,20 @@ internal static class ReplicaRestoration
             // A crash between the first log entry and the identity file. The log is authoritative, so write the
             // identity again.
             ClusterMember member = configuration.Find(files.Identity.BirthId)
-                ?? throw new DataFolderException($"The log in '{files.Directory}' belongs to another data directory. Put "
+                ?? throw new DataFolderException($"The log in '{directory}' belongs to another data directory. Put "
                     + "the original files back.");
             files.SaveIdentity(configuration.ClusterId, member.Id.Value);
         }
 
         if (configuration is not null)
         {
-            DirectoryChecks.RefuseForeignIdentity(files.Identity, configuration, files.Directory);
+            DirectoryChecks.RefuseForeignIdentity(files.Identity, configuration, directory);
         }
 
         if (log.LastIndex < files.Keyspace.AppliedIndex)
         {
             throw new DataFolderException(
-                $"The store in '{files.Directory}' has applied entry {files.Keyspace.AppliedIndex}, but the log ends at "
+                $"The store in '{directory}' has applied entry {files.Keyspace.AppliedIndex}, but the log ends at "
                     + $"{log.LastIndex}: part of the directory was lost. "
                 + DirectoryChecks.RemedyForLoss);
         }
@@ -58,7 +58,7 @@ internal static class ReplicaRestoration
             // The commit index is written only once its entries are durable (R58). The exception is the first entry,
             // which may be torn off before the directory is a member's.
             throw new DataFolderException(
-                $"The log in '{files.Directory}' says that entry {hard.Commit} is committed, but ends at {log.LastIndex}: "
+                $"The log in '{directory}' says that entry {hard.Commit} is committed, but ends at {log.LastIndex}: "
                     + "part of the directory was lost. "
                 + DirectoryChecks.RemedyForLoss);
         }
@@ -82,8 +82,8 @@ internal static class ReplicaRestoration
             StoreDamage = files.Findings.Damage,
             EarlierConfigurations = [.. configurations.SkipLast(1)],
             OlderDurable = new LogIndex(files.Store.OlderDurableMark),
-            PartialSnapshot = IncomingSnapshot.FindPartial(files.Disk, files.Directory),
-            Damage = files.Identity.Replaces == default ? "" : Quarantine.ReadFinding(files.Disk, files.Directory),
+            PartialSnapshot = IncomingSnapshot.FindPartial(files.Disk, directory),
+            Damage = files.Identity.Replaces == default ? "" : Quarantine.ReadFinding(files.Disk, directory),
         };
     }
 

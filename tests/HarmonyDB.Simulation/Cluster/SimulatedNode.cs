@@ -300,7 +300,8 @@ internal sealed partial class SimulatedNode : IDisposable
                 // The timer fires only at deadlines; a message must not be timestamped with the last firing.
                 _replica!.SetTime(Clock.At(_simulation.Now));
                 _replica.Receive(
-                    InOwnRelease((IPeerMessage)happening.Payload!), SimulatedSettings.AddressOf((int)happening.Argument));
+                    InOwnRelease((IPeerMessage)happening.Payload!),
+                    SimulatedSettings.AddressOf((int)happening.Argument));
                 break;
             case EventKind.Gossip:
                 Gossip();

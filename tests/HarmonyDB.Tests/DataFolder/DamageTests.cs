@@ -78,7 +78,8 @@ public sealed class DamageTests
         DamageLog(disk);
         byte[] log = Read(disk, Segments(disk)[0]);
 
-        string refusal = Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(Stays, disk, Guid.NewGuid)).Message;
+        string refusal =
+            Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(Stays, disk, Guid.NewGuid)).Message;
 
         Assert.Contains(Segments(disk)[0], refusal, StringComparison.Ordinal);
         Assert.Contains("at byte 4096", refusal, StringComparison.Ordinal);
@@ -303,7 +304,8 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Shortened(Others);
         DamageStore(disk);
-        string refusal = Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(Stays, disk, Guid.NewGuid)).Message;
+        string refusal =
+            Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(Stays, disk, Guid.NewGuid)).Message;
         Assert.Contains("it cannot rebuild the store", refusal, StringComparison.Ordinal);
         AssertVotesWithoutItsStore(disk);
     }
@@ -557,7 +559,8 @@ public sealed class DamageTests
         byte[][] before = [.. paths.Select(p => ReadIfPossible(disk, p))];
         for (int start = 0; start < 2; start++)
         {
-            string refusal = Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(settings, disk, Guid.NewGuid))
+            string refusal =
+                Assert.Throws<DataFolderException>(() => DirectoryOpener.Open(settings, disk, Guid.NewGuid))
                 .Message;
             Assert.All(why, w => Assert.Contains(w, refusal, StringComparison.Ordinal));
             Assert.Equal(before, paths.Select(p => ReadIfPossible(disk, p)));

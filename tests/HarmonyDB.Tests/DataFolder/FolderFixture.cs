@@ -29,7 +29,8 @@ internal static class FolderFixture
     public static Guid BirthId(int number) => new(number, 0, 0, new byte[8]);
 
     /// <summary>Opens the directory; a new one gets this birth id.</summary>
-    public static NodeFiles Open(Disk disk, int birth = 1) => DirectoryOpener.Open(Settings, disk, () => BirthId(birth));
+    public static NodeFiles Open(Disk disk, int birth = 1) =>
+        DirectoryOpener.Open(Settings, disk, () => BirthId(birth));
 
     public static ReplicaRestore Restore(NodeFiles files) => files.Restore(Settings.Self);
 

@@ -63,7 +63,8 @@ internal sealed class Witnesses(TimeProvider time)
         if (report is null)
         {
             TimeSpan readTime = time.GetElapsedTime(witness.OpenedAt);
-            await arrived.WaitAsync(readTime + MinPatience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await arrived.WaitAsync(readTime + MinPatience, time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             report = TryRead(witness.Call, out _);
             isSlow = time.GetElapsedTime(witness.OpenedAt) > 2 * readTime;
         }

@@ -1,5 +1,3 @@
-using HarmonyDB.Watches;
-
 namespace HarmonyDB.Configuration;
 
 /// <summary>Which linearizable reads are served under a lease.</summary>

@@ -1,5 +1,3 @@
-using HarmonyDB.Watches;
-
 namespace HarmonyDB.Configuration;
 
 /// <summary><c>harmony.limits</c>.</summary>
