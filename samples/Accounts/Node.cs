@@ -36,6 +36,7 @@ internal static class Node
     public static async Task RunAsync(string directory, int port, IEnumerable<string> seedPorts)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddHarmonyDb();
         builder.Services.AddAkka("bank", akka => akka
             .AddHocon(Timing, HoconAddMode.Prepend)
             .WithRemoting("127.0.0.1", port)

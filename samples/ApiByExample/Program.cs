@@ -10,6 +10,7 @@ string directory = Directory.CreateTempSubdirectory("harmony-examples-").FullNam
 try
 {
     HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+    builder.Services.AddHarmonyDb();
     builder.Services.AddAkka("examples", akka => akka
         .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
         .WithHarmonyDb(db => db.DataDirectory = Path.Combine(directory, "data"))

@@ -20,6 +20,7 @@ var hosts = new List<IHost>();
 foreach (int port in nodes.Ports)
 {
     HostApplicationBuilder builder = SampleNodes.CreateBuilder();
+    builder.Services.AddHarmonyDb();
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
         .WithRemoting("127.0.0.1", port)
         .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{nodes.Ports[0]}"], Roles = ["harmony"] })

@@ -11,6 +11,7 @@ var hosts = new List<IHost>();
 foreach (var port in nodes.Ports)
 {
     var builder = SampleNodes.CreateBuilder();
+    builder.Services.AddHarmonyDb();
     builder.Services.AddAkka("workers", akka => SampleNodes.Tune(akka)
         .WithRemoting("127.0.0.1", port)
         .WithHarmonyDb(db =>

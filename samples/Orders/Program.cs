@@ -57,6 +57,7 @@ async Task<IHost> StartAsync()
     builder.Services.AddHarmonyWorker<Mail, Mailer>(Shop.Mails);
 
     // The first request waits for the node's start, which can take more than the default 5 s on a busy machine.
+    builder.Services.AddHarmonyDb();
     builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
         .AddHocon("harmony.limits.request-timeout = 30s", HoconAddMode.Prepend)
         .WithHarmonyDb(db => db.DataDirectory = directory)

@@ -20,6 +20,7 @@ HostApplicationBuilder builder = Host.CreateApplicationBuilder();
 // Start it three times, with the ports 4051, 4052 and 4053. The first start waits for all three.
 int port = int.Parse(args[0], CultureInfo.InvariantCulture);
 string[] seeds = [.. Enumerable.Range(4051, 3).Select(seed => $"akka.tcp://shop@127.0.0.1:{seed}")];
+builder.Services.AddHarmonyDb();
 builder.Services.AddAkka("shop", akka => akka
     .WithRemoting("127.0.0.1", port)
     .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] })

@@ -12,6 +12,7 @@ builder.Services.AddHarmonyDbCache().AddSession();
 builder.Services.AddDataProtection().PersistKeysToHarmonyDb("shop");
 
 builder.Services.AddAuthentication().AddCookie();
+builder.Services.AddHarmonyDb();
 builder.Services.AddAkka("shop", akka => akka
     .WithRemoting("127.0.0.1", port)
     .WithClustering(new() { SeedNodes = [.. seeds.Select(p => $"akka.tcp://shop@127.0.0.1:{p}")], Roles = ["harmony"] })

@@ -20,8 +20,8 @@ public static class HarmonyDbHostingExtensions
     /// also takes the section <c>Harmony</c> and <c>ConnectionStrings:harmony</c> of the host's configuration.
     /// Call it on every node, with or without data, and once for each database. Bad or conflicting settings fail the
     /// host's start with one <see cref="ConfigurationProblemException"/> that lists them all; nothing is changed on
-    /// disk. <see cref="IHarmonyDb"/> is a service, keyed by name for a named database, if the callback of
-    /// <c>AddAkka</c> returns its builder; if it returns nothing, also call <c>services.AddHarmonyDb()</c>.
+    /// disk. <see cref="IHarmonyDb"/> is a service of <c>services.AddHarmonyDb()</c>, keyed by name for a named
+    /// database.
     /// </remarks>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="configure">Sets the options.</param>

@@ -186,7 +186,7 @@ internal sealed class HostedDatabases : Setup, IExtension
             // Alone: the defaults that were chosen without them cause other problems, whose remedies would mislead.
             throw new ConfigurationProblemException(
                 $"Remoting was configured before {string.Join(", ", tooLate)} could be read. Call "
-                + "builder.Services.AddHarmonyDb() before AddAkka, or let the callback of AddAkka return its builder.");
+                + "builder.Services.AddHarmonyDb() before AddAkka.");
         }
 
         system.Settings.InjectTopLevelFallback(keys.Settings);

@@ -13,6 +13,7 @@ internal static class ClusterExamples
 {
     public static void ThreeNodes(IHostApplicationBuilder builder)
     {
+        builder.Services.AddHarmonyDb();
         builder.Services.AddAkka("shop", akka => akka
             .WithRemoting("10.0.0.1", 4053)    // this machine's address
             .WithClustering(new()

@@ -42,8 +42,7 @@ internal sealed class HostConfiguration(Func<Type, object?> serviceOf, Func<Akka
             && !services.IsService(typeof(IHarmonyDb)))
         {
             Warn("HarmonyDB's services are not registered, so IHarmonyDb, HarmonyCollections, HarmonyProjections and "
-                + "the others cannot be resolved. Call builder.Services.AddHarmonyDb() before AddAkka, which does not "
-                + "register them for a callback that returns nothing, such as akka => { ... }.");
+                + "the others cannot be resolved. Call builder.Services.AddHarmonyDb() before AddAkka.");
         }
     }
 }
