@@ -25,6 +25,9 @@ internal sealed class ShardedShop
 {
     private const string Tag = "cart";
     private const int SnapshotEvery = 3;
+    private const string QueryDelay =
+        "akka.persistence.query.journal.sql.journal-sequence-retrieval.query-delay = 100ms";
+
     private const string Settings = """
         akka.loglevel = OFF
         akka.cluster.sharding {
@@ -33,7 +36,7 @@ internal sealed class ShardedShop
           snapshot-after = 3, retry-interval = 200ms
           waiting-for-state-timeout = 60s, updating-state-timeout = 60s
         }
-        akka.persistence.query.journal.sql.journal-sequence-retrieval { ask-timeout = 60s, query-delay = 100ms }
+        akka.persistence.query.journal.sql.journal-sequence-retrieval.ask-timeout = 60s
         akka.persistence.query.journal.sql.refresh-interval = 100ms
         """;
 
@@ -56,6 +59,8 @@ internal sealed class ShardedShop
         builder.Services.AddHostedService(_ => new Worker(this));
         AkkaHostingExtensions.AddAkka(builder.Services, "shop", akka =>
         {
+            // Before the plugins, so that the delay that a move back advises overrides it.
+            akka.AddHocon(QueryDelay, HoconAddMode.Prepend);
             withPersistence(akka);
             var options = new ShardOptions
             {
