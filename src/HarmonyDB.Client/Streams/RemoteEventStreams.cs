@@ -10,6 +10,7 @@ namespace HarmonyDB.Server.Client;
 internal sealed class RemoteEventStreams(JournalCaller caller, string journal) : IOwnStreams
 {
     private readonly string _journal = Checked(journal);
+    private bool _coversProjections;
 
     /// <inheritdoc/>
     public IOwnStreams Behind(SharedBarrier barrier) => this;
@@ -99,9 +100,22 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     public async Task<RepairStepResult> RepairAsync(RepairStep step, CancellationToken cancellationToken)
     {
         CheckSize(step.Changes.Sum(change => (long)(change.Replacement?.Data.Length ?? 0)));
+        if (!_coversProjections && !step.Options.IsDryRun)
+        {
+            // A cluster below version 9 would commit the repair, and leave the projections as they are.
+            RepairStep probe = step with { Options = step.Options with { IsDryRun = true }, Finishes = false };
+            await RepairAsync(probe, cancellationToken).ConfigureAwait(false);
+        }
+
         var write = new WriteRequest(Write(step.Stream)) { Repair = EventRepairConversions.ToMessage(step) };
         WriteResponse response = await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         RepairReport report = response.Repair;
+        if (!report.CoversProjections)
+        {
+            throw ClusterVersionException.TooOld();
+        }
+
+        _coversProjections = true;
         return new((RepairOutcome)report.Outcome, report.DeletedSnapshots, report.RejectedPosition, response.Position);
     }
 

@@ -139,6 +139,7 @@ internal sealed partial class Replica
         IsWitness = _node is { IsWitness: true } && !IsHeld,
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
         SupportedVersions = _versions.Supported,
+        WhyVersionIsHeld = _versions.WhyHeld,
         Progress = _monitor.Report(_node),
         IsHeld = _node is not null && IsHeld,
         IsBehind = _lag.IsBehind || (!_repair.IsSound && _node is not null && HealthOf(_node.Leader) < _repair.Health),
@@ -343,6 +344,10 @@ internal sealed partial class Replica
                 break;
             case HelloResponse response when IsPeer(response.Sender):
                 TakeResponse(response);
+                break;
+            case HelloResponse response:
+                // While a member of an older release runs, the version must not leave it behind.
+                _versions.Heard(response.Sender, Configuration, _now);
                 break;
         }
 

@@ -65,6 +65,9 @@ internal sealed record ReplicaView(
     public IReadOnlyDictionary<MemberId, int> SupportedVersions { get; init; } =
         ImmutableDictionary<MemberId, int>.Empty;
 
+    /// <inheritdoc cref="MemberVersions.WhyHeld"/>
+    public string? WhyVersionIsHeld { get; init; }
+
     /// <summary>Whether the member stays out of Raft until it has compared its cluster id with other nodes'.</summary>
     public bool IsHeld { get; init; }
 

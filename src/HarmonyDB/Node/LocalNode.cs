@@ -150,15 +150,16 @@ internal sealed class LocalNode
         {
             ReplicaView view = View;
             Readiness readiness = Serving.Judge(Archive?.Judge(view) ?? view.Readiness, !view.Leader.IsNone);
-            return view.Damage is null ? readiness : readiness with
+            string? problem = view.Damage ?? view.WhyVersionIsHeld;
+            return problem is null ? readiness : readiness with
             {
-                IfReadable = WithDamage(readiness.IfReadable),
-                IfNotReadable = WithDamage(readiness.IfNotReadable),
+                IfReadable = WithProblem(readiness.IfReadable),
+                IfNotReadable = WithProblem(readiness.IfNotReadable),
             };
 
-            HealthVerdict WithDamage(HealthVerdict verdict) => new(
+            HealthVerdict WithProblem(HealthVerdict verdict) => new(
                 verdict.Level == HealthLevel.Healthy ? HealthLevel.Degraded : verdict.Level,
-                $"{view.Damage} {verdict.Text}".TrimEnd());
+                $"{problem} {verdict.Text}".TrimEnd());
         }
     }
 

@@ -37,9 +37,8 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
             return;
         }
 
-        // Data of an older release rises to the oldest served version by itself, soon after the start. The wait ends
-        // early, so that a caller on another node gets the reason.
-        bool risesByItself = version <= ClusterVersion.Oldest && node.Settings.AutoUpgrade;
+        // Unless a member holds it, data of an older release rises to the oldest served version soon after the start.
+        // The wait ends early, so that a caller on another node gets the reason.
         TimeSpan deadline = node.Clock() + (timeout * 0.9);
         while (true)
         {
@@ -48,7 +47,11 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
                 await ConfirmAsync(version, timeout, cancellationToken).ConfigureAwait(false);
                 return;
             }
-            catch (ClusterVersionException e) when (risesByItself)
+            catch (ClusterVersionException) when (node.View.WhyVersionIsHeld is { } reason)
+            {
+                throw new ClusterVersionException($"Nothing was written. {reason}");
+            }
+            catch (ClusterVersionException e) when (version <= ClusterVersion.Oldest)
             {
                 await (node.Clock() < deadline
                     ? Task.Delay(PollInterval, cancellationToken)

@@ -159,7 +159,7 @@ internal sealed class MemberAdministration
                 + "or add and promote one, first."),
         ChangeOutcome.MembersTooOld => new ClusterVersionException(
             "The cluster version is unchanged: not every member has recently reported that it supports a newer one. "
-                + "Start or remove the members that are down (harmony member list)."),
+                + "Upgrade the old members, and start or remove those that are down (harmony member list)."),
         ChangeOutcome.TooManyMembers => new MembershipException(MembershipRefusal.TooManyMembers,
             "The cluster has the maximum number of members. Remove one first."),
         ChangeOutcome.BadTransferTarget => new MembershipException(MembershipRefusal.BadTransferTarget,

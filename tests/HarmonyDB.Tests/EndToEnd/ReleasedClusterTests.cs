@@ -62,6 +62,29 @@ public sealed class ReleasedClusterTests : IAsyncLifetime
         Assert.Equal(expected, await ReadAsync(members[0], revision));
     }
 
+    [Fact]
+    public async Task Version_HeldByAMemberThatThenStops_StaysAndIsExplained_UntilItIsFinalized()
+    {
+        const string Hold = "added2 has auto-upgrade off";
+        await GrowAsync("0.9.0");
+        var append = new AppendRequest("a", [new StreamEvent(1, "x"u8.ToArray())]);
+        Start(2, "harmony.cluster.auto-upgrade = off");
+        HarmonyDb[] members = [Start(0), Start(1)];
+        await Poll.UntilAsync("both know of the hold", () => members.All(
+            member => member.Readiness.IfReadable.Text?.Contains(Hold, StringComparison.Ordinal) == true));
+
+        await _running[0].Terminate();
+
+        // A silence of two seconds lets the version rise past a member that was never heard.
+        TimeSpan silent = members[0].LocalNode.Clock() + TimeSpan.FromSeconds(5);
+        await Poll.UntilAsync("it has long been silent", () => members[0].LocalNode.Clock() > silent);
+        ClusterVersionException refusal =
+            await Assert.ThrowsAsync<ClusterVersionException>(() => members[0].Streams("later").AppendAsync(append));
+        Assert.Contains(Hold, refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(ClusterVersion.Oldest, await members[1].FinalizeUpgradeAsync());
+        Assert.True((await members[0].Streams("later").AppendAsync(append)).Succeeded);
+    }
+
     private static async Task<Content> ReadAsync(HarmonyDb member, long revision)
     {
         JournalStatistics journal = await member.Streams().StatisticsAsync();

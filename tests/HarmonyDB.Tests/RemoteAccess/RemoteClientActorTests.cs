@@ -52,15 +52,15 @@ public sealed class RemoteClientActorTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Member_OfAReleaseWithoutBinaryReads_IsNotUsed(bool hasBinaryReads)
+    [InlineData(8, false)]
+    [InlineData(9, true)]
+    public void Member_OfAnOlderRelease_IsUsedOnlyFromVersion9On(uint version, bool isUsed)
     {
-        var member = new MemberState { ClusterId = 7, ClusterVersion = 7, HasBinaryReads = hasBinaryReads };
+        var member = new MemberState { ClusterId = 7, ClusterVersion = version, IsServing = true };
         var database = new UsedDatabase(pinnedClusterId: 0);
 
-        Assert.Equal(hasBinaryReads, database.Accepts(member));
-        Assert.True(hasBinaryReads || database.Explain(member)!.Contains("before 0.10.0", StringComparison.Ordinal));
+        Assert.Equal(isUsed, database.Accepts(member));
+        Assert.True(isUsed || database.Explain(member)!.Contains("0.10.0 or later", StringComparison.Ordinal));
     }
 
     private sealed class Member : ICanTell

@@ -7,8 +7,8 @@ namespace HarmonyDB.Replication;
 /// <summary>
 /// Tracks the cluster versions that the members support. While the cluster version is older than this node's newest,
 /// the node probes the other members with Hello messages, and as leader raises the version once all of them support
-/// a newer one. A member that is down does not hold it below <see cref="ClusterVersion.Oldest"/>, since it could only
-/// come back with a release that supports that. Pure.
+/// a newer one. A member that was never heard does not hold it below <see cref="ClusterVersion.Oldest"/>, since it
+/// could only come back with a release that supports that. Pure.
 /// </summary>
 /// <param name="emit">Receives the effects.</param>
 internal sealed class MemberVersions(Action<ReplicaEffect> emit)
@@ -30,6 +30,9 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
 
     /// <summary>The newest version that each of the other members supported when it was last heard.</summary>
     public ImmutableDictionary<MemberId, int> Supported { get; private set; } = [];
+
+    /// <summary>Why the version stays below the oldest served one, with the remedy; null if nothing holds it.</summary>
+    public string? WhyHeld { get; private set; }
 
     /// <summary>The reason why a node cannot be a member at this configuration's version; null if it can.</summary>
     public static string? Rejection(NodeIdentity node, ClusterConfiguration configuration) =>
@@ -99,12 +102,17 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
     public bool IsTooOld(MemberId member) => _tooOld.Contains(member);
 
     /// <summary>The newest version that all members, learners included, are known to support now.</summary>
-    public int CommonVersion(NodeIdentity self, ClusterConfiguration configuration) => configuration.Members.Min(
-        member => Fresh(member, self)?.SupportedVersion ?? Math.Max(configuration.Version, ClusterVersion.Oldest));
+    public int CommonVersion(NodeIdentity self, ClusterConfiguration configuration)
+    {
+        int common = configuration.Members.Min(
+            member => Fresh(member, self)?.SupportedVersion ?? Math.Max(configuration.Version, ClusterVersion.Oldest));
+        return common < ClusterVersion.Oldest ? configuration.Version : common;
+    }
 
     /// <summary>Probes the members when that is due, and on the leader raises the version when it can.</summary>
     public void Tick(RaftNode node, ClusterConfiguration configuration, NodeIdentity self, TimeSpan now)
     {
+        NoteHold(configuration, self);
         if (configuration.Version >= self.SupportedVersion)
         {
             return;
@@ -118,6 +126,7 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
         bool awaitsSilent = configuration.Version >= ClusterVersion.Oldest || now - _firstProbe < SilenceTimeout;
         if (node.Role == Role.Leader
             && !configuration.IsJoint
+            && WhyHeld is null
             && !configuration.Members.Any(member => Fresh(member, self)?.HoldsVersion ?? awaitsSilent)
             && CommonVersion(self, configuration) is var common
             && common > configuration.Version)
@@ -143,6 +152,35 @@ internal sealed class MemberVersions(Action<ReplicaEffect> emit)
             _committed = configuration.Version;
         }
     }
+
+    // A hold outlasts its member's silence: its operator may have stopped it to go back.
+    private void NoteHold(ClusterConfiguration configuration, NodeIdentity self)
+    {
+        string[] holds = configuration.Version >= ClusterVersion.Oldest
+            ? []
+            : [.. configuration.Members.Select(member => HoldOf(LastHeard(member, self))).OfType<string>()];
+        string? reason = holds is []
+            ? null
+            : $"The cluster stays at version {configuration.Version}, and this release serves from version "
+                + $"{ClusterVersion.Oldest} on: {string.Join(", ", holds)}. Upgrade all members to 0.10.0 or later, "
+                + "then run 'harmony upgrade finalize'.";
+        if (reason is not null && reason != WhyHeld)
+        {
+            emit(new NoticeEffect(NoticeKind.Membership, true, reason));
+        }
+
+        WhyHeld = reason;
+    }
+
+    private static string? HoldOf(NodeIdentity? node) => node switch
+    {
+        { SupportedVersion: < ClusterVersion.Oldest } => $"{node.Name} runs a release before 0.10.0",
+        { HoldsVersion: true } => $"{node.Name} has auto-upgrade off",
+        _ => null,
+    };
+
+    private NodeIdentity? LastHeard(ClusterMember member, NodeIdentity self) =>
+        member.BirthId == self.BirthId ? self : _announcements.GetValueOrDefault(member.Id).Node;
 
     // Only recent announcements count: a member that is down may come back with an older release.
     private NodeIdentity? Fresh(ClusterMember member, NodeIdentity self) =>

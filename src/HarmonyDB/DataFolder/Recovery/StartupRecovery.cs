@@ -13,7 +13,7 @@ namespace HarmonyDB.DataFolder;
 /// <summary>
 /// Opens the log and store of a locked directory, and handles corruption. A damaged store stays until a complete log or
 /// a verified copy replaces it. Only a log that may have lost a vote or an uncommitted entry costs the member its id.
-/// Replication/DESIGN.md has the reasoning.
+/// src/HarmonyDB.Core/Replication/DESIGN.md has the reasoning.
 /// </summary>
 internal sealed class StartupRecovery
 {

@@ -195,10 +195,6 @@ internal sealed class NodeArchive
                     await step(token).ConfigureAwait(false);
                     _failures[(int)job] = null;
                 }
-                else if (job == Job.Points && _node.View.Configuration is { Version: < ClusterVersion.Oldest })
-                {
-                    Hold = null;
-                }
             }
             catch (Exception e) when (e is HarmonyException or OperationCanceledException or ObjectDisposedException)
             {

@@ -56,7 +56,8 @@ internal sealed class UsedDatabase(ulong pinnedClusterId)
     {
         if (IsTooOld(member))
         {
-            return "It runs a release before 0.10.0. Upgrade the members first.";
+            return $"Its cluster is at version {member.ClusterVersion}. Upgrade all members to 0.10.0 or later first; "
+                + "with auto-upgrade off, then run 'harmony upgrade finalize'.";
         }
 
         if (pinnedClusterId != 0 && member.ClusterId != 0)
@@ -72,5 +73,7 @@ internal sealed class UsedDatabase(ulong pinnedClusterId)
                 + "a backup. Otherwise check the endpoints. To use the other database, restart the application.";
     }
 
-    private static bool IsTooOld(MemberState member) => member is { ClusterVersion: > 0, HasBinaryReads: false };
+    // Members that report the time of the bootstrap check the version themselves, and wait for it to rise.
+    private static bool IsTooOld(MemberState member) =>
+        member is { HasCreatedAt: false, IsServing: true, ClusterVersion: > 0 and < ClusterVersion.Oldest };
 }
