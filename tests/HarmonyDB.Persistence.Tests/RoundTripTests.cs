@@ -38,7 +38,6 @@ public sealed class RoundTripTests(SharedNodes nodes)
     [InlineData("another member", 0)]
     [InlineData("a member that is ahead", 2)]
     [InlineData("another cluster", 2)]
-    [InlineData("an older release", 2)]
     public async Task Queries_AfterAPage_SkipTheirBarriersOnlyIfTheStoreHasItsState(string source, int barriers)
     {
         var elsewhere = new SharedBarrier();
@@ -50,7 +49,6 @@ public sealed class RoundTripTests(SharedNodes nodes)
         {
             "a member that is ahead" => seen with { AppliedIndex = ulong.MaxValue, Revision = long.MaxValue },
             "another cluster" => seen with { ClusterId = seen.ClusterId + 1 },
-            "an older release" => seen with { AppliedIndex = 0, Revision = 0 },
             _ => seen,
         });
 

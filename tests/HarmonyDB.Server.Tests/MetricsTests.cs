@@ -89,7 +89,7 @@ public sealed class MetricsTests : IDisposable
     }
 
     [Fact]
-    public void Counter_OfSeconds_AddsUpFractions_AlsoUnderItsOldName()
+    public void Counter_OfSeconds_AddsUpFractions()
     {
         using var meter = new Meter(nameof(MetricsTests));
         var series = new MeterSeries(meter.CreateCounter<double>("held", "s"), "", []);
@@ -100,7 +100,6 @@ public sealed class MetricsTests : IDisposable
         MeterSeries.WriteFamilies(text, [series]);
 
         Assert.Contains("held_seconds_total counter\nheld_seconds_total 0.75\n", $"{text}", StringComparison.Ordinal);
-        Assert.Contains("held_seconds gauge\nheld_seconds 0.75\n", $"{text}", StringComparison.Ordinal);
     }
 
     private static string FindRoot()

@@ -52,10 +52,10 @@ public sealed class ApplicationAccessTests(AuthNode node) : IClassFixture<AuthNo
     {
         EtcdClient client = node.Connect(await node.AddUserAsync());
         using EtcdStream<ConnectRequest, ConnectResponse> stream = await client.Transport.OpenAsync(
-            node.Url, EtcdMethods.Connect, ConnectResponse.Parser, AuthNode.WaitLimit, default, new ConnectRequest(),
-            goesOn: true);
+            node.Url, EtcdMethods.Connect, ConnectResponse.Parser, AuthNode.WaitLimit, default,
+            new ConnectRequest { Calls = new() }, goesOn: true);
 
-        // Release 0.8.0 sends nothing more before it has the headers, which nginx passes on only with a message.
+        // The response to that keep-alive.
         Assert.NotNull(await stream.ReadAsync().AsTask().WaitAsync(AuthNode.WaitLimit));
         var put = new PutCommand { Key = Bytes("other") };
         Command[] invalid =

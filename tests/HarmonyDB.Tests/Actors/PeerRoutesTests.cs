@@ -60,7 +60,7 @@ public sealed class PeerRoutesTests : TestKit
         _routes.SendHeld(TestActor);
         _routes.Send(Address, Heartbeat, TestActor);
 
-        Assert.Equal([Entries, Heartbeat], _byName.ReceiveN(2));
+        Assert.Equal([new CoreMessage(Entries), new CoreMessage(Heartbeat)], _byName.ReceiveN(2));
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class PeerRoutesTests : TestKit
         _routes.Send(Address, Notice, TestActor);
         _routes.Send(Address, Heartbeat, TestActor);
 
-        Assert.Equal([Notice, Heartbeat], _byName.ReceiveN(2));
+        Assert.Equal([new CoreMessage(Notice), new CoreMessage(Heartbeat)], _byName.ReceiveN(2));
         Assert.False(_routes.IsAnyHeld);
     }
 

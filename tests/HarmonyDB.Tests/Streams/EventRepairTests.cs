@@ -10,7 +10,7 @@ public sealed class EventRepairTests : IDisposable
 {
     private static readonly RepairOptions Plain = new("test") { Operator = "ada" };
 
-    private readonly StreamFixture _fixture = new(ClusterVersion.V8) { RequestLimit = 1 << 20 };
+    private readonly StreamFixture _fixture = new(ClusterVersion.Oldest) { RequestLimit = 1 << 20 };
 
     private IOwnStreams Streams => _fixture.Journal().Own();
 
