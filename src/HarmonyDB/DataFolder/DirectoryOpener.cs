@@ -1,5 +1,4 @@
 using HarmonyDB.Configuration;
-using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
