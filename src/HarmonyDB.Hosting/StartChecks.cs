@@ -1,13 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Hosting.Logging;
-using HarmonyDB.Client;
-using HarmonyDB.Collections;
 using HarmonyDB.Configuration;
 using HarmonyDB.Coordination;
 using HarmonyDB.Node;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Hosting;
 

@@ -37,8 +37,9 @@ public abstract class PeerPortTests : NodeSystems
         raft.Tell(new Identify(1), other.ActorOf(Props.Create(() => new Forwarder(responses.Ref, null))));
 
         // Messages are processed in order, so the response to this one comes after any effect of the others.
-        raft.Tell(new Hello(self, []), ActorRefs.NoSender);
-        Assert.Equal("n1", (await responses.ExpectMsgAsync<HelloResponse>()).Sender.Name);
+        raft.Tell(new CoreMessage(new Hello(self, [])), ActorRefs.NoSender);
+        CoreMessage response = await responses.ExpectMsgAsync<CoreMessage>();
+        Assert.Equal("n1", Assert.IsType<HelloResponse>(response.Content).Sender.Name);
 
         // The deployment is followed by a death watch, for which the node closes the connection.
         TestProbe closed = Events<DisassociatedEvent>(other);

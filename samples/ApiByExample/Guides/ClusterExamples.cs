@@ -4,6 +4,7 @@ using Akka.Remote.Hosting;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Guides;

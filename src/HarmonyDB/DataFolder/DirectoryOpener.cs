@@ -1,6 +1,4 @@
 using HarmonyDB.Configuration;
-using HarmonyDB.Raft;
-using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
 using HarmonyDB.Storage.Tree;

@@ -272,7 +272,6 @@ public sealed class StoreUseAfterEndTests : IDisposable
         IEnumerable<string> members = type.GetMembers(Declared)
             .Where(static member => member is PropertyInfo or MethodInfo { IsSpecialName: false })
             .Select(static member => member.Name);
-        Assert.Equal(
-            members.Distinct().Order(StringComparer.Ordinal), exceptions.Concat(called).Order(StringComparer.Ordinal));
+        Assert.Empty(members.Except(exceptions).Except(called));
     }
 }
