@@ -44,7 +44,8 @@ check_compose() {
     need docker-compose
     compose=(docker-compose)
   fi
-  compose+=(--env-file /dev/null -f ../docker-compose.yml config)
+  : >"$work/empty.env"
+  compose+=(--env-file "$work/empty.env" -f ../docker-compose.yml config)
   HARMONY_CLUSTER_KEY=k HARMONY_ROOT_PASSWORD=p "${compose[@]}" >"$work/compose" || fail "docker-compose.yml is invalid"
   ! HARMONY_CLUSTER_KEY=k HARMONY_ROOT_PASSWORD='' "${compose[@]}" >/dev/null 2>&1 || fail "it needs no password"
   ! grep -q 'HARMONY_INSECURE:' "$work/compose" || fail "its nodes are open to anyone"

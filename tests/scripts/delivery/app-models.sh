@@ -21,7 +21,7 @@ extensions=$(oldest_of Microsoft.Extensions.Hosting.Abstractions)
 
 {
   echo '<Solution>'
-  for name in HarmonyDB{,.Abstractions,.Client,.Storage,.Raft,.Collections,.Hosting,.Persistence}; do
+  for name in HarmonyDB{,.Abstractions,.Client,.Storage,.Raft,.Core,.Collections,.Hosting,.Persistence}; do
     echo "  <Project Path=\"$PWD/src/$name/$name.csproj\" />"
   done
   echo '</Solution>'
