@@ -50,7 +50,7 @@ publish() {
   mkdir -p "$out"
   if [ -n "${NO_BUILD:-}" ]; then
     build=$work/build options=(-p:BuildProjectReferences=false -p:ProduceReferenceAssembly=false)
-    for project in src/*/*.csproj tests/HarmonyDB.Storage.Tests/*.csproj; do
+    for project in src/*/*.csproj tests/HarmonyDB.{Storage.Tests,SimulatedDisk}/*.csproj; do
       mkdir -p "$build/bin/$(basename "$project" .csproj)"
       ln -sfn "$PWD/${project%/*}/bin/Release/net10.0" "$_/release"
     done
