@@ -10,7 +10,7 @@ public sealed class EventRepairTests : IDisposable
 {
     private static readonly RepairOptions Plain = new("test") { Operator = "ada" };
 
-    private readonly StreamFixture _fixture = new(ClusterVersion.Oldest) { RequestLimit = 1 << 20 };
+    private readonly StreamFixture _fixture = new(ClusterVersion.V8) { RequestLimit = 1 << 20 };
 
     private IOwnStreams Streams => _fixture.Journal().Own();
 
@@ -19,6 +19,7 @@ public sealed class EventRepairTests : IDisposable
     [Fact]
     public async Task Repair_FencesTheWriter_EvenAfterItsSuccessorHasAppended()
     {
+        _fixture.Keyspace.RaiseClusterVersion(ClusterVersion.Oldest);
         await AppendAsync(1, 3);
         StreamVersion old = await Streams.GetVersionAsync("a");
         await SkipAsync(2, Plain);
