@@ -141,8 +141,8 @@ public sealed record DefragmentResult(ResponseHeader Header, long MovedPages, lo
 public sealed record Member(ulong Id, string Name, string RaftAddress, IReadOnlyList<string> ClientUrls, bool IsLearner)
 {
     /// <summary>
-    /// <c>http</c> or <c>https</c> if it was added or updated with such a URL, from cluster version 3 on; otherwise
-    /// null. etcd's member list shows it. It does not change how peers connect.
+    /// <c>http</c> or <c>https</c> if it was added or updated with such a URL; otherwise null. etcd's member list shows
+    /// it. It does not change how peers connect.
     /// </summary>
     public string? PeerUrlScheme { get; init; }
 

@@ -27,8 +27,8 @@ public sealed class HarmonyJournalOptions(
     public string? JournalName { get; set; }
 
     /// <summary>
-    /// <c>compress</c>: whether new payloads of 512 bytes or more are stored compressed. Every program that reads them
-    /// needs release 0.7.0 or later, and no setting. Default: false, which leaves it to the HOCON setting.
+    /// <c>compress</c>: whether new payloads of 512 bytes or more are stored compressed. Reading them needs no setting.
+    /// Default: false, which leaves it to the HOCON setting.
     /// </summary>
     public bool Compress { get; set; }
 

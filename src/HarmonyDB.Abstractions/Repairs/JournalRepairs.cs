@@ -7,10 +7,10 @@ namespace HarmonyDB.Client;
 /// <remarks>
 /// Thread-safe. A repair is one command in the log, and completes once it is durable on a majority. It changes an event
 /// only if that is still as the caller read it, and fences the stream's running actor, whose next write then fails.
-/// Repairs need cluster version 8. From version 9 on, the same command restarts the projections that have yet to commit
-/// the event, and marks those that keep its old effect. With authentication they need root, or both the role
-/// <c>journal-repair</c> and permission to read and write the journal. Calls fail as those of
-/// <see cref="IEventStreams"/> do; after an <see cref="OutcomeUnknownException"/> the same call is safe to repeat.
+/// The same command restarts the projections that have yet to commit the event, and marks those that keep its old
+/// effect. With authentication, repairs need root, or both the role <c>journal-repair</c> and permission to read and
+/// write the journal. Calls fail as those of <see cref="IEventStreams"/> do; after an
+/// <see cref="OutcomeUnknownException"/> the same call is safe to repeat.
 /// </remarks>
 public sealed class JournalRepairs
 {

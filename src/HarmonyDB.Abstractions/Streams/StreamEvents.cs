@@ -27,7 +27,7 @@ public sealed record StoredEvent(
 {
     /// <summary>
     /// Whether a repair has hidden it. Only a query with <see cref="EventQuery.IncludeSkipped"/> returns such an event.
-    /// An import keeps the mark, which needs cluster version 8.
+    /// An import keeps the mark.
     /// </summary>
     public bool IsSkipped { get; init; }
 }
@@ -48,7 +48,7 @@ public sealed record AppendRequest(string Stream, IReadOnlyList<StreamEvent> Eve
 
     /// <summary>
     /// If set, the append succeeds only on a stream at exactly this version. That also fences a writer whose events
-    /// were lost by a restore or a purge. It needs cluster version 3.
+    /// were lost by a restore or a purge.
     /// </summary>
     public StreamVersion? ExpectedVersion { get; init; }
 
@@ -89,7 +89,7 @@ public sealed record EventImport(long ExpectedPosition, IReadOnlyList<StoredEven
 
     /// <summary>
     /// Later appends get positions above this one, while later imports may still use those up to it. Set it if readers
-    /// may have saved positions beyond the imported events. At most 2^62; 0 for none. It needs cluster version 3.
+    /// may have saved positions beyond the imported events. At most 2^62; 0 for none.
     /// </summary>
     public long ReservedThrough { get; init; }
 }

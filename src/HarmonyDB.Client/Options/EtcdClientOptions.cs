@@ -57,8 +57,8 @@ public sealed record EtcdClientOptions
     /// <remarks>
     /// It covers puts, deletes, transactions, granting and revoking leases, and journal writes of up to 256 KiB except
     /// deleting snapshots. The outcome is still unknown after the timeout, after a restore, and if a lost result was
-    /// too large to be cached. Only a member of HarmonyDB at cluster version 7 or later has sessions. On other servers,
-    /// as without this option, a write that may have happened is not repeated.
+    /// too large to be cached. Only a member of HarmonyDB has sessions. On other servers, as without this option, a
+    /// write that may have happened is not repeated.
     /// </remarks>
     public bool UseSession { get; init; } = true;
 

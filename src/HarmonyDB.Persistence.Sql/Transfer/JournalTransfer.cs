@@ -154,13 +154,7 @@ internal sealed class JournalTransfer : Transfer
             _context.Output.Progress("Copying", copied, _newEvents);
         }
 
-        if (!await importer.TryReserveOffsetsAsync(Token).ConfigureAwait(false))
-        {
-            throw new MoveException(
-                "HarmonyDB is below cluster version 3, so saved offsets could skip new events. Upgrade it, and run "
-                + "this again.");
-        }
-
+        await importer.ReserveOffsetsAsync(Token).ConfigureAwait(false);
         await CopyNumbersAsync(store).ConfigureAwait(false);
         if (_deleted is { Exist: true } && !await HasChangedAsync().ConfigureAwait(false))
         {

@@ -43,21 +43,16 @@ internal sealed class EventImporter(PluginStore target, long position)
     }
 
     /// <summary>Makes the application's events follow all offsets that the source can have given out.</summary>
-    /// <returns>False if the cluster is below version 3, which cannot do that.</returns>
-    public async Task<bool> TryReserveOffsetsAsync(CancellationToken cancellationToken)
+    public async Task ReserveOffsetsAsync(CancellationToken cancellationToken)
     {
         long through = Math.Min(MaxPosition, position + Math.Max(MinReservedPositions, position / 4));
         var request = new EventImport(position, []) { ReservedThrough = through };
-        try
+        EventImportResult result = await target
+            .CallAsync("copy", "", streams => streams.ImportAsync(request, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        if (!result.Succeeded)
         {
-            EventImportResult result = await target
-                .CallAsync("copy", "", streams => streams.ImportAsync(request, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
-            return result.Succeeded ? true : throw Rejected();
-        }
-        catch (ClusterVersionException)
-        {
-            return false;
+            throw Rejected();
         }
     }
 

@@ -13,9 +13,6 @@ internal sealed class IdCopy(
     /// <summary>Whether the source has events that are newer than the copy. Nothing else is done then.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>Whether the source has deleted the id's newest event, whose offset is therefore unknown.</summary>
-    public bool HasDeletedEnd { get; private set; }
-
     /// <summary>The snapshots that it has stored.</summary>
     public int Snapshots { get; private set; }
 
@@ -98,7 +95,6 @@ internal sealed class IdCopy(
         }
 
         long deleted = oldest is [var first, ..] ? first.SequenceNr - 1 : highest;
-        HasDeletedEnd = highest > 0 && deleted == highest;
         if (deleted > stored.DeletedThrough)
         {
             await journal.CallAsync("copy", id, s => s.DeleteAsync(id, deleted, cancellationToken), cancellationToken)

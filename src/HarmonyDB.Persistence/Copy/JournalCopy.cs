@@ -85,10 +85,9 @@ public sealed class JournalCopy
         await using var disposal = source.ConfigureAwait(false);
         await CheckTargetAsync(source, cancellationToken).ConfigureAwait(false);
         JournalCopyProgress totals;
-        bool hasReserved;
         try
         {
-            (totals, hasReserved) = await CopyEventsAsync(source, progress, cancellationToken).ConfigureAwait(false);
+            totals = await CopyEventsAsync(source, progress, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not (OperationCanceledException or TimeoutException or HarmonyException
             or UnreadableEventException))
@@ -98,7 +97,7 @@ public sealed class JournalCopy
         }
 
         return await VisitIdsAsync(
-                source, id => id.RunAsync(_options.VerifyEvents), totals, hasReserved, progress, cancellationToken)
+                source, id => id.RunAsync(_options.VerifyEvents), totals, progress, cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -118,7 +117,7 @@ public sealed class JournalCopy
         await using var disposal = source.ConfigureAwait(false);
         var none = new JournalCopyProgress(0, 0, 0, 0, OffsetsKept: false);
         JournalCopyProgress totals = await VisitIdsAsync(
-                source, id => id.VerifyAsync(), none, hasReserved: false, progress: null, cancellationToken)
+                source, id => id.VerifyAsync(), none, progress: null, cancellationToken)
             .ConfigureAwait(false);
         return totals.PersistenceIds;
     }
@@ -187,7 +186,7 @@ public sealed class JournalCopy
             (original.WriterGuid ?? "") == copy.WriterGuid;
     }
 
-    private async Task<(JournalCopyProgress Totals, bool HasReserved)> CopyEventsAsync(
+    private async Task<JournalCopyProgress> CopyEventsAsync(
         CopySource source, Action<JournalCopyProgress>? progress, CancellationToken cancellationToken)
     {
         long position = await PositionAsync(cancellationToken).ConfigureAwait(false);
@@ -207,7 +206,12 @@ public sealed class JournalCopy
             progress?.Invoke(totals);
         }
 
-        return (totals, keepsOffsets && await importer.TryReserveOffsetsAsync(cancellationToken).ConfigureAwait(false));
+        if (keepsOffsets)
+        {
+            await importer.ReserveOffsetsAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return totals;
     }
 
     // A query that fails does not say on which event. A replay of what is left to copy does.
@@ -232,7 +236,6 @@ public sealed class JournalCopy
         CopySource source,
         Func<IdCopy, Task> visit,
         JournalCopyProgress totals,
-        bool hasReserved,
         Action<JournalCopyProgress>? progress,
         CancellationToken cancellationToken)
     {
@@ -261,7 +264,6 @@ public sealed class JournalCopy
                     Reserialized = totals.Reserialized + copy.Reserialized,
                     PersistenceIds = totals.PersistenceIds + 1,
                     IdsBehind = totals.IdsBehind + (copy.IsBehind ? 1 : 0),
-                    OffsetsKept = totals.OffsetsKept && (hasReserved || !copy.HasDeletedEnd),
                 };
                 progress?.Invoke(totals);
             }

@@ -87,38 +87,11 @@ internal sealed class JournalDeleteSnapshotsCommand(CommandHost host, GlobalOpti
             id, new() { MinSequenceNumber = shown.Lowest, MaxSequenceNumber = shown.Highest }, token);
 
     // The actor may have deleted events or snapshots since the check, so the database checks again.
-    private async Task DropAsync(IEventStreams streams, string id, Selection shown, CancellationToken token)
+    private static async Task DropAsync(IEventStreams streams, string id, Selection shown, CancellationToken token)
     {
-        try
+        if (!await streams.Own().DropSnapshotsAsync(id, shown.Lowest, shown.Highest, token))
         {
-            if (!await streams.Own().DropSnapshotsAsync(id, shown.Lowest, shown.Highest, token))
-            {
-                throw WouldLose(id, "its actor has deleted events or snapshots meanwhile");
-            }
-        }
-        catch (ClusterVersionException)
-        {
-            await DeleteInOlderClusterAsync(streams, id, shown, token);
-        }
-    }
-
-    private async Task DeleteInOlderClusterAsync(
-        IEventStreams streams, string id, Selection shown, CancellationToken token)
-    {
-        long? newestKept = await streams.ListSnapshotsAsync(id, new(), token)
-            .Select(snapshot => (long?)snapshot.SequenceNumber)
-            .FirstOrDefaultAsync(number => number < shown.Lowest || number > shown.Highest, token);
-        if (LossOf(await streams.GetAsync(id, token), shown with { NewestKept = newestKept }) is { } loss)
-        {
-            throw WouldLose(id, loss);
-        }
-
-        await DeleteAsync(streams, id, shown, token);
-        if (!(newestKept > shown.Highest))
-        {
-            Host.Terminal.WriteRemark(
-                "warning: before cluster version 9, a running actor can still delete its events through a deleted "
-                + "snapshot; restart it");
+            throw WouldLose(id, "its actor has deleted events or snapshots meanwhile");
         }
     }
 
