@@ -73,7 +73,7 @@ const string Usage = """
                 --seconds N (2) per measurement  --rounds N (9)  --keys N (1000000) items of the long queue
                 --only update,queue,counter,bulk,contention,depth  --dir DIR (temporary)  --check
       commits   transactions with events and actors with rules, against Marten on PostgreSQL with two standbys
-                --only transfers,tags,hot-stream,rule,hot-stock,connected,adoption  --events N (1000000) to adopt
+                --only transfers,tags,rule,connected,hot,callers,zipf,ten,adoption  --events N (1000000) to adopt
                 --seconds N (2)  --rounds N (5)  --warm-up N (30) seconds at most  --dir DIR (temporary)  --check
       ordered-queues
                 an ordered queue against an ordinary one, on three members with hosted workers

@@ -51,7 +51,7 @@ public sealed class BurstTests(SharedCluster shared)
     [Fact]
     public async Task Transactions_OnOneEntry_AllCommit_AndKeepItsStoredLineShort()
     {
-        const int Contenders = 10 * Budgets.TurnsPerLine;
+        const int Contenders = 160;
         string name = NewName();
         var collections = new HarmonyCollections(_link.Database, Patient);
         HarmonyDictionary<int, int> numbers = collections.Open(new DictionaryDefinition<int, int>(name));
@@ -75,7 +75,7 @@ public sealed class BurstTests(SharedCluster shared)
         })));
 
         Assert.Equal(Contenders, await collections.TransactAsync(async _ => (await numbers.TryGetAsync(0)).Value));
-        Assert.InRange(tickets.Max(), 1, 3 * Budgets.TurnsPerLine);
+        Assert.InRange(tickets.Max(), 0, 2);
     }
 
     [Theory]

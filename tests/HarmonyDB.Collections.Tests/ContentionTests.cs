@@ -14,8 +14,7 @@ public sealed class ContentionTests(SharedCluster shared)
     private readonly CountedDatabase _link = CountedDatabase.Of(shared.Database);
     private readonly DictionaryDefinition<int, int> _numbers = new(NewName());
 
-    private HarmonyCollections Collections =>
-        field ??= new(_link.Database, Patient with { CombineUpdates = true });
+    private HarmonyCollections Collections => field ??= new(_link.Database, Patient);
 
     private HarmonyDictionary<int, int> Numbers => Collections.Open(_numbers);
 
@@ -251,7 +250,7 @@ public sealed class ContentionTests(SharedCluster shared)
     private async Task<Turn> TakeTurnAsync()
     {
         var keys = new CollectionKeys(CollectionKeys.Root, _numbers.Name);
-        KeyRange line = Turn.LineOf(keys.Entry(KeyEncoding.Encode(1)), keys.Lines);
+        var line = Line.Of(keys.Entry(KeyEncoding.Encode(1)), keys.Lines);
         var turn = new Turn(shared.Database, [line], Patient.TurnPatience);
         await turn.WaitAsync(TimeSpan.FromMinutes(1), default);
         return turn;

@@ -22,6 +22,8 @@ internal static class CommitConversions
             }),
         },
         Rules = { commit.Rules.Select(ToMessage) },
+        Steps = { commit.Steps },
+        FirstPosition = commit.FirstPosition,
         RuleChange = commit.RuleUpdate is not { } update ? null : new()
         {
             Expected = update.Expected is null ? null : ToMessage(update.Expected),
@@ -41,6 +43,8 @@ internal static class CommitConversions
                 append => ToRequest(append.Stream, append.Action ?? new()) with { IsRelative = append.Relative }),
         ],
         Rules = [.. request.Rules.Select(ToStatus)],
+        Steps = request.Steps,
+        FirstPosition = request.FirstPosition,
         RuleUpdate = request.RuleChange is not { } change ? null : new(
             change.Expected is null ? null : ToStatus(change.Expected),
             change.Next is null ? null : ToStatus(change.Next),

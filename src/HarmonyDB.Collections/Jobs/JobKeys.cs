@@ -42,6 +42,7 @@ internal sealed class JobKeys(string name)
         QueueItem<DateTimeOffset>? item = await scope.Open(Queue).PeekAsync(name, token).ConfigureAwait(false);
         return await InAsync(scope, async tx =>
         {
+            tx.CommitsAlone = true;
             await tx.PrefetchAsync([Paused, Requested], token).ConfigureAwait(false);
             KeyValue? receipt = await tx.GetAsync(_keys.Entry(KeyEncoding.Encode(name)), token).ConfigureAwait(false);
             KeyValue? paused = await tx.GetStoredAsync(Paused, token).ConfigureAwait(false);

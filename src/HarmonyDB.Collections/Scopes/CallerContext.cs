@@ -24,11 +24,14 @@ internal sealed class CallerContext
     /// <summary>Runs the retries of a caller without a context.</summary>
     public Scheduler Pool { get; init; } = Scheduler.Default;
 
+    /// <summary>Whether its retries run on the thread pool.</summary>
+    public bool IsPool => _scheduler == TaskScheduler.Default;
+
     /// <summary>Starts a retry in the caller's context, or on the pool if that is a blocked UI thread.</summary>
     /// <exception cref="TransactionConflictException">A task scheduler did not start it within the timeout.</exception>
     public async Task<T> RunAsync<T>(Func<Task<T>> body, TimeSpan timeout, CancellationToken token)
     {
-        if (_scheduler == TaskScheduler.Default)
+        if (IsPool)
         {
             await Pool.Yield();
             return await body().ConfigureAwait(false);

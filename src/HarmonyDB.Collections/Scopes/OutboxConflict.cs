@@ -5,7 +5,7 @@ namespace HarmonyDB.Collections;
 /// <summary>Which keys of ordered queues have made a batch of the outbox fail.</summary>
 /// <param name="EmptiedKeys">How many of them a worker has emptied.</param>
 /// <param name="RivalLines">The waiting lines of those that another producer has added to.</param>
-internal sealed record OutboxConflict(int EmptiedKeys, IReadOnlyList<KeyRange> RivalLines)
+internal sealed record OutboxConflict(int EmptiedKeys, IReadOnlyList<Line> RivalLines)
 {
     /// <summary>Reads the tails that the batch had read.</summary>
     public static async Task<OutboxConflict> FindAsync(
@@ -13,7 +13,7 @@ internal sealed record OutboxConflict(int EmptiedKeys, IReadOnlyList<KeyRange> R
     {
         var now = new SnapshotReader(database);
         ReadSet reads = batch.Transaction.Reads;
-        (int emptied, List<KeyRange> lines) = (0, []);
+        (int emptied, List<Line> lines) = (0, []);
         foreach (CollectionKeys keys in batch.Queues.Select(used => new CollectionKeys(CollectionKeys.Root, used.Name)))
         {
             IEnumerable<byte[]> all = reads.Keys.Where(KeyRange.Of(keys.Tails).Contains);
@@ -26,7 +26,7 @@ internal sealed record OutboxConflict(int EmptiedKeys, IReadOnlyList<KeyRange> R
                     emptied += tail is null && before is not null ? 1 : 0;
                     if (tail is not null && tail.ModRevision != before?.ModRevision)
                     {
-                        lines.Add(Turn.LineOf(key, keys.Lines));
+                        lines.Add(Line.Of(key, keys.Lines));
                     }
                 }
             }

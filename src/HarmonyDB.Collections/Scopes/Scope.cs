@@ -39,16 +39,12 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
     public abstract ValueTask<T> RunAsync<T>(
         Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken);
 
-    /// <summary>Runs an operation that reads a key and writes it. Concurrent ones may share a commit.</summary>
-    /// <remarks>Those of a key that can be watched do so only if the options allow it.</remarks>
+    /// <summary>Runs an operation that reads a key and writes it. Concurrent ones run in their order.</summary>
     public ValueTask<T> UpdateAsync<T>(
-        byte[] key,
-        Func<Transaction, ValueTask<T>> operation,
-        CancellationToken cancellationToken,
-        bool canBeWatched = false) =>
+        byte[] key, CollectionKeys keys, Func<Transaction, ValueTask<T>> operation, CancellationToken token) =>
         CommitsAlone()
-            ? Standalone!.Updates.RunAsync(key, canBeWatched, operation, cancellationToken)
-            : RunAsync(operation, cancellationToken);
+            ? Standalone!.UpdateAsync(Line.Of(key, keys.Lines), operation, token)
+            : RunAsync(operation, token);
 
     /// <summary>Runs an operation that does not write.</summary>
     public virtual ValueTask<T> ReadAsync<T>(

@@ -56,6 +56,7 @@ internal sealed class StoredCollection(
     public async ValueTask<Descriptor?> OpenWithAsync(
         Transaction transaction, RangeCursor cursor, CancellationToken cancellationToken)
     {
+        transaction.ContendFor(keys.Definition, keys.Lines, LineUse.Wide | LineUse.Reads);
         await cursor.BeginWithAsync([keys.Definition], cancellationToken).ConfigureAwait(false);
         return await OpenAsync(transaction, null, cancellationToken).ConfigureAwait(false);
     }
@@ -69,6 +70,7 @@ internal sealed class StoredCollection(
             await OpenAsync(transaction, null, token).ConfigureAwait(false);
         }
 
+        transaction.ContendFor(keys.Definition, keys.Lines, LineUse.Wide | LineUse.Reads);
         long count =
             await transaction.CountAsync(KeyRange.Of(keys.Entries), token, keys.Definition).ConfigureAwait(false);
         await OpenAsync(transaction, null, token).ConfigureAwait(false);
@@ -89,6 +91,7 @@ internal sealed class StoredCollection(
         }
 
         Descriptor initial = Initial;
+        transaction.CommitsAlone = true;
         transaction.Put(keys.Definition, initial.ToBytes());
         return initial;
     }

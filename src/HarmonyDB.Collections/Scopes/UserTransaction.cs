@@ -55,8 +55,9 @@ internal sealed class UserTransaction(Catalog catalog, TransactionRunner runner)
         T result;
         try
         {
-            Task<T> run =
-                transaction.IsRetry ? _caller.RunAsync(() => body(scope), runner.Timeout, token) : body(scope);
+            // The bodies of a shared commit are on the pool already.
+            bool startsHere = !transaction.IsRetry || (transaction.Reader is SharedView && _caller.IsPool);
+            Task<T> run = startsHere ? body(scope) : _caller.RunAsync(() => body(scope), runner.Timeout, token);
             result = await run.ConfigureAwait(false);
         }
         finally

@@ -23,7 +23,8 @@ internal static class CollectionMetrics
     private static readonly Histogram<double> Wait = Meter.CreateDuration(
         "harmonydb.queue.wait", "Time from an item's due time to its claim.");
 
-    public static void Commit(string outcome) => Commits.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
+    public static void Commit(string outcome, int transactions = 1) =>
+        Commits.Add(transactions, new KeyValuePair<string, object?>("outcome", outcome));
 
     public static void Transaction(TimeSpan duration) => Duration.Record(duration.TotalSeconds);
 

@@ -32,12 +32,6 @@ public sealed record CollectionOptions
     /// <exception cref="ArgumentException">It contains null or a queue.</exception>
     public IReadOnlyList<CollectionDefinition> Mirrors { get; init => field = ValidMirrors(value); } = [];
 
-    /// <summary>
-    /// Whether concurrent updates of one dictionary entry may share a commit, which is much faster for a contended
-    /// entry. A watch then reports only the last value of each commit. Default: false, so that it reports each update.
-    /// </summary>
-    public bool CombineUpdates { get; init; }
-
     /// <summary>Whether to refuse every write that would not read back equal. Default: true.</summary>
     /// <remarks>
     /// That is a value or a reminder's message with any difference, and a local time as a key. False accepts them with

@@ -8,7 +8,7 @@ internal sealed class EventFetch(EventQuery query)
 {
     private EventQuery _rest = query;
 
-    public List<StoredEvent> Events { get; } = [];
+    public List<StoredEvent> Events { get; private init; } = [];
 
     /// <summary>That of its first page.</summary>
     public JournalGuard? Guard { get; private set; }
@@ -23,6 +23,10 @@ internal sealed class EventFetch(EventQuery query)
     public StorePoint? Served { get; private set; }
 
     public bool IsComplete { get; private set; }
+
+    /// <summary>A query that was answered from memory.</summary>
+    public static EventFetch Of(JournalGuard guard, List<StoredEvent> events) =>
+        new(new()) { Guard = guard, Events = events, IsComplete = true };
 
     /// <summary>Reads pages until the last one, or one that may not be kept.</summary>
     public async Task ContinueAsync(

@@ -25,7 +25,10 @@ internal sealed class JournalChanges
         Name = name;
         Streams = database.Streams(name).Own();
         Reader = new JournalReader(
-            Streams, (SnapshotReader)tx.Reader, isMember: database is IInPlaceDatabase, tx.ReadsNewestEvents);
+            Streams, (SnapshotReader)tx.Reader, isMember: database is IInPlaceDatabase, tx.ReadsNewestEvents)
+        {
+            Shared = (tx.Reader as SharedView)?.Shared.JournalOf(name, Streams),
+        };
     }
 
     public string Name { get; }
@@ -60,11 +63,11 @@ internal sealed class JournalChanges
     /// <summary>Runs once a commit has shown that the attempt's reads were current, also if it has thrown.</summary>
     public Action? Confirmed { get; set; }
 
-    /// <summary>Whether the attempt has ended without anything to commit: it has only read, or has thrown.</summary>
-    public bool HasEndedAsReader { get; set; }
-
     /// <summary>The journal's position after the commit.</summary>
     public long Position { get; set; }
+
+    /// <summary>The number of streams that it appends to, without that of <see cref="Numbered"/>.</summary>
+    public int StreamCount => _counts.Count;
 
     public bool AddsEvents => _appended.Count > 0 || Numbered is not null;
 
@@ -78,6 +81,7 @@ internal sealed class JournalChanges
     public async ValueTask<List<StoredEvent>> ReadAsync(string stream, long? after, CancellationToken token)
     {
         ThrowIfInRule();
+        ContendFor(stream, isTag: false, LineUse.Reads);
         var query = new EventQuery { Stream = stream, After = after ?? 0 };
         EventFetch fetch = (await Reader.ReadAsync([query], token).ConfigureAwait(false))[0];
         if (fetch.Guard!.DeletedThrough > after)
@@ -99,6 +103,11 @@ internal sealed class JournalChanges
         IReadOnlyCollection<string> tags, long after, CancellationToken token)
     {
         ThrowIfInRule();
+        foreach (string tag in tags)
+        {
+            ContendFor(tag, isTag: true, LineUse.Reads);
+        }
+
         List<EventFetch> found = await Reader
             .ReadAsync([.. tags.Select(tag => new EventQuery { Tag = tag, After = after })], token)
             .ConfigureAwait(false);
@@ -120,6 +129,7 @@ internal sealed class JournalChanges
         ThrowIfInRule();
         if (Reader.Guards.Find(stream, isTag: false) is null)
         {
+            ContendFor(stream, isTag: false, LineUse.Reads);
             await Reader.ReadAsync([new() { Stream = stream, After = long.MaxValue }], token).ConfigureAwait(false);
         }
 
@@ -153,10 +163,10 @@ internal sealed class JournalChanges
         _counts[stream] = count + 1;
         _appended.Add(new StoredEvent(stream, Position: 0, count + 1, _tx.Now.UtcTicks, tags, data));
         _tx.CountWrite(data.Length);
-        ContendFor(stream, isTag: false);
+        ContendFor(stream, isTag: false, LineUse.Writes);
         foreach (string tag in tags)
         {
-            ContendFor(tag, isTag: true);
+            ContendFor(tag, isTag: true, LineUse.Writes);
         }
     }
 
@@ -198,13 +208,8 @@ internal sealed class JournalChanges
     private StoredEvent Number(StoredEvent own) =>
         own with { SequenceNumber = Reader.Guards.Find(own.Stream, isTag: false)!.Highest + own.SequenceNumber };
 
-    private void ContendFor(string name, bool isTag)
-    {
-        if (Reader.Guards.Find(name, isTag) is not null)
-        {
-            _tx.Join(Turn.LineOf(Encoding.UTF8.GetBytes($"{Name}/{isTag}/{name}"), Lines));
-        }
-    }
+    private void ContendFor(string name, bool isTag, LineUse use) =>
+        _tx.Lines.Add(Encoding.UTF8.GetBytes($"{Name}/{isTag}/{name}"), Lines, use);
 
     // Consecutive events of a stream share an append.
     private List<AppendRequest> Appends()

@@ -38,7 +38,6 @@ internal static class JournalCommits
     public static async ValueTask<bool> ConfirmAsync(Transaction tx, SnapshotReader snapshot, CancellationToken token)
     {
         JournalChanges journal = tx.Journal!;
-        journal.HasEndedAsReader = true;
         if (!tx.MayBeStale && journal.Reader.IsOneSnapshot && journal.Rules.Count == 0)
         {
             return true;
@@ -60,13 +59,16 @@ internal static class JournalCommits
         try
         {
             return await TryCommitAsync(
-                journal, guards with { Ticket = snapshot.Admission?.TicketFor(tx) }, onlyConfirms: true, token)
+                journal, guards with { Ticket = snapshot.Admission?.TicketFor(tx.WriteBytes) }, onlyConfirms: true, token)
                 .ConfigureAwait(false);
         }
         catch (HarmonyException e) when (e.MayHaveHappened)
         {
-            throw new RequestTimeoutException(
-                "The transaction's reads could not be confirmed. Nothing was written.", e);
+            throw Unconfirmed(e);
         }
     }
+
+    /// <summary>The error of an attempt that writes nothing, if its commit has an unknown outcome.</summary>
+    public static RequestTimeoutException Unconfirmed(Exception cause) =>
+        new("The transaction's reads could not be confirmed. Nothing was written.", cause);
 }

@@ -31,6 +31,9 @@ internal sealed class JournalReader(IOwnStreams streams, SnapshotReader keys, bo
 
     public JournalGuards Guards { get; } = new();
 
+    /// <summary>Serves the reads of an attempt in a shared commit; null for any other.</summary>
+    public SharedJournal? Shared { get; init; }
+
     /// <summary>The size of an event's content once its reader has it, which compression can hide.</summary>
     public Func<StoredEvent, long> SizeOf { get; set; } = static stored => stored.Data.Length;
 
@@ -54,6 +57,11 @@ internal sealed class JournalReader(IOwnStreams streams, SnapshotReader keys, bo
     public async ValueTask<List<EventFetch>> ReadAsync(EventQuery[] queries, CancellationToken token)
     {
         Guards.ThrowIfTooMany(queries);
+        if (Shared is { } shared)
+        {
+            return await ((SharedView)keys).WatchAsync(ReadAsync(shared, queries, token)).ConfigureAwait(false);
+        }
+
         _keptBytes = 0;
         List<EventFetch> results = new(queries.Length);
         foreach (EventQuery[] together in queries.Chunk(isMember ? 1 : MaxConcurrentReads))
@@ -66,6 +74,19 @@ internal sealed class JournalReader(IOwnStreams streams, SnapshotReader keys, bo
                 Guards.Add(fetch.Guard!, fetch.Events);
                 results.Add(fetch);
             }
+        }
+
+        return results;
+    }
+
+    private async ValueTask<List<EventFetch>> ReadAsync(
+        SharedJournal shared, EventQuery[] queries, CancellationToken token)
+    {
+        List<EventFetch> results = new(queries.Length);
+        foreach (EventQuery query in queries)
+        {
+            results.Add(await shared.ReadAsync(query, SizeOf, token).ConfigureAwait(false));
+            Guards.Add(results[^1].Guard!, []);
         }
 
         return results;

@@ -19,6 +19,13 @@ internal sealed class ReadSet
 
     public IEnumerable<byte[]> Keys => _keys.Keys;
 
+    /// <summary>What its scans have covered so far.</summary>
+    public IEnumerable<KeyRange> Ranges => _ranges.Select(covered => covered());
+
+    /// <summary>The keys that were missing, or had a value of at most so many bytes.</summary>
+    public IEnumerable<byte[]> KeysUpTo(int valueBytes) =>
+        _keys.Where(read => (read.Value?.Value.Length ?? 0) <= valueBytes).Select(read => read.Key);
+
     public bool TryGet(byte[] key, out KeyValue? found) => _keys.TryGetValue(key, out found);
 
     /// <summary>Records the version of a key, or that it is missing.</summary>

@@ -3,7 +3,7 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>Reads one revision of the database: the first read has the given consistency, and fixes it.</summary>
-internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consistency = ReadConsistency.Linearizable)
+internal class SnapshotReader(IHarmonyDb database, ReadConsistency consistency = ReadConsistency.Linearizable)
     : ICollectionReader
 {
     // Whether the database returns the other keys that a read names; null before the first such read.
@@ -23,11 +23,11 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
     public TransactionAdmission? Admission { get; init; }
 
     /// <remarks>Only the first read is a trial, which costs a round trip with etcd.</remarks>
-    public bool ReadsAhead => database is IOwnDatabase && (_hasReadAhead ?? Revision == 0);
+    public virtual bool ReadsAhead => database is IOwnDatabase && (_hasReadAhead ?? Revision == 0);
 
     public MemoryBudget Memory => (database as IOwnDatabase)?.Parts.Memory ?? Budgets.ReadAhead;
 
-    public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
+    public virtual async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {
         RangeResult result = await ReadAsync(
             local => PartSizer.ReadAsync(database, Pinned(request, local), cancellationToken), cancellationToken)
@@ -49,7 +49,8 @@ internal sealed class SnapshotReader(IHarmonyDb database, ReadConsistency consis
             ? TryReadAsync(Pinned(request, local: true), cancellationToken)
             : null;
 
-    public async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
+    public virtual async ValueTask<KeyValue?[]> GetAsync(
+        IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
     {
         if (keys is [var single])
         {

@@ -90,13 +90,19 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether the snapshot may lack completed writes, so that all that matters needs a guard.</summary>
     public bool MayBeStale { get; init; }
 
-    /// <summary>The waiting lines of the first keys that it has read and then written.</summary>
-    public IReadOnlyList<KeyRange> Lines { get; private set; } = [];
+    /// <summary>The waiting lines of what it has read and written.</summary>
+    public TouchedLines Lines { get; } = new();
 
-    /// <summary>The turn in which this attempt runs; null for none.</summary>
-    public Turn? Turn { get; init; }
+    /// <summary>Whether it depends on the revisions of keys, or adds a descriptor, and so shares no commit.</summary>
+    public bool CommitsAlone { get; set; }
 
-    /// <summary>What becomes of that turn if the attempt commits.</summary>
+    /// <summary>Whether it has ended without anything to commit: it has only read, or has thrown.</summary>
+    public bool HasEndedAsReader { get; set; }
+
+    /// <summary>What its queue has given to this attempt.</summary>
+    public Slot Slot { get; init; }
+
+    /// <summary>What becomes of its turn if the attempt commits.</summary>
     public TurnUse TurnUse { get; set; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -311,23 +317,15 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         return left > MinLeaseOfReplay ? left : MinLeaseOfReplay;
     }
 
-    /// <summary>Takes turns with the other writers of a key, if the transaction has read it.</summary>
-    /// <param name="key">A key that it writes.</param>
+    /// <summary>Notes the use of a key for which transactions take turns.</summary>
+    /// <param name="key">The key.</param>
     /// <param name="lines">The prefix of the collection's waiting lines.</param>
-    public void ContendFor(byte[] key, byte[] lines)
+    /// <param name="use">The use. A write of a key that was read is both.</param>
+    public void ContendFor(byte[] key, byte[] lines, LineUse use = LineUse.Writes)
     {
-        if (Lines.Count < Turn.MaxLines && Reads.TryGet(key, out _))
+        if (mode == TransactionMode.Guarded)
         {
-            Join(Turn.LineOf(key, lines));
-        }
-    }
-
-    /// <summary>Takes turns in a line, unless it has enough lines.</summary>
-    public void Join(KeyRange line)
-    {
-        if (Lines.Count < Turn.MaxLines && !Lines.Any(other => other.Contains(line.Start)))
-        {
-            Lines = [.. Lines, line];
+            Lines.Add(key, lines, use == LineUse.Writes && Reads.TryGet(key, out _) ? LineUse.Updates : use);
         }
     }
 

@@ -47,7 +47,7 @@ internal sealed class TransactionAdmission(PermitGate reads, ReadRoom room, Read
     private TimeSpan RequestsWaited => _commits.Waited + (_reads?.Waited ?? default);
 
     /// <summary>The ticket of a commit; null for an ordinary write.</summary>
-    public Ticket? TicketFor(Transaction tx) => tx.WriteBytes <= MaxBacklogBytes ? _commits : null;
+    public Ticket? TicketFor(long writeBytes) => writeBytes <= MaxBacklogBytes ? _commits : null;
 
     /// <summary>Makes a read with a permit.</summary>
     /// <exception cref="HarmonyException">It could not start in time, or there is no memory for its wait.</exception>

@@ -3,55 +3,6 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>How the attempts of a transaction run.</summary>
-/// <param name="Started">The timestamp from which its timeout counts.</param>
-/// <param name="ReadsLocally">Whether an attempt may read a member's store without a barrier.</param>
-/// <param name="LossesBeforeTurn">After how many conflicts it waits for a <see cref="Turn"/>.</param>
-internal readonly record struct AttemptPlan(long Started, bool ReadsLocally, int LossesBeforeTurn = 2)
-{
-    /// <summary>Set for the application's transactions. Those of workers and jobs do not wait behind a burst.</summary>
-    public TransactionAdmission? Admission { get; init; }
-
-    /// <summary>The journal whose state an attempt fixes before its body reads a key; null for none.</summary>
-    public string? PinnedJournal { get; init; }
-
-    /// <inheritdoc cref="Transaction.ReadsNewestEvents"/>
-    public bool ReadsNewestEvents { get; init; }
-
-    /// <summary>
-    /// The plan after a lost attempt. A reader needs one state, however old. A writer needs the newest events.
-    /// </summary>
-    public AttemptPlan After(Transaction lost) => lost.Journal switch
-    {
-        null => this,
-        { HasEndedAsReader: true, Rules.Count: 0 } read =>
-            this with { PinnedJournal = read.Name, ReadsNewestEvents = false },
-        _ => this with { PinnedJournal = null, ReadsNewestEvents = true },
-    };
-}
-
-/// <summary>How one attempt of a transaction has ended.</summary>
-internal enum AttemptOutcome
-{
-    /// <summary>It has thrown, and the caller gets the exception.</summary>
-    Failed,
-
-    /// <summary>Its writes are committed.</summary>
-    Committed,
-
-    /// <summary>It wrote nothing, and its reads were current.</summary>
-    OnlyRead,
-
-    /// <summary>What it read has changed, or another transaction waits for its keys.</summary>
-    Conflict,
-
-    /// <summary>Its snapshot was compacted while the body ran.</summary>
-    Compacted,
-
-    /// <summary>The caller's role may cover the entries, but not their waiting lines.</summary>
-    LinesDenied,
-}
-
 /// <summary>Runs transactions: commits each with its guards, and runs it again after a conflict.</summary>
 internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions options)
 {
@@ -67,7 +18,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private readonly ReadRoom _roomOfBodies = new(options.ReadRoomBytes, options.HeapHasSpace);
     private readonly ReadRoom _roomOfHandles = new(options.ReadRoomBytes, options.HeapHasSpace);
     private readonly ReadRoom _roomOfLargeBodies = new(1, options.HeapHasSpace);
-    private readonly LineEntrances _entrances = new();
+    private readonly ValueForms _forms = new(database);
     private readonly ExpiryLeases _leases = new(database, slack: 0.01);
     private volatile bool _areLinesDenied;
 
@@ -91,11 +42,39 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     /// <summary>Changes whenever the database has responded to a commit.</summary>
     public int Progress { get; private set; }
 
-    public UpdateCombiner Updates =>
-        field ?? Interlocked.CompareExchange(ref field, new(this, options.CombineUpdates), null) ?? field;
+    /// <summary>Whether it uses the stored lines. A short timeout could not outlast an abandoned ticket.</summary>
+    public bool TakesTurns => options.TransactionTimeout > 2 * TurnPatience && !_areLinesDenied;
 
-    // A shorter timeout could not outlast an abandoned ticket.
-    private bool TakesTurns => options.TransactionTimeout > 2 * TurnPatience && !_areLinesDenied;
+    public LineGuards LineGuards { get; } = new(database, options.Scheduler.Clock);
+
+    private CommitQueues Queues => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+
+    // A gRPC server rejects a much larger message before it parses it, and with another status.
+    public static bool IsOverALimit(HarmonyException e) => e is InvalidRequestException invalid
+        ? invalid.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations
+        : e is TooManyRequestsException { IsTransient: false };
+
+    public void NoteProgress() => Progress++;
+
+    /// <summary>Whether the database takes a <see cref="SharedCommit"/>. It never throws.</summary>
+    public async ValueTask<bool> CanShareAsync()
+    {
+        try
+        {
+            return database is IOwnDatabase && await _forms.AreNewAsync(default).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is HarmonyException or ObjectDisposedException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Waits for a random time that grows with the attempts.</summary>
+    public Task BackOffAsync(int attempts, CancellationToken token)
+    {
+        int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Clamp(attempts - 1, 0, 30));
+        return Scheduler.DelayAsync(TimeSpan.FromMilliseconds(Scheduler.Random.Next(ceiling)), token);
+    }
 
     public TurnOwner NewTurnOwner() => new(database, TurnPatience);
 
@@ -117,61 +96,33 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         RunAsync(body, readsLocally: false, cancellationToken);
 
     public ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, bool readsLocally, CancellationToken token) =>
-        RunAsync(body, new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally), NewTurnOwner(), token);
+        RunAsync(body, new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally), call: null, token);
 
     /// <summary>Runs a transaction that the application has asked for, perhaps in a burst.</summary>
     public ValueTask<T> RunForApplicationAsync<T>(
         Func<Transaction, ValueTask<T>> body, bool readsLocally, bool hasUsersBody, CancellationToken token)
     {
         var plan = new AttemptPlan(Stopwatch.GetTimestamp(), readsLocally) { Admission = NewAdmission(hasUsersBody) };
-        return RunAsync(body, plan, NewTurnOwner(), token);
+        return RunAsync(body, plan, call: null, token);
     }
 
-    public async ValueTask<T> RunAsync<T>(
-        Func<Transaction, ValueTask<T>> body, AttemptPlan plan, TurnOwner turns, CancellationToken token)
+    /// <summary>Runs a handle's update of one key, after the earlier ones of that key.</summary>
+    public ValueTask<T> UpdateAsync<T>(Line line, Func<Transaction, ValueTask<T>> body, CancellationToken token)
     {
-        for (int attempt = 1; ; attempt++)
+        var plan = new AttemptPlan(Stopwatch.GetTimestamp(), true) { Admission = NewAdmission(hasUsersBody: false) };
+        if (QueuedCall.IsNested || token.IsCancellationRequested)
         {
-            Transaction? tx = Begin(plan, attempt, turns.Current);
-            AttemptOutcome outcome = AttemptOutcome.Failed;
-            T? result;
-            try
-            {
-                (outcome, result) = await AttemptAsync(tx, body, plan, token).ConfigureAwait(false);
-            }
-            finally
-            {
-                plan.Admission?.AttemptEnded();
-                turns.Settle(outcome, tx.TurnUse);
-            }
-
-            if (attempt == 1 && plan.Admission?.Waited is { Ticks: > 0 } waited)
-            {
-                CollectionMetrics.Held(waited);
-            }
-
-            switch (outcome)
-            {
-                case AttemptOutcome.Committed:
-                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(TimeoutStart(plan)));
-                    tx.Committed?.Invoke();
-                    return result!;
-                case AttemptOutcome.OnlyRead:
-                    return result!;
-                case AttemptOutcome.LinesDenied:
-                    // A denial of anything else recurs without them.
-                    _areLinesDenied = true;
-                    break;
-            }
-
-            // What the attempt has read no longer counts, so it must not stay in memory.
-            plan = plan.After(tx);
-            Task retry = WaitToRetryAsync(tx, plan, attempt, turns, token);
-            tx = null;
-            result = default;
-            await retry.ConfigureAwait(false);
+            return RunAsync(body, plan, call: null, token);
         }
+
+        var call = new QueuedCall<T>(body) { Token = token, Admission = plan.Admission, KeepsOrder = true };
+        call.Lines = [line];
+        Queues.Join(call);
+        return RunAsync(body, plan, call, token);
     }
+
+    /// <summary>Whether updates of a key run or wait.</summary>
+    public bool IsUpdating(Line line) => Queues.IsBusy(line);
 
     /// <summary>Makes one attempt with a commit that was built without a transaction.</summary>
     /// <returns>False after a conflict, or if it is over a limit or not permitted. Nothing was written then.</returns>
@@ -203,100 +154,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         }
     }
 
-    // The timeout is for conflicts, and so leaves out the waits in a burst.
-    private static long TimeoutStart(AttemptPlan plan) =>
-        plan.Started + (long)((plan.Admission?.Waited.TotalSeconds ?? 0) * Stopwatch.Frequency);
-
-    private Transaction Begin(AttemptPlan plan, int attempt, Turn? turn)
-    {
-        // A turn begins with a write or a watch event, after which the local store is recent enough.
-        bool isLocal = plan.ReadsLocally && (attempt == 1 || turn is not null);
-        ReadConsistency consistency = isLocal ? Optimistic : ReadConsistency.Linearizable;
-
-        // Others wait for an attempt that has a turn, so it does not wait behind a burst.
-        var reader = new SnapshotReader(database, consistency) { Admission = turn is null ? plan.Admission : null };
-        return new Transaction(reader, TransactionMode.Guarded)
-        {
-            IsRetry = attempt > 1,
-            ReadsNewestEvents = plan.ReadsNewestEvents,
-            MayBeStale = consistency == ReadConsistency.Local,
-            Turn = turn,
-            Time = Time,
-        };
-    }
-
-    private async ValueTask<(AttemptOutcome Outcome, T? Result)> AttemptAsync<T>(
-        Transaction tx, Func<Transaction, ValueTask<T>> body, AttemptPlan plan, CancellationToken token)
-    {
-        var snapshot = (SnapshotReader)tx.Reader;
-        bool isInBody = true;
-        bool usesLines = TakesTurns || tx.Turn is not null;
-        try
-        {
-            token.ThrowIfCancellationRequested();
-            if (plan.PinnedJournal is { } journal)
-            {
-                await tx.PinAsync(database, journal, token).ConfigureAwait(false);
-            }
-
-            T result = await body(tx).ConfigureAwait(false);
-            isInBody = false;
-            snapshot.Admission?.SetBusy(true);
-            if (!tx.HasWrites)
-            {
-                bool isCurrent = await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
-                return (isCurrent ? AttemptOutcome.OnlyRead : AttemptOutcome.Conflict, result);
-            }
-
-            bool isCommitted = await TryCommitAsync(tx, snapshot, token).ConfigureAwait(false);
-            return (isCommitted ? AttemptOutcome.Committed : AttemptOutcome.Conflict, result);
-        }
-        catch (CompactedRevisionException) when (TimeLeft(TimeoutStart(plan)) > TimeSpan.Zero)
-        {
-            return (AttemptOutcome.Compacted, default);
-        }
-        catch (AuthException e) when (
-            e.Reason == AuthRefusal.PermissionDenied && !isInBody && usesLines && tx.Lines.Count > 0)
-        {
-            return (AttemptOutcome.LinesDenied, default);
-        }
-        catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
-        {
-            // The exception counts only if it follows from current data.
-            if (await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false))
-            {
-                throw;
-            }
-
-            return (AttemptOutcome.Conflict, default);
-        }
-    }
-
-    private Task WaitToRetryAsync(
-        Transaction lost, AttemptPlan plan, int attempt, TurnOwner turns, CancellationToken token)
-    {
-        // A stale read is no conflict, so it never ends the transaction.
-        TimeSpan left = TimeLeft(TimeoutStart(plan));
-        if (left == TimeSpan.Zero && !lost.MayBeStale)
-        {
-            throw new TransactionConflictException(attempt, options.TransactionTimeout);
-        }
-
-        // One that lost in its turn has a rival that takes none. It backs off without holding up the line.
-        int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
-        IReadOnlyList<KeyRange> lines = lost.Lines;
-        return TakesTurns && lost.Turn is null && attempt >= plan.LossesBeforeTurn && lines.Count > 0
-            ? _entrances.EnterAsync(lines, rest => turns.TakeAsync(lines, rest, token), left, token)
-            : Scheduler.DelayAsync(TimeSpan.FromMilliseconds(Scheduler.Random.Next(ceiling)), token);
-    }
-
-    // A gRPC server rejects a much larger message before it parses it, and with another status.
-    private static bool IsOverALimit(HarmonyException e) => e is InvalidRequestException invalid
-        ? invalid.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations
-        : e is TooManyRequestsException { IsTransient: false };
-
-    // Returns a lease for each time to live; null if nothing expires.
-    private async ValueTask<Dictionary<TimeSpan, long>?> LeasesForAsync(
+    /// <summary>Returns a lease for each time to live of an attempt; null if nothing expires.</summary>
+    public async ValueTask<Dictionary<TimeSpan, long>?> LeasesForAsync(
         Transaction tx, CancellationToken cancellationToken)
     {
         if (tx.Writes.MeasureExpiring() is not { } sizes)
@@ -322,9 +181,234 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         return leases;
     }
 
+    // The timeout is for conflicts, and so leaves out the waits in a burst.
+    private static long TimeoutStart(AttemptPlan plan) =>
+        plan.Started + (long)((plan.Admission?.Waited.TotalSeconds ?? 0) * Stopwatch.Frequency);
+
+    private static T Served<T>(QueuedCall<T> call, AttemptPlan plan)
+    {
+        call.Shared?.Journal?.Confirmed?.Invoke();
+        call.Error?.Throw();
+        if (call.Shared is { HasWrites: true } written)
+        {
+            Finish(written, plan);
+        }
+
+        return call.Result!;
+    }
+
+    private static void Finish(Transaction committed, AttemptPlan plan)
+    {
+        CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(TimeoutStart(plan)));
+        committed.Committed?.Invoke();
+    }
+
+    private async ValueTask<T> RunAsync<T>(
+        Func<Transaction, ValueTask<T>> body, AttemptPlan plan, QueuedCall<T>? call, CancellationToken token)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            Slot slot = call is { IsQueued: true } ? await WaitAsync(call, plan).ConfigureAwait(false) : default;
+            if (slot.Kind == SlotKind.Served)
+            {
+                return Served(call!, plan);
+            }
+
+            Transaction? tx = Begin(plan, isRetry: attempt > 1 || call?.Losses > 0, slot);
+            AttemptOutcome outcome = AttemptOutcome.Failed;
+            T? result;
+            try
+            {
+                (outcome, result) = await AttemptAsync(tx, body, plan, call, token).ConfigureAwait(false);
+            }
+            finally
+            {
+                plan.Admission?.AttemptEnded();
+                if (slot.Kind == SlotKind.Alone)
+                {
+                    EndAlone(call!, tx, outcome, plan);
+                }
+            }
+
+            if (attempt == 1 && plan.Admission?.Waited is { Ticks: > 0 } waited)
+            {
+                CollectionMetrics.Held(waited);
+            }
+
+            if (outcome == AttemptOutcome.Committed)
+            {
+                Finish(tx, plan);
+            }
+
+            if (outcome is AttemptOutcome.Committed or AttemptOutcome.OnlyRead)
+            {
+                return result!;
+            }
+
+            if (call is not { IsQueued: true } && IsOver(tx, outcome, plan))
+            {
+                throw new TransactionConflictException(attempt + (call?.Losses ?? 0), options.TransactionTimeout);
+            }
+
+            // A reader usually succeeds with a barrier, or on one state of the journal.
+            bool joins = call is not { IsQueued: true } && (!tx.HasEndedAsReader || attempt > 1) && !tx.Lines.IsEmpty
+                && !QueuedCall.IsNested && slot.Kind != SlotKind.Late;
+            if (joins)
+            {
+                call ??= new QueuedCall<T>(body) { Token = token, Admission = plan.Admission };
+                call.Learn(tx);
+            }
+
+            // What the attempt has read no longer counts, so it must not stay in memory.
+            plan = plan.After(tx);
+            tx = null;
+            result = default;
+
+            // One that has lost in a queue and left it has a rival that takes no turns.
+            if (call is not { IsQueued: true } && (!joins || slot.Kind == SlotKind.Alone))
+            {
+                await BackOffAsync(attempt, token).ConfigureAwait(false);
+            }
+
+            if (joins)
+            {
+                Queues.Join(call!);
+            }
+        }
+    }
+
+    private async ValueTask<Slot> WaitAsync(QueuedCall call, AttemptPlan plan)
+    {
+        while (true)
+        {
+            Slot slot = await Queues.WaitAsync(call, TimeLeft(TimeoutStart(plan))).ConfigureAwait(false);
+            if (slot.Kind != SlotKind.Dismissed)
+            {
+                call.IsQueued = false;
+                return slot;
+            }
+
+            Queues.Join(call);
+        }
+    }
+
+    // A stale read is no conflict, so it never ends the transaction.
+    private bool IsOver(Transaction lost, AttemptOutcome outcome, AttemptPlan plan) =>
+        outcome != AttemptOutcome.Deferred && !lost.MayBeStale && TimeLeft(TimeoutStart(plan)) == TimeSpan.Zero;
+
+    private void EndAlone(QueuedCall call, Transaction tx, AttemptOutcome outcome, AttemptPlan plan)
+    {
+        bool hasLost = outcome is not (AttemptOutcome.Committed or AttemptOutcome.OnlyRead or AttemptOutcome.Failed);
+        bool hadTurn = tx.Slot.Turn is not null;
+        if (hasLost)
+        {
+            call.CountLoss(hadTurn);
+            call.Learn(tx);
+            call.MaxCalls = hadTurn ? 1 : call.MaxCalls;
+        }
+
+        bool keepsPlace = hasLost && (call.KeepsOrder || (!hadTurn && TakesTurns))
+            && TimeLeft(TimeoutStart(plan)) > TimeSpan.Zero;
+        Queues.EndAttempt(call, outcome, tx.TurnUse, keepsPlace);
+    }
+
+    private Transaction Begin(AttemptPlan plan, bool isRetry, Slot slot)
+    {
+        // A queued attempt reads no older state than the one before it, so it needs no barrier of its own.
+        bool isLocal = slot.Kind == SlotKind.Alone
+            ? slot.ReadsLocally && !plan.HasLostAsReader
+            : plan.ReadsLocally && !isRetry;
+        ReadConsistency consistency = isLocal ? Optimistic : ReadConsistency.Linearizable;
+
+        // Others wait for an attempt that has a turn, so it does not wait behind a burst.
+        TransactionAdmission? admission = slot.Turn is null ? plan.Admission : null;
+        var reader = new SnapshotReader(database, consistency) { Admission = admission };
+        return new Transaction(reader, TransactionMode.Guarded)
+        {
+            IsRetry = isRetry,
+            ReadsNewestEvents = plan.ReadsNewestEvents,
+            MayBeStale = consistency == ReadConsistency.Local,
+            Slot = slot,
+            TurnUse = slot.KeepsTurn ? TurnUse.Kept : TurnUse.EndedAfterwards,
+            Time = Time,
+        };
+    }
+
+    private async ValueTask<(AttemptOutcome Outcome, T? Result)> AttemptAsync<T>(
+        Transaction tx,
+        Func<Transaction, ValueTask<T>> body,
+        AttemptPlan plan,
+        QueuedCall? call,
+        CancellationToken token)
+    {
+        var snapshot = (SnapshotReader)tx.Reader;
+        bool isInBody = true;
+
+        // The last attempt of a call does not give way. Nor does one that a queue's running body waits for.
+        bool givesWay = tx.Slot.Kind != SlotKind.Late && !QueuedCall.IsNested;
+        bool usesLines = (givesWay && TakesTurns) || tx.Slot.Turn is not null;
+        try
+        {
+            token.ThrowIfCancellationRequested();
+            if (plan.PinnedJournal is { } journal)
+            {
+                await tx.PinAsync(database, journal, token).ConfigureAwait(false);
+            }
+
+            if (tx.Slot.Kind == SlotKind.Alone)
+            {
+                call!.BeginBody();
+            }
+
+            T result = await body(tx).ConfigureAwait(false);
+            isInBody = false;
+            call?.EndBody();
+            snapshot.Admission?.SetBusy(true);
+            if (!tx.HasWrites)
+            {
+                bool isCurrent = await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
+                return (isCurrent ? AttemptOutcome.OnlyRead : AttemptOutcome.Conflict, result);
+            }
+
+            if (givesWay && tx.Slot.Kind == SlotKind.Outside && Queues.HasRivalOf(tx.Lines))
+            {
+                return (AttemptOutcome.Deferred, default);
+            }
+
+            bool isCommitted = await TryCommitAsync(tx, snapshot, usesLines, token).ConfigureAwait(false);
+            return (isCommitted ? AttemptOutcome.Committed : AttemptOutcome.Conflict, result);
+        }
+        catch (CompactedRevisionException) when (TimeLeft(TimeoutStart(plan)) > TimeSpan.Zero)
+        {
+            return (AttemptOutcome.Compacted, default);
+        }
+        catch (AuthException e) when (
+            e.Reason == AuthRefusal.PermissionDenied && !isInBody && usesLines && !tx.Lines.IsEmpty)
+        {
+            // A denial of anything else recurs without them.
+            _areLinesDenied = true;
+            return (AttemptOutcome.LinesDenied, default);
+        }
+        catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
+        {
+            // The exception counts only if it follows from current data.
+            if (await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false))
+            {
+                throw;
+            }
+
+            return (AttemptOutcome.Conflict, default);
+        }
+        finally
+        {
+            call?.EndBody();
+        }
+    }
+
     // Whether an attempt without a commit has read current data. A request with only guards is a linearizable read.
     private async ValueTask<bool> ConfirmAsync(Transaction tx, SnapshotReader snapshot, CancellationToken token)
     {
+        tx.HasEndedAsReader = true;
         if (tx.Journal is { } journal && (journal.Reader.Guards.All.Count > 0 || journal.Rules.Count > 0))
         {
             return await JournalCommits.ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
@@ -342,47 +426,54 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         Task<TxnResult> ReadAsync() => database.TxnAsync(CommitRequest.Of(guards, []), token);
     }
 
-    private TxnRequest ToRequest(Transaction tx, SnapshotReader snapshot, Dictionary<TimeSpan, long>? leases)
+    private TxnRequest ToRequest(
+        Transaction tx, SnapshotReader snapshot, Dictionary<TimeSpan, long>? leases, bool usesLines)
     {
         TxnOperation[] writes = tx.Writes.ToOperations(leases);
         List<TxnCompare> guards = tx.Reads.ToGuards(snapshot.Revision);
 
         // Turns must not push a commit over a limit.
-        bool hasRoom = guards.Count + Turn.MaxLines <= CommitRequest.MaxPlainGuards
-            && writes.Length < Transaction.MaxWrites && tx.WriteBytes <= MaxSmallCommitBytes;
-        if (hasRoom && tx is { Turn: { } ending, TurnUse: not TurnUse.Kept })
+        bool hasRoom = usesLines && writes.Length < Transaction.MaxWrites && tx.WriteBytes <= MaxSmallCommitBytes;
+        if (hasRoom && tx is { Slot.Turn: { } ending, TurnUse: not TurnUse.Kept }
+            && guards.Count < CommitRequest.MaxPlainGuards)
         {
             tx.TurnUse = TurnUse.EndedByCommit;
             writes = [.. writes, .. ending.Deletes];
         }
-        else if (hasRoom && TakesTurns && tx.Turn is null)
+
+        if (hasRoom)
         {
-            guards.AddRange(tx.Lines.Select(Turn.IsEmpty));
+            LineGuards.AddTo(guards, tx.Lines, tx.Slot.Turn, isQueued: tx.Slot.Kind == SlotKind.Alone);
         }
 
         TxnRequest request = CommitRequest.Of(guards, writes);
         return request with
         {
-            Ticket = snapshot.Admission?.TicketFor(tx),
+            Ticket = snapshot.Admission?.TicketFor(tx.WriteBytes),
             Class = CommitRequest.ClassOf(request, tx.Journal is { AddsEvents: true }),
         };
     }
 
     private async ValueTask<bool> TryCommitAsync(
-        Transaction transaction, SnapshotReader snapshot, CancellationToken token)
+        Transaction transaction, SnapshotReader snapshot, bool usesLines, CancellationToken token)
     {
         string outcome = "failed";
         try
         {
             transaction.ThrowIfTooLarge();
             Dictionary<TimeSpan, long>? leases = await LeasesForAsync(transaction, token).ConfigureAwait(false);
-            TxnRequest request = ToRequest(transaction, snapshot, leases);
+            TxnRequest request = ToRequest(transaction, snapshot, leases, usesLines);
             bool isCommitted = transaction.Journal is { } journal
                 ? await JournalCommits.TryCommitAsync(
                     journal, request, onlyConfirms: false, token).ConfigureAwait(false)
                 : CommitRequest.HasCommitted(await database.TxnAsync(request, token).ConfigureAwait(false));
             Progress++;
             outcome = isCommitted ? "committed" : "conflict";
+            if (!isCommitted)
+            {
+                LineGuards.NoteLoss();
+            }
+
             return isCommitted;
         }
         catch (LeaseException e) when (e.Reason == LeaseRefusal.NotFound)

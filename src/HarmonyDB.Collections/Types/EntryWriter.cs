@@ -54,6 +54,7 @@ internal static class EntryWriter
             stored.Keys.SetDeadline(tx, key, timeToLive);
         }
 
+        tx.ContendFor(stored.Keys.Definition, stored.Keys.Lines, LineUse.Wide | LineUse.Writes);
         tx.ContendFor(entryKey, stored.Keys.Lines);
         foreach ((byte[] Key, BufferedWrite Write) next in writes)
         {
@@ -76,6 +77,7 @@ internal static class EntryWriter
             : tx.PrefetchAsync([stored.Keys.Definition, entryKey], token);
         await prefetch.ConfigureAwait(false);
         await stored.OpenAsync(tx, key, token).ConfigureAwait(false);
+        tx.ContendFor(entryKey, stored.Keys.Lines, LineUse.Reads);
         if (await tx.GetAsync(entryKey, token).ConfigureAwait(false) is not { } entry)
         {
             return null;

@@ -75,6 +75,7 @@ public sealed class HarmonyCounter
 
         folded.ForEach(tx.Delete);
         tx.Put(_stored.Keys.State, StateCodec.Encode(sum));
+        tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines);
         return folded.Count;
     }
 
@@ -97,6 +98,7 @@ public sealed class HarmonyCounter
         }
 
         tx.Put(_stored.Keys.Entry(KeyEncoding.Encode(Guid.CreateVersion7())), StateCodec.Encode(amount));
+        tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines);
 
         // By chance and not by count, so that processes that add only a few times also fold.
         if (Random.Shared.Next(FoldDeltas) == 0)

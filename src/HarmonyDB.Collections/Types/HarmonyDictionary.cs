@@ -192,7 +192,6 @@ public sealed class HarmonyDictionary<TKey, TValue>
     /// <summary>Reports the existing entries, and then every change in commit order, without a gap.</summary>
     /// <remarks>
     /// It begins when the enumeration does, and runs until it is cancelled. It waits through outages, at its start too.
-    /// With <see cref="CollectionOptions.CombineUpdates"/>, updates that share a commit are one change.
     /// </remarks>
     /// <param name="bounds">The keys to watch. Its limit is ignored.</param>
     /// <param name="changesOnly">Leaves the existing entries out.</param>
@@ -275,6 +274,8 @@ public sealed class HarmonyDictionary<TKey, TValue>
                 return default(KeyValuePair<TKey, TValue>?);
             }
 
+            // The first entry is another one each time, so all callers wait in one line.
+            tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines, LineUse.Updates);
             KeyValuePair<TKey, TValue> entry = Decode(first);
             await _stored.WriteAsync(tx, first.Key.ToArray(), new BufferedWrite(null), token).ConfigureAwait(false);
             return entry;
@@ -351,7 +352,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         byte[] encoded = add is null ? KeyEncoding.EncodeGiven(key) : _stored.EncodeNewKey(key);
         return update is null
             ? _scope.RunAsync(ChangeInAsync, token)
-            : _scope.UpdateAsync(_stored.Keys.Entry(encoded), ChangeInAsync, token, canBeWatched: true);
+            : _scope.UpdateAsync(_stored.Keys.Entry(encoded), _stored.Keys, ChangeInAsync, token);
 
         async ValueTask<(bool, TValue)> ChangeInAsync(Transaction tx)
         {

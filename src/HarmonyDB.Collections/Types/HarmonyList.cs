@@ -146,6 +146,7 @@ public sealed class HarmonyList<T>
             .EncodeAsync(_codec, item ?? throw new ArgumentNullException(nameof(item)), token).AsTask();
         return _scope.UpdateAsync(
             _stored.Keys.State,
+            _stored.Keys,
             async tx =>
             {
                 byte[] value = await encoding.ConfigureAwait(false);
@@ -161,7 +162,7 @@ public sealed class HarmonyList<T>
     private ValueTask<(bool Found, T Item)> TakeAsync(bool atEnd, bool removes, CancellationToken token)
     {
         return removes
-            ? _scope.UpdateAsync(_stored.Keys.State, TakeInAsync, token)
+            ? _scope.UpdateAsync(_stored.Keys.State, _stored.Keys, TakeInAsync, token)
             : _scope.ReadAsync(TakeInAsync, token);
 
         async ValueTask<(bool, T)> TakeInAsync(Transaction tx)

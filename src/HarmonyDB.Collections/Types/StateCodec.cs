@@ -30,6 +30,7 @@ internal static class StateCodec
     {
         await tx.PrefetchAsync([stored.Keys.Definition, stored.Keys.State], token).ConfigureAwait(false);
         await stored.OpenAsync(tx, null, token).ConfigureAwait(false);
+        tx.ContendFor(stored.Keys.State, stored.Keys.Lines, LineUse.Reads);
         return await tx.GetAsync(stored.Keys.State, token).ConfigureAwait(false);
     }
 }

@@ -76,7 +76,7 @@ internal static class CommandBatchDecoder
             case Command.OperationOneofCase.Commit when CommitLayout.Problem(command.Commit) is { } malformed:
                 return $"with {malformed}";
             case Command.OperationOneofCase.Commit:
-                return command.Commit.Txn is { } keys ? Problem(keys) : null;
+                return command.Commit.Txn is { } keys ? Problem(keys, command.Commit.IsShared) : null;
             case Command.OperationOneofCase.Compact:
                 return null;
             case Command.OperationOneofCase.LeaseGrant:
@@ -105,14 +105,14 @@ internal static class CommandBatchDecoder
         }
     }
 
-    private static string? Problem(TxnCommand txn)
+    private static string? Problem(TxnCommand txn, bool hasSteps = false)
     {
         if (TxnRules.InvalidKey(txn, KeyspaceLayout.KeyBytesMax) is { } key)
         {
             return $"with a key of {key.Length} bytes";
         }
 
-        return TxnWrites.AnyTwice(txn) ? "that writes a key twice" : Problem(TxnRules.Problem(txn));
+        return !hasSteps && TxnWrites.AnyTwice(txn) ? "that writes a key twice" : Problem(TxnRules.Problem(txn));
     }
 
     private static string? Problem(TxnRuleProblem? problem) => problem is null ? null :

@@ -33,7 +33,7 @@ internal static class ClusterVersion
     /// <summary>Release 0.10.0: commits of keys and events, rules, and repairs that reach projections.</summary>
     public const int V9 = 9;
 
-    /// <summary>Release 0.11.0: events in HarmonyDB's JSON, enums by name, deeper values, counted deletes.</summary>
+    /// <summary>Release 0.11.0: new forms of values and events, counted deletes, and shared commits.</summary>
     public const int V10 = 10;
 
     /// <summary>The oldest version at which this build serves, and which its peers must support.</summary>
@@ -75,6 +75,7 @@ internal static class ClusterVersion
     private static int RequiredByFields(Command command) => command switch
     {
         { Commit: { } commit } when commit.Guards.Any(static guard => guard.HasDeletions) => V10,
+        { Commit: { IsShared: true } or { FirstPosition: not 0 } } => V10,
         { Commit.RuleChange.Next.State: (int)Client.JournalRuleState.Imported } => V10,
         { Stream: { Repair.Finishes: true } or { Expected.HasSnapshotDrops: true } } => V9,
         { Stream.ImportRepair: { KeptSnapshots: true } or { IgnoredRules: true } } => V9,

@@ -26,7 +26,8 @@ internal static class CommandSpace
             return WorkClass.None;
         }
 
-        if (command.WorkClass != 0)
+        // One of the transactions that share a commit must not admit the others.
+        if (command.WorkClass != 0 || command.Commit is { IsShared: true })
         {
             return (WorkClass)command.WorkClass;
         }

@@ -7,6 +7,12 @@ internal sealed partial class CommitCommand
     /// <summary>Whether it can change its journal.</summary>
     public bool WritesJournal => Appends.Count > 0 || RuleChange is not null;
 
+    /// <summary>Whether it has steps, which may write the same key.</summary>
+    public bool IsShared => Steps.Count > 0;
+
+    /// <summary>Whether it has a journal at all. Transactions of keys alone share a commit without one.</summary>
+    public bool UsesJournal => !IsShared || WritesJournal || Guards.Count > 0 || Rules.Count > 0;
+
     /// <summary>Whether it drops a rule, or otherwise changes its record as no adoption does.</summary>
     public bool WeakensRule => RuleChange switch
     {

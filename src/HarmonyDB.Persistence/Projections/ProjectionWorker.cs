@@ -13,13 +13,16 @@ namespace HarmonyDB.Persistence;
 internal sealed class ProjectionWorker(
     ProjectionContext context, ProjectionTerm term, CancellationToken finishing, CancellationToken aborted)
 {
+    // The keys of ordered queues for which a batch holds up other producers.
+    private const int MaxLines = 4;
+
     private static readonly TimeSpan PurgeCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly IProjectionSink _sink = context.Projection.CreateSink(term);
     private readonly BatchSizer _sizer = new(context.Projection, term.Checkpoint.BatchLimit);
     private long _journalEnd = long.MaxValue;
     private int _outages;
-    private KeyRange[] _contendedLines = [];
+    private Line[] _contendedLines = [];
 
     /// <summary>The last call of the sink. After a stall it outlasts the worker.</summary>
     public Task Call { get; private set; } = Task.CompletedTask;
@@ -153,7 +156,7 @@ internal sealed class ProjectionWorker(
     // Other producers of an ordered queue's key would otherwise win every race against a batch.
     private async Task<SinkResult> HandleInTurnAsync(IReadOnlyList<StoredEvent> events, long missedPosition)
     {
-        KeyRange[] lines = _contendedLines;
+        Line[] lines = _contendedLines;
         _contendedLines = [];
         TurnOwner? turns = lines is [] ? null : term.QueueRunner.NewTurnOwner();
         try
@@ -164,7 +167,7 @@ internal sealed class ProjectionWorker(
 
             // The keys that this turn has protected show no change, and still need it.
             _contendedLines = result is { Handled: 0, Error: null }
-                ? [.. _contendedLines.Concat(lines).DistinctBy(l => l.Start, ByteOrder.Instance).Take(Turn.MaxLines)]
+                ? [.. _contendedLines.Concat(lines).DistinctBy(l => l.Tickets.Start, ByteOrder.Instance).Take(MaxLines)]
                 : [];
             return result;
         }
@@ -183,7 +186,7 @@ internal sealed class ProjectionWorker(
         {
             _sizer.Shrink();
         }
-        else if (hadTurn || conflict is not { EmptiedKeys: 0, RivalLines.Count: <= Turn.MaxLines })
+        else if (hadTurn || conflict is not { EmptiedKeys: 0, RivalLines.Count: <= MaxLines })
         {
             _sizer.Halve(lost.Handled);
         }

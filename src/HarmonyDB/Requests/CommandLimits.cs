@@ -96,7 +96,7 @@ internal static class CommandLimits
             Command.OperationOneofCase.Txn => TxnProblem(command.Txn, limits),
             Command.OperationOneofCase.Stream => LayoutProblem(StreamLayout.Problem(command.Stream)),
             Command.OperationOneofCase.Commit => LayoutProblem(CommitLayout.Problem(command.Commit))
-                ?? (command.Commit.Txn is { } keys ? TxnProblem(keys, limits) : null),
+                ?? (command.Commit.Txn is { } keys ? TxnProblem(keys, limits, command.Commit.IsShared) : null),
             Command.OperationOneofCase.Auth => LayoutProblem(AuthLayout.Problem(command.Auth)),
             _ => new InvalidRequestException(InvalidRequestReason.Malformed, "The command has no operation."),
         };
@@ -131,7 +131,7 @@ internal static class CommandLimits
         return null;
     }
 
-    private static InvalidRequestException? TxnProblem(TxnCommand txn, LimitSettings limits)
+    private static InvalidRequestException? TxnProblem(TxnCommand txn, LimitSettings limits, bool hasSteps = false)
     {
         if (TxnRules.IsTooDeep(txn))
         {
@@ -159,7 +159,7 @@ internal static class CommandLimits
             return ruleProblem;
         }
 
-        if (TxnWrites.AnyTwice(txn))
+        if (!hasSteps && TxnWrites.AnyTwice(txn))
         {
             return new InvalidRequestException(
                 InvalidRequestReason.DuplicateKey, "The transaction would put a key twice, or put it and delete it.");

@@ -150,7 +150,9 @@ internal sealed class DatabaseWrites
     /// <summary>Adds keys to a commit, and commits it.</summary>
     public Task<StreamResult> CommitAsync(CommitCommand commit, TxnRequest keys, CancellationToken token)
     {
-        commit.Txn = keys is { Compares: [], Success: [], Failure: [] } ? null : Encode(keys);
+        commit.Txn = keys is { Compares: [], Success: [], Failure: [] } ? null
+            : commit.IsShared ? keys.ToCommand()
+            : Encode(keys);
         return _gateway.WriteAsync(
             new Command { Commit = commit, WorkClass = (uint)keys.Class },
             _options with { Ticket = keys.Ticket },

@@ -22,6 +22,7 @@ internal sealed class CommitLoads(ActorSystem system, HarmonyCollections collect
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
     private static readonly DictionaryDefinition<Guid, long> Entries = new("entries");
     private static readonly DictionaryDefinition<string, Balance> States = new("states");
+    private static readonly DictionaryDefinition<int, long> Numbers = new("numbers");
 
     private readonly HarmonyEvents _events = new(system);
     private readonly Random _seeds = new(seed);
@@ -78,6 +79,22 @@ internal sealed class CommitLoads(ActorSystem system, HarmonyCollections collect
         await scope.Open(States).SetAsync("hot", new(state.Total + Total(newer) + 1, state.Count + newer.Count + 1, 0));
     }
 
+    private static async Task MoveAsync(ICollectionScope scope, int from, int other)
+    {
+        await scope.Open(Numbers).AddOrUpdateAsync(-1 - from, -1, (_, balance) => balance - 1);
+        await scope.Open(Numbers).AddOrUpdateAsync(-1 - other, 1, (_, balance) => balance + 1);
+    }
+
+    private Task IncrementAsync(int key) =>
+        collections.Open(Numbers).AddOrUpdateAsync(key, 1, (_, count) => count + 1).AsTask();
+
+    private Task MoveAsync(Random random)
+    {
+        int from = random.Next(10);
+        int other = (from + 1 + random.Next(9)) % 10;
+        return collections.TransactAsync(scope => MoveAsync(scope, from, other));
+    }
+
     private Task TransactAsync(string load, Random random)
     {
         int first = random.Next(Accounts);
@@ -106,7 +123,13 @@ internal sealed class CommitLoads(ActorSystem system, HarmonyCollections collect
         };
         if (prefix is null)
         {
-            return () => TransactAsync(load, random);
+            return load switch
+            {
+                "hot-entry" => () => IncrementAsync(0),
+                "zipf" => () => IncrementAsync((int)Math.Pow(Accounts, random.NextDouble())),
+                "ten-accounts" => () => MoveAsync(random),
+                _ => () => TransactAsync(load, random),
+            };
         }
 
         string id = $"{prefix}-writer-{seed}-{caller}";

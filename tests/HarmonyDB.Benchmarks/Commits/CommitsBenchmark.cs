@@ -18,12 +18,16 @@ internal sealed class CommitsBenchmark(
     [
         new("transfers", "transfers", 100, 1.5, HasLocks: true),
         new("tags", "tags", 100, 1.5),
-        new("hot-stream", "hot-stream", 64, 0.7, HasLocks: true),
         new("rule-1", "actors", 1, 1.2),
         new("rule-100", "actors", 100, 2),
-        new("hot-stock", "hot-stock", 64, 0.7, HasLocks: true),
-        new("connected-transfers", "transfers", 100, 1, HasLocks: true, IsConnected: true),
-        new("connected-rule-100", "actors", 100, 1, IsConnected: true),
+        new("connected-transfers", "transfers", 100, 1, HasLocks: true, IsConnected: true, Applications: 1),
+        new("connected-rule-100", "actors", 100, 1, IsConnected: true, Applications: 1),
+        .. Hot("hot-stream", 25, 10, 8, hasLocks: true),
+        .. Hot("hot-stock", 20, 8, 6, hasLocks: true),
+        .. Hot("hot-entry", 10, 5, 4, hasLocks: false),
+        .. ((int[])[1, 2, 8, 1000]).Select(n => new Case($"callers-{n}", "hot-stream", n, 2, HasLocks: true)),
+        new("zipf", "zipf", 64, 2),
+        new("ten-accounts", "ten-accounts", 64, 2),
     ];
 
     private static readonly ClusterFigure[] All =
@@ -49,7 +53,7 @@ internal sealed class CommitsBenchmark(
         if (cases.Any(c => !c.IsConnected))
         {
             using var cluster = new ApplicationCluster(CommitNode.Verb, 3, _directory, network, cancellationToken);
-            await CompareAsync(cases.Where(c => !c.IsConnected), cluster.Hosts, cluster.Hosts.Length);
+            await CompareAsync(cases.Where(c => !c.IsConnected), cluster.Hosts);
         }
 
         if (cases.Any(c => c.IsConnected))
@@ -70,6 +74,14 @@ internal sealed class CommitsBenchmark(
         return ClusterFigure.Report(_figures, check, All);
     }
 
+    // With 64 callers in one member's process, over three members, and in three connected applications.
+    private static Case[] Hot(string load, double one, double members, double connected, bool hasLocks) =>
+    [
+        new($"{load}-one", load, 64, one, hasLocks, Applications: 1),
+        new($"{load}-members", load, 64, members, hasLocks),
+        new($"{load}-connected", load, 64, connected, hasLocks, IsConnected: true),
+    ];
+
     private bool Wants(string figure) => only is [] || only.Any(part => ClusterFigure.Selects(part, figure));
 
     private async Task CompareConnectedAsync(IEnumerable<Case> cases)
@@ -84,15 +96,22 @@ internal sealed class CommitsBenchmark(
         });
         await servers.StartAsync(cancellationToken);
         await login.CreateAsync(servers, cancellationToken);
-        using var application = new LineProcess(
+        using LineProcess first = StartApplication(0), second = StartApplication(1), third = StartApplication(2);
+        await CompareAsync(
+            cases,
+            [
+                first.MeasureAsync, second.MeasureAsync, third.MeasureAsync,
+                .. servers.Nodes.Select(ConnectedBenchmark.HostOf),
+            ]);
+
+        LineProcess StartApplication(int number) => new(
             cancellationToken,
-            typeof(CommitNode).Assembly.Location, CommitNode.Verb,
+            typeof(CommitNode).Assembly.Location, CommitNode.Verb, "--member", $"{number}",
             "--of", login.ConnectionString(servers.Nodes.Select(server => server.Endpoint)));
-        await CompareAsync(cases, [application.MeasureAsync, .. servers.Nodes.Select(ConnectedBenchmark.HostOf)], 1);
     }
 
-    // The first hosts are applications, and the others only servers.
-    private async Task CompareAsync(IEnumerable<Case> cases, LoadHost[] ours, int applications)
+    // The first three hosts are applications, and any others only servers.
+    private async Task CompareAsync(IEnumerable<Case> cases, LoadHost[] ours)
     {
         using var postgres = new PostgresServer(_directory, standbys: 2);
         using var marten =
@@ -105,7 +124,9 @@ internal sealed class CommitsBenchmark(
             await _comparison.RunAsync(_figures, c.Figure, RateAsync, [.. ours.Select(CountFailures)], [("", peer)]);
 
             Task<double> RateAsync(LoadHost[] hosts, int round) => RateComparison.SpreadAsync(
-                [.. hosts.Take(applications)], round, share => $"{c.Load} {share(c.Callers)} {_milliseconds} {locks}");
+                [.. hosts.Take(c.Applications)],
+                round,
+                share => $"{c.Load} {share(c.Callers)} {_milliseconds} {locks}");
         }
     }
 
@@ -135,7 +156,13 @@ internal sealed class CommitsBenchmark(
     }
 
     private sealed record Case(
-        string Name, string Load, int Callers, double Target, bool HasLocks = false, bool IsConnected = false)
+        string Name,
+        string Load,
+        int Callers,
+        double Target,
+        bool HasLocks = false,
+        bool IsConnected = false,
+        int Applications = 3)
     {
         public string Figure => $"commit-{Name}";
     }

@@ -48,6 +48,13 @@ await using (IDocumentSession first = store.LightweightSession())
     await first.SaveChangesAsync();
 }
 
+await using (NpgsqlCommand create = pool.CreateCommand(
+    "CREATE TABLE numbers (id int PRIMARY KEY, n bigint);"
+    + $"INSERT INTO numbers SELECT generate_series(-10, {Accounts}), 0"))
+{
+    await create.ExecuteNonQueryAsync();
+}
+
 var seeds = new Random(1);
 while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line)
 {
@@ -78,6 +85,13 @@ async Task<string> RepeatAsync(string load, int callers, int milliseconds, bool 
     {
         while (clock.ElapsedMilliseconds < milliseconds)
         {
+            if (load is "hot-entry" or "zipf" or "ten-accounts")
+            {
+                await UpdateAsync(load, random);
+                Interlocked.Increment(ref done);
+                continue;
+            }
+
             await using IDocumentSession session = store.LightweightSession();
             try
             {
@@ -103,6 +117,28 @@ async Task<string> RepeatAsync(string load, int callers, int milliseconds, bool 
             }
         }
     }
+}
+
+// Plain SQL in one round trip. A batch is one transaction, and its rows are locked in one order.
+async Task UpdateAsync(string load, Random random)
+{
+    int from = random.Next(10);
+    (int Id, int Amount)[] changes = load switch
+    {
+        "hot-entry" => [(0, 1)],
+        "zipf" => [((int)Math.Pow(Accounts, random.NextDouble()), 1)],
+        _ => [(-1 - from, -1), (-1 - ((from + 1 + random.Next(9)) % 10), 1)],
+    };
+    await using NpgsqlBatch batch = pool.CreateBatch();
+    foreach ((int id, int amount) in changes.Order())
+    {
+        batch.BatchCommands.Add(new("UPDATE numbers SET n = n + $2 WHERE id = $1 RETURNING n")
+        {
+            Parameters = { new() { Value = id }, new() { Value = amount } },
+        });
+    }
+
+    await batch.ExecuteNonQueryAsync();
 }
 
 static bool IsConflict(Exception? e) => e switch

@@ -20,8 +20,6 @@ internal sealed class LinksBenchmark(
         new("links-update", Verb, "updates/s of one caller on a follower, over PostgreSQL's upserts", 1.5),
         new("links-hot-key", Verb, "updates/s of one key by eight callers on three nodes, over PostgreSQL's", 1),
         new("links-hot-key-longest", Verb, "their longest call, over PostgreSQL's", 1.5, IsCeiling: true),
-        new("links-combined-hot-key", Verb, "the rate of those callers with CombineUpdates", 1),
-        new("links-combined-hot-key-longest", Verb, "their longest call with CombineUpdates", 1.5, IsCeiling: true),
         new("links-put", Verb, "median latency of a put through a follower, over etcd's", 0.75, IsCeiling: true),
         new("links-reads-leader", Verb, "reads/s beside a follower's writes, with delegate-commits over without", 0.9),
         new("links-reads-follower", Verb, "the same on the other follower", 0.9),
@@ -61,7 +59,7 @@ internal sealed class LinksBenchmark(
         foreach (string transport in _transports)
         {
             await PartAsync(
-                ["links-persist", "links-update", "links-hot-key", "links-combined-hot-key"],
+                ["links-persist", "links-update", "links-hot-key"],
                 () => ComparePostgresAsync(transport));
             await PartAsync([$"links-put-{transport}"], () => CompareEtcdAsync(transport));
         }
@@ -73,11 +71,11 @@ internal sealed class LinksBenchmark(
     }
 
     // Spreads the callers over the nodes, and checks that each update took effect once.
-    private static async Task<Calls> ContendAsync(CallerProcess[] nodes, string operation, TimeSpan duration)
+    private static async Task<Calls> ContendAsync(CallerProcess[] nodes, TimeSpan duration)
     {
         long before = await nodes[0].QueryAsync("hot-key");
         var calls = Calls.Merge(await Task.WhenAll(
-            nodes.Select((node, i) => node.CallAsync(operation, duration, (HotCallers + i) / nodes.Length))));
+            nodes.Select((node, i) => node.CallAsync("hot-key", duration, (HotCallers + i) / nodes.Length))));
         long added = await nodes[0].QueryAsync("hot-key") - before;
         return added == calls.Milliseconds.Length
             ? calls
@@ -164,20 +162,16 @@ internal sealed class LinksBenchmark(
             });
         }
 
-        foreach (string operation in new[] { "hot-key", "combined-hot-key" })
+        string rate = $"links-hot-key-{transport}", longest = $"links-hot-key-longest-{transport}";
+        await PartAsync([rate, longest], async () =>
         {
-            string rate = $"links-{operation}-{transport}", longest = $"links-{operation}-longest-{transport}";
-            await PartAsync([rate, longest], async () =>
-            {
-                var rounds = await TakeTurnsAsync(
-                    time => members.RunAsync(nodes => ContendAsync(nodes, operation, time)),
-                    time => ContendAsync([client], "hot-key", time));
-                AddRatio(rate, rounds, calls => calls.PerSecond(), "calls/s");
-                double ours = rounds.Max(round => round.Ours.Milliseconds.Max());
-                double peers = rounds.Max(round => round.Peer.Milliseconds.Max());
-                AddRatio(longest, [(ours, peers)], milliseconds => milliseconds, "ms");
-            });
-        }
+            var rounds = await TakeTurnsAsync(
+                time => members.RunAsync(nodes => ContendAsync(nodes, time)), time => ContendAsync([client], time));
+            AddRatio(rate, rounds, calls => calls.PerSecond(), "calls/s");
+            double ours = rounds.Max(round => round.Ours.Milliseconds.Max());
+            double peers = rounds.Max(round => round.Peer.Milliseconds.Max());
+            AddRatio(longest, [(ours, peers)], milliseconds => milliseconds, "ms");
+        });
     }
 
     private async Task CompareEtcdAsync(string transport)

@@ -40,9 +40,6 @@ internal sealed class MemberNode(IServiceProvider services, string name)
 
     private IActorRef Writer => field ??= _system.ActorOf(Ledger.PropsOf(name));
 
-    private HarmonyCollections Combining { get; } =
-        new(services.GetRequiredService<IHarmonyDb>(), new CollectionOptions { CombineUpdates = true });
-
     private IActorRef[] Writers =>
         field ??= [.. Enumerable.Range(0, 100).Select(i => _system.ActorOf(Ledger.PropsOf($"{name}-{i}")))];
 
@@ -103,7 +100,6 @@ internal sealed class MemberNode(IServiceProvider services, string name)
         "update-any" => IncrementAsync($"any-{Random.Shared.Next(10_000)}"),
         "read" => _collections.Open(Numbers).TryGetAsync(HotKey).AsTask(),
         "hot-key" => IncrementAsync(HotKey),
-        "combined-hot-key" => Combining.Open(Numbers).AddOrUpdateAsync(HotKey, 1, (_, count) => count + 1).AsTask(),
         "counter-add" => _collections.Open(Counter).AddAsync(1).AsTask(),
         "list-add" => _collections.Open(List).AddLastAsync(1).AsTask(),
         "transact" => _collections.TransactAsync(ReadTenAndWriteAsync),

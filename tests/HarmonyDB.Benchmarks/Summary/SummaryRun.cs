@@ -26,7 +26,7 @@ internal sealed record SummaryRun(string Name, string Command)
         new("reads-tls", $"{Reads} --tls on"),
         new("clients", $"{Clients},put-500-cpu,get-500-cpu --of etcd,dotnetty,this"),
         new("clients-tls", $"{Clients} --tls on"),
-        new("links", "links --only persist,update,hot-key,combined-hot-key,put"),
+        new("links", "links --only persist,update,hot-key,put"),
         new("trips", "links --rounds 9 --only trips"),
         new("leases", "read-leases --warm-up 15 --only read-follower,read-100,read-us,write-1,write-100"),
         new("failover", "read-leases --warm-up 1 --only fault-killed,fault-leader"),

@@ -35,9 +35,6 @@ internal static class Budgets
     /// <summary>The largest.</summary>
     public const int MaxTransactionReads = 4096;
 
-    /// <summary>Its transactions that stand in the stored line of one contended entry.</summary>
-    public const int TurnsPerLine = 16;
-
     /// <summary>The unsaved snapshots that a snapshot store keeps in memory. Further ones wait in a file.</summary>
     public const int SnapshotBytes = 64 << 20;
 

@@ -49,6 +49,9 @@ internal sealed record JournalCommit(TxnRequest Keys)
     /// <summary>The most streams that it appends to.</summary>
     public const int MaxStreams = 1024;
 
+    /// <summary>The most positions that it skips to reach <see cref="FirstPosition"/>.</summary>
+    public const int MaxSkippedPositions = 1 << 16;
+
     public IReadOnlyCollection<JournalGuard> Guards { get; init; } = [];
 
     /// <summary>Their events get consecutive positions in this order.</summary>
@@ -58,6 +61,15 @@ internal sealed record JournalCommit(TxnRequest Keys)
     public IReadOnlyCollection<JournalRuleStatus> Rules { get; init; } = [];
 
     public RuleUpdate? RuleUpdate { get; init; }
+
+    /// <summary>
+    /// The transactions that share it, each as its number of writes of single, ascending keys. Each gets a revision of
+    /// its own. Empty if all writes have one revision.
+    /// </summary>
+    public IReadOnlyList<uint> Steps { get; init; } = [];
+
+    /// <summary>The position of its first event, which the journal must not have reached; 0 for the next.</summary>
+    public long FirstPosition { get; init; }
 }
 
 /// <summary>Replaces the record of a rule, if that is as expected.</summary>

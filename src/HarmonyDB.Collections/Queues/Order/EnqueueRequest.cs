@@ -80,7 +80,7 @@ internal sealed class EnqueueRequest(QueueStore store)
         return new TxnRequest
         {
             Compares =
-                [TxnCompare.Unchanged(tailKey, tail?.ModRevision ?? 0), Turn.IsEmpty(Turn.LineOf(tailKey, keys.Lines))],
+                [TxnCompare.Unchanged(tailKey, tail?.ModRevision ?? 0), Turn.IsFree(Line.Of(tailKey, keys.Lines))],
             Success = [.. puts, Put(tailKey, KeyEncoding.Encode(last))],
         };
     }

@@ -6,7 +6,7 @@ namespace HarmonyDB.Collections;
 /// </summary>
 /// <remarks>
 /// The calls of one key stay together and in their order. If they do not fit into the request, or keep conflicting with
-/// another process, they are passed to the <see cref="UpdateCombiner"/>, where writers of a key take turns. So no
+/// another process, they are passed to a <see cref="CommitQueue"/>, where writers of a key take turns. So no
 /// backlog builds up here.
 /// </remarks>
 internal sealed class OrderedEnqueues(QueueStore store)
@@ -68,21 +68,21 @@ internal sealed class OrderedEnqueues(QueueStore store)
     // Returns the calls that were not written and still wait.
     private async Task<List<Call>> SendAsync(List<Call> calls)
     {
-        UpdateCombiner updates = store.Runner.Updates;
         var request = new EnqueueRequest(store);
         List<List<Call>> sent = [];
         foreach (List<Call> ofKey in calls.GroupBy(call => call.Tail, (_, same) => same.ToList(), ByteOrder.Instance))
         {
             byte[] tail = ofKey[0].Tail;
-            if (ofKey[0].Attempts++ < MaxAttempts && !updates.IsUpdating(tail) && !ofKey.Exists(call => call.Replaces)
+            var line = Line.Of(tail, store.Keys.Lines);
+            if (ofKey[0].Attempts++ < MaxAttempts && !store.Runner.IsUpdating(line)
+                && !ofKey.Exists(call => call.Replaces)
                 && request.TryAdd(tail, ofKey.ConvertAll(call => call.Item)))
             {
                 sent.Add(ofKey);
             }
             else
             {
-                ofKey.ForEach(call =>
-                    End(call, updates.RunAsync(tail, canBeWatched: false, call.Add, call.Token).AsTask()));
+                ofKey.ForEach(call => End(call, store.Runner.UpdateAsync(line, call.Add, call.Token).AsTask()));
             }
         }
 

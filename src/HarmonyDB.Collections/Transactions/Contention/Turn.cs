@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Numerics;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
@@ -8,37 +7,48 @@ namespace HarmonyDB.Collections;
 /// A transaction's place in the waiting lines of its keys, good for one attempt. A line is a range of tickets, ordered
 /// by revision. Turns only make contention fair: no result depends on them, so their failures are ignored.
 /// </summary>
+/// <remarks>
+/// In a line that it only writes, its ticket is passive: it waits for readers, and they for it, but it stops no other
+/// writer. Otherwise writers that never conflict would keep each other in line.
+/// </remarks>
 internal sealed class Turn
 {
-    /// <summary>The most lines that one transaction respects and joins.</summary>
-    public const int MaxLines = 4;
+    /// <summary>The most lines that one turn joins. Each takes two operations of a request.</summary>
+    public const int MaxLines = 60;
+
+    // It sorts after the type of any encoded id.
+    private const byte Passive = 0xFF;
 
     private const int MaxEvictedTickets = 1024;
 
     private readonly IHarmonyDb _database;
     private readonly TimeSpan _patience;
-    private readonly RangeRequest[] _lines;
+    private readonly Line[] _lines;
     private readonly Task<TxnResult> _joined;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TxnOperation[] _renewals;
     private long _began;
 
     /// <summary>Joins all lines at one revision, so that no two transactions wait for each other.</summary>
-    public Turn(IHarmonyDb database, IReadOnlyList<KeyRange> lines, TimeSpan patience)
+    public Turn(IHarmonyDb database, IReadOnlyList<Line> lines, TimeSpan patience)
     {
         byte[] id = KeyEncoding.Encode(Guid.NewGuid());
-        byte[][] tickets = [.. lines.Select(line => (byte[])[.. line.Start, .. id])];
         _database = database;
         _patience = patience;
-        _lines = [.. lines.Select(line => new RangeRequest(line.Start, line.End) { KeysOnly = true })];
+        _lines = [.. lines.OrderBy(line => line.Tickets.Start, ByteOrder.Instance)];
+        byte[][] tickets = Array.ConvertAll<Line, byte[]>(
+            _lines, line => line.IsRead ? [.. line.Tickets.Start, .. id] : [.. line.Tickets.Start, Passive, .. id]);
         Deletes = [.. tickets.Select(ticket => new DeleteRangeRequest(ticket))];
         PutRequest[] puts = [.. tickets.Select(ticket => new PutRequest(ticket, default))];
         _renewals = [.. puts.Select(IfExists)];
-        _joined = SendAsync([.. _lines, .. puts]);
+        _joined = SendAsync([.. _lines.Select(AwaitedIn), .. puts]);
     }
 
-    /// <summary>The writes that end the turn.</summary>
+    /// <summary>The writes that end the turn, in key order.</summary>
     public TxnOperation[] Deletes { get; }
+
+    /// <summary>Whether another ticket was ahead of it.</summary>
+    public bool HasWaited { get; private set; }
 
     // Both are well within the patience of those who wait.
     private TimeSpan MaxSharing => _patience / 4;
@@ -48,13 +58,15 @@ internal sealed class Turn
     // An attempt that hangs must not hold up the other writers until their timeouts.
     private TimeSpan MaxDuration => 5 * _patience;
 
-    /// <summary>The line of a key, under a prefix. Keys with the same hash share one.</summary>
-    public static KeyRange LineOf(byte[] key, byte[] prefix) =>
-        KeyRange.Of([.. prefix, .. KeyEncoding.Encode(key.Aggregate(0u, BitOperations.Crc32C))]);
+    /// <summary>The comparison that holds if a range has no ticket.</summary>
+    public static TxnCompare IsEmpty(KeyRange tickets) =>
+        TxnCompare.ModRevision(tickets.Start, TxnCompareResult.Less, 1) with { RangeEnd = tickets.End };
 
-    /// <summary>The comparison that holds if nobody waits in a line.</summary>
-    public static TxnCompare IsEmpty(KeyRange line) =>
-        TxnCompare.ModRevision(line.Start, TxnCompareResult.Less, 1) with { RangeEnd = line.End };
+    /// <summary>The comparison that holds if no reader waits in a line.</summary>
+    public static TxnCompare IsFree(Line line) => IsEmpty(ReadersOf(line));
+
+    /// <summary>Whether it has a ticket in a line.</summary>
+    public bool Holds(Line line) => Array.Exists(_lines, own => own.Tickets.Contains(line.Tickets.Start));
 
     /// <summary>Waits for the transactions ahead. It returns early after the timeout or a cancellation.</summary>
     public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -64,13 +76,21 @@ internal sealed class Turn
         try
         {
             TxnResult joined = await _joined.WaitAsync(limit.Token).ConfigureAwait(false);
+
+            // Another turn puts its tickets at one revision, and deletes them together.
+            HashSet<long> ended = [];
             for (int i = 0; i < _lines.Length; i++)
             {
                 IReadOnlyList<KeyValue> ahead = ((RangeResult)joined.Results[i]).KeyValues;
-                await WaitInLineAsync(_lines[i], ahead, joined.Header.Revision, limit.Token).ConfigureAwait(false);
+                if (ahead.Count > 0 && ended.Add(ahead.Max(ticket => ticket.CreateRevision)))
+                {
+                    HasWaited = true;
+                    await WaitInLineAsync(AwaitedIn(_lines[i]), ahead, joined.Header.Revision, limit.Token)
+                        .ConfigureAwait(false);
+                }
             }
         }
-        catch (Exception e) when (e is HarmonyException or OperationCanceledException)
+        catch (Exception e) when (e is HarmonyException or OperationCanceledException or ObjectDisposedException)
         {
             // The attempt goes ahead, and reports a failure that lasts.
         }
@@ -105,6 +125,14 @@ internal sealed class Turn
             await ((Task)_joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await ((Task)SendAsync(Deletes)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private static KeyRange ReadersOf(Line line) => line.Tickets with { End = [.. line.Tickets.Start, Passive] };
+
+    private static RangeRequest AwaitedIn(Line line)
+    {
+        KeyRange tickets = line.IsRead ? line.Tickets : ReadersOf(line);
+        return new(tickets.Start, tickets.End) { KeysOnly = true };
     }
 
     // A late renewal must not bring a ticket back.

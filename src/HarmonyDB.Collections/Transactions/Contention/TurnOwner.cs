@@ -3,8 +3,8 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Collections;
 
 /// <summary>
-/// Owns the turns of one transaction, or of the transactions that update one key one after another. Nothing else takes
-/// or ends a <see cref="Turn"/>. One call at a time.
+/// Owns the turns of a <see cref="CommitQueue"/> or of a projection's batch. Nothing else takes or ends a
+/// <see cref="Turn"/>. One call at a time.
 /// </summary>
 internal sealed class TurnOwner(IHarmonyDb database, TimeSpan patience)
 {
@@ -12,7 +12,7 @@ internal sealed class TurnOwner(IHarmonyDb database, TimeSpan patience)
     public Turn? Current { get; private set; }
 
     /// <summary>Joins the lines, and waits for the transactions ahead, at most for the timeout.</summary>
-    public async Task TakeAsync(IReadOnlyList<KeyRange> lines, TimeSpan timeout, CancellationToken token)
+    public async Task TakeAsync(IReadOnlyList<Line> lines, TimeSpan timeout, CancellationToken token)
     {
         Current = new Turn(database, lines, patience);
         await Current.WaitAsync(timeout, token).ConfigureAwait(false);

@@ -113,7 +113,7 @@ internal readonly struct CallerRights
     private AuthRefusal? CheckCommit(CommitCommand commit, TreeView leaseKeys)
     {
         ReadOnlySpan<byte> journal = commit.Journal.Span;
-        bool reads = commit.Guards.Count > 0 || !commit.WritesJournal;
+        bool reads = commit.Guards.Count > 0 || commit is { UsesJournal: true, WritesJournal: false };
         return (reads ? CheckJournal(journal, writes: false) : null)
             ?? (commit.WritesJournal ? CheckJournal(journal, writes: true) : null)
             ?? (commit.Txn is { } txn ? CheckTxn(txn, leaseKeys) : null);

@@ -24,7 +24,8 @@ internal readonly struct CommitCheck(
     /// <remarks>A conflict comes first, so that a writer recognizes an earlier attempt that was stored.</remarks>
     public StreamResult Run()
     {
-        StreamResult result = CheckAppends() ?? CheckRules() ?? CheckGuards() ?? CheckRoom() ?? new();
+        StreamResult? result = CheckAppends() ?? CheckRules() ?? CheckGuards() ?? CheckPosition() ?? CheckRoom();
+        result ??= new();
         result.Position = _counters?.Position ?? 0;
         return result;
     }
@@ -83,6 +84,13 @@ internal readonly struct CommitCheck(
 
         return null;
     }
+
+    private StreamResult? CheckPosition() =>
+        commit.FirstPosition == 0
+        || commit.FirstPosition - 1 - Math.Max(_counters?.End ?? 0, restores.Floor)
+            is >= 0 and <= Client.JournalCommit.MaxSkippedPositions
+            ? null
+            : new StreamResult { Outcome = Outcome.GuardFailed };
 
     private StreamResult? CheckRoom() =>
         commit.WritesJournal && _counters is null && trees[StreamTree.Journals].Count >= StreamLayout.MaxJournals

@@ -124,6 +124,12 @@ internal sealed class EventStreamWriter
         BeginCommand();
         JournalRecord counters = _trees.Journal(commit.Journal.Span, creates: true)!;
         counters.Number = Math.Max(counters.Number, _floor);
+        if (commit.FirstPosition != 0)
+        {
+            MoveToEnd(new StreamKey(commit.Journal.Span), counters);
+            counters.Position = commit.FirstPosition - 1;
+        }
+
         foreach (StreamCommand command in commit.Appends)
         {
             StreamRecord stream = _index.Find(commit.Journal, counters, command.Stream.Span);

@@ -10,7 +10,7 @@ internal static class CommitApplier
     public static void Apply(
         CommitCommand commit, KeyspaceWriter keys, EventStreamWriter streams, CommandResult result)
     {
-        result.Commit = streams.Check(commit);
+        result.Commit = commit.UsesJournal ? streams.Check(commit) : new();
         if (result.Commit.Outcome != Outcome.Done)
         {
             return;
@@ -31,7 +31,14 @@ internal static class CommitApplier
                 return;
             }
 
-            Write(txn, keys);
+            if (commit.IsShared)
+            {
+                WriteSteps(commit, keys);
+            }
+            else
+            {
+                Write(txn, keys);
+            }
         }
 
         if (commit.WritesJournal)
@@ -78,22 +85,43 @@ internal static class CommitApplier
         return refusal;
     }
 
+    // Each step has its own revision, so history and watches show it as a transaction of its own.
+    private static void WriteSteps(CommitCommand commit, KeyspaceWriter keys)
+    {
+        OperationCommand[] writes = CommitLayout.WritesOf(commit);
+        int next = 0;
+        foreach (uint size in commit.Steps)
+        {
+            for (int end = next + (int)size; next < end; next++)
+            {
+                Write(writes[next], keys);
+            }
+
+            keys.EndCommand();
+        }
+    }
+
     private static void Write(TxnCommand txn, KeyspaceWriter keys)
     {
         for (int i = 0; i < txn.Success.Count; i++)
         {
-            switch (txn.Success[i])
-            {
-                case { Put: { } put }:
-                    keys.Put(put, previous: null);
-                    break;
-                case { DeleteRange: { } delete }:
-                    keys.DeleteRange(RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span), null);
-                    break;
-                case { Txn: { } inner }:
-                    Write(inner, keys);
-                    break;
-            }
+            Write(txn.Success[i], keys);
+        }
+    }
+
+    private static void Write(OperationCommand operation, KeyspaceWriter keys)
+    {
+        switch (operation)
+        {
+            case { Put: { } put }:
+                keys.Put(put, previous: null);
+                break;
+            case { DeleteRange: { } delete }:
+                keys.DeleteRange(RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span), null);
+                break;
+            case { Txn: { } inner }:
+                Write(inner, keys);
+                break;
         }
     }
 }

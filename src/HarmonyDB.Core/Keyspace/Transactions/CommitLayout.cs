@@ -25,7 +25,57 @@ internal static class CommitLayout
             return "a commit with a read, a previous value or a failure branch";
         }
 
-        return GuardsProblem(commit) ?? AppendsProblem(commit) ?? RulesProblem(commit);
+        return GuardsProblem(commit) ?? AppendsProblem(commit) ?? RulesProblem(commit) ?? StepsProblem(commit);
+    }
+
+    /// <summary>Its puts and deletes, in their order.</summary>
+    public static OperationCommand[] WritesOf(CommitCommand commit) =>
+        commit.Txn is { } txn ? [.. CommandSpace.Operations(txn)] : [];
+
+    private static string? StepsProblem(CommitCommand commit)
+    {
+        if (!commit.IsShared)
+        {
+            return null;
+        }
+
+        ReadOnlySpan<OperationCommand> rest = WritesOf(commit);
+        if (commit.Steps.Sum(static size => (long)size) != rest.Length)
+        {
+            return "steps that do not add up to its writes";
+        }
+
+        foreach (int size in commit.Steps.Select(static size => (int)size))
+        {
+            if (!AreSingleAscendingKeys(rest[..size]))
+            {
+                return "a step with a range, a put that keeps a value or a lease, or keys that do not ascend";
+            }
+
+            rest = rest[size..];
+        }
+
+        return null;
+    }
+
+    // A put that keeps something depends on the steps before it, while all checks come before the first write.
+    private static bool AreSingleAscendingKeys(ReadOnlySpan<OperationCommand> step)
+    {
+        ReadOnlySpan<byte> last = [];
+        foreach (OperationCommand write in step)
+        {
+            ReadOnlySpan<byte> key = (write.Put?.Key ?? write.DeleteRange.Key).Span;
+            if (write.DeleteRange is { RangeEnd.IsEmpty: false }
+                || write.Put is { IgnoreValue: true } or { IgnoreLease: true }
+                || key.SequenceCompareTo(last) <= 0)
+            {
+                return false;
+            }
+
+            last = key;
+        }
+
+        return true;
     }
 
     private static bool OnlyWrites(TxnCommand txn) => txn.Failure.Count == 0 && txn.Success.All(
@@ -78,6 +128,11 @@ internal static class CommitLayout
             {
                 return problem;
             }
+        }
+
+        if (commit.FirstPosition < 0 || commit is { FirstPosition: > 0, Appends.Count: 0 })
+        {
+            return $"the first position {commit.FirstPosition}";
         }
 
         return commit.Appends.Count > JournalCommit.MaxStreams

@@ -16,6 +16,8 @@ internal static class CommitEncoding
         Guards = { commit.Guards.Select(ToWire) },
         Appends = { commit.Appends.Select(append => ToWire(append, journal)) },
         Rules = { commit.Rules.Select(ToEntry) },
+        Steps = { commit.Steps },
+        FirstPosition = commit.FirstPosition,
         RuleChange = commit.RuleUpdate is not { } update ? null : new RuleChange
         {
             Expected = update.Expected is null ? null : ToEntry(update.Expected),

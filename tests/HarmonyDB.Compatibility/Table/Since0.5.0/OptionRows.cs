@@ -69,8 +69,7 @@ internal sealed class OptionRows() : RowSet("0.5.0")
             async scope => await scope.Open(Visits).AddOrUpdateAsync(key, 1, (_, count) => count + 1),
             ReadConsistency.Local));
 
-        var combined = new HarmonyCollections(Db, new CollectionOptions { CombineUpdates = true }).Open(Visits);
-        yield return Increments("combined", key => combined.AddOrUpdateAsync(key, 1, (_, count) => count + 1).AsTask());
+        yield return Increments("combined", key => visits.AddOrUpdateAsync(key, 1, (_, count) => count + 1).AsTask());
 
         Task AbortAsync() => Collections.TransactAsync(async _ =>
         {

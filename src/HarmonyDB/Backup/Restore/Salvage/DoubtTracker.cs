@@ -154,8 +154,11 @@ internal sealed class DoubtTracker(DraftStore draft, Doubts doubts)
         isUnsure |= sure.Length < commit.Guards.Count
             || doubts.Rules
             || (commit.RuleChange is { NeedsNoStreams: true } && doubts.Streams.Overlaps(journal))
+            || (commit.FirstPosition != 0 && IsShifted(commit.Journal))
             || IsUnsure(operations, isLeaseUnsure)
             || commit.Appends.Any(IsUnsure);
+
+        commit.FirstPosition = IsShifted(commit.Journal) ? 0 : commit.FirstPosition;
 
         commit.Guards.Clear();
         commit.Guards.AddRange(sure);

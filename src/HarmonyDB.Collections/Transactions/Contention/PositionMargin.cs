@@ -1,0 +1,18 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// How many positions a shared commit leaves to the journal's other writers, if it must fix those of its own events in
+/// advance. It is 0 while there are none. Pure.
+/// </summary>
+internal sealed class PositionMargin
+{
+    public long Positions { get; private set; }
+
+    /// <param name="lacking">How many more positions the last commit would have needed.</param>
+    public void Widen(long lacking) =>
+        Positions = Math.Min((2 * (Positions + lacking)) + 8, JournalCommit.MaxSkippedPositions);
+
+    public void Narrow() => Positions = Positions * 127 / 128;
+}
