@@ -32,7 +32,7 @@ public sealed class ContentionTests(SharedCluster shared)
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
 
-        Assert.Equal("write", await _link.TripsAsync(() =>
+        Assert.Equal("shared", await _link.TripsAsync(() =>
         {
             gate.SetResult();
             return last;
@@ -61,7 +61,7 @@ public sealed class ContentionTests(SharedCluster shared)
     }
 
     [Fact]
-    public async Task WaitingUpdates_ByDefault_ReachAWatchOneByOne_WithoutAConflict()
+    public async Task WaitingUpdates_ShareACommit_AndReachAWatchOneByOne()
     {
         var plain = new HarmonyCollections(_link.Database, Patient);
         await IncrementAsync(plain);
@@ -69,14 +69,22 @@ public sealed class ContentionTests(SharedCluster shared)
         await using var changes = shared.OnEachNode()[0].Open(_numbers).WatchAsync().GetAsyncEnumerator(limit.Token);
         await changes.MoveNextAsync();
 
-        string trips = await _link.TripsAsync(
-            () => Task.WhenAll(Enumerable.Range(0, 5).Select(_ => IncrementAsync(plain))));
+        TaskCompletionSource gate = await HoldAsync(() => IncrementAsync(plain));
+        Task waiting = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => IncrementAsync(plain)));
+        long revision = changes.Current.Revision;
 
-        Assert.Equal("write write write write write", trips);
+        string trips = await _link.TripsAsync(() =>
+        {
+            gate.SetResult();
+            return waiting;
+        });
+
+        Assert.Equal("shared", trips);
         for (int value = 2; value <= 6; value++)
         {
             await changes.MoveNextAsync();
-            Assert.Equal(value, changes.Current.Value);
+            Assert.Equal((value, true), (changes.Current.Value, changes.Current.Revision > revision));
+            revision = changes.Current.Revision;
         }
     }
 
@@ -245,7 +253,9 @@ public sealed class ContentionTests(SharedCluster shared)
     private Task<int> IncrementAsync(HarmonyCollections collections) =>
         collections.Open(_numbers).AddOrUpdateAsync(1, 1, (_, old) => old + 1).AsTask();
 
-    private async Task<int> TicketsAsync() => (await shared.KeysAsync(_numbers.Name, "w/")).Count;
+    // The tickets of one turn count once.
+    private async Task<int> TicketsAsync() =>
+        (await shared.KeysAsync(_numbers.Name, "w/")).DistinctBy(ticket => ticket.CreateRevision).Count();
 
     private async Task<Turn> TakeTurnAsync()
     {

@@ -15,6 +15,9 @@ public class CountedDatabase : DispatchProxy
     /// <summary>Each write waits for this before it is sent.</summary>
     public Func<TxnRequest, Task> BeforeWrite { get; set; } = _ => Task.CompletedTask;
 
+    /// <summary>Sends each commit that transactions share.</summary>
+    internal Func<Func<Task<JournalCommitResult>>, Task<JournalCommitResult>> SendShared { get; set; } = send => send();
+
     /// <summary>The revision that local reads see; 0 for the newest.</summary>
     public long LocalRevision { get; set; }
 
@@ -39,6 +42,8 @@ public class CountedDatabase : DispatchProxy
     {
         [RangeRequest read, CancellationToken token] => RangeAsync(read, token),
         [TxnRequest request, CancellationToken token] => TxnAsync(request, token),
+        [string journal] when targetMethod!.Name == nameof(IHarmonyDb.Streams) && _member is not null =>
+            CountedStreams.Of(_inner.Streams(journal), this),
         _ => targetMethod!.Invoke(_inner, BindingFlags.DoNotWrapExceptions, null, args, null),
     };
 
@@ -73,5 +78,31 @@ public class CountedDatabase : DispatchProxy
         return read?.Consistency == ReadConsistency.Local && LocalRevision > 0
             ? result with { Header = result.Header with { Revision = LocalRevision } }
             : result;
+    }
+
+    /// <summary>Records shared commits as "shared".</summary>
+    [System.Diagnostics.CodeAnalysis.SuppressMessage("Performance", "CA1852", Justification = "The proxy derives.")]
+    internal class CountedStreams : DispatchProxy
+    {
+        private IOwnStreams _inner = null!;
+        private CountedDatabase _owner = null!;
+
+        public static IEventStreams Of(IEventStreams inner, CountedDatabase owner)
+        {
+            var proxy = (CountedStreams)Create(typeof(IOwnStreams), typeof(CountedStreams));
+            (proxy._inner, proxy._owner) = (inner.Own(), owner);
+            return (IEventStreams)proxy;
+        }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        {
+            if (args is [JournalCommit { Steps.Count: > 0 } commit, CancellationToken token])
+            {
+                _owner._trips.Enqueue("shared");
+                return _owner.SendShared(() => _inner.CommitAsync(commit, token));
+            }
+
+            return targetMethod!.Invoke(_inner, BindingFlags.DoNotWrapExceptions, null, args, null);
+        }
     }
 }

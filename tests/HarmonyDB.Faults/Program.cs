@@ -5,6 +5,7 @@ using HarmonyDB.Faults.ClockSteps;
 using HarmonyDB.Faults.Collections;
 using HarmonyDB.Faults.Commits;
 using HarmonyDB.Faults.Connected;
+using HarmonyDB.Faults.Contention;
 using HarmonyDB.Faults.CrashImages;
 using HarmonyDB.Faults.Databases;
 using HarmonyDB.Faults.Dataless;
@@ -90,6 +91,9 @@ const string Usage = """
       commits       transactions that mix reads of entries, streams and tags on embedded and connected nodes, under
                     crashes and partitions; they must be strictly serializable
                     --rounds N (12)  --read-leases on|off (by the seed)  --seed N (random)
+      contention    transfers, a stock and unique names that 40 callers want at once, under crashes of leaders and
+                    applications; they must be strictly serializable
+                    --rounds N (12)  --seed N (random)
       lifecycle     restarts, moves, wipes, scales and restores the nodes of a sharded application, waiting only for
                     readiness; one database may serve, and no event may be lost
                     --rounds N (35)  --seed N (random)
@@ -228,6 +232,8 @@ try
         case "commits":
             return await CommitsRun.RunAsync(
                 arguments.Number("--rounds", 12, 0, 1_000), hasReadLeases, seed, stopping.Token);
+        case "contention":
+            return await ContentionRun.RunAsync(arguments.Number("--rounds", 12, 0, 1_000), seed, stopping.Token);
         case QueueWorker.Verb:
             return await QueueWorker.RunAsync(
                 arguments.Text("--members", "").Split(','),

@@ -121,8 +121,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         return RunAsync(body, plan, call, token);
     }
 
-    /// <summary>Whether updates of a key run or wait.</summary>
-    public bool IsUpdating(Line line) => Queues.IsBusy(line);
+    /// <inheritdoc cref="CommitQueues.CountWriters"/>
+    public int CountWriters(Line line) => Queues.CountWriters(line);
 
     /// <summary>Makes one attempt with a commit that was built without a transaction.</summary>
     /// <returns>False after a conflict, or if it is over a limit or not permitted. Nothing was written then.</returns>

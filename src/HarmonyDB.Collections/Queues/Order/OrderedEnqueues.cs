@@ -74,7 +74,7 @@ internal sealed class OrderedEnqueues(QueueStore store)
         {
             byte[] tail = ofKey[0].Tail;
             var line = Line.Of(tail, store.Keys.Lines);
-            if (ofKey[0].Attempts++ < MaxAttempts && !store.Runner.IsUpdating(line)
+            if (ofKey[0].Attempts++ < MaxAttempts && store.Runner.CountWriters(line) == 0
                 && !ofKey.Exists(call => call.Replaces)
                 && request.TryAdd(tail, ofKey.ConvertAll(call => call.Item)))
             {

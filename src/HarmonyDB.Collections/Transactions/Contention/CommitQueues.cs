@@ -39,12 +39,12 @@ internal sealed class CommitQueues(TransactionRunner runner)
         }
     }
 
-    /// <summary>Whether calls that update a line run or wait.</summary>
-    public bool IsBusy(Line line)
+    /// <summary>The number of queued calls that write a line, those in a commit included.</summary>
+    public int CountWriters(Line line)
     {
         lock (Gate)
         {
-            return _claims.GetValueOrDefault(line.Tickets.Start) is { Writers: > 0 };
+            return _claims.GetValueOrDefault(line.Tickets.Start)?.Writers ?? 0;
         }
     }
 

@@ -8,13 +8,13 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class SharedBodies(TransactionRunner runner, SharedCommit commit, QueuedCall[] calls)
 {
-    // The first callers wait for all later bodies, and so do other processes.
-    private static readonly TimeSpan MaxTime = TimeSpan.FromMilliseconds(50);
-
     private readonly Lock _gate = new();
     private int _added;
     private bool _isClosed;
     private bool _isInBody;
+
+    // The first callers wait for all later bodies, and so do other processes.
+    private TimeSpan MaxTime => runner.TurnPatience / 20;
 
     private TimeSpan SlowAfter => runner.TurnPatience / 4;
 
