@@ -181,16 +181,17 @@ public sealed class ContentionTests(SharedCluster shared)
     public async Task Turn_ServesTheCallsThatWaitedForIt_AndThenTheNextProcess()
     {
         var plain = new HarmonyCollections(_link.Database, Patient);
+        await plain.Open(_numbers).SetAsync(1, 0);
         Turn ahead = await TakeTurnAsync();
         Task<int>[] early = [IncrementAsync(plain), IncrementAsync(plain)];
         await Poll.UntilAsync("the early calls are in line", async () => await TicketsAsync() == 2);
         Task<int> rival = IncrementAsync(new HarmonyCollections(shared.Cluster.Members[1].Database, Patient));
         await Poll.UntilAsync("the rival is in line", async () => await TicketsAsync() == 3);
         Task<int>? late = null;
-        _link.BeforeWrite = _ =>
+        _link.SendShared = send =>
         {
             late ??= IncrementAsync(plain);
-            return Task.CompletedTask;
+            return send();
         };
 
         await ahead.EndAsync();

@@ -14,6 +14,9 @@ internal readonly record struct AttemptPlan(long Started, bool ReadsLocally)
     /// <inheritdoc cref="Transaction.ReadsNewestEvents"/>
     public bool ReadsNewestEvents { get; init; }
 
+    /// <summary>Whether a commit was denied, perhaps only for the waiting lines.</summary>
+    public bool SkipsLines { get; init; }
+
     /// <summary>Whether the last attempt wrote nothing. A barrier then spares it the check of its guards.</summary>
     public bool HasLostAsReader { get; init; }
 

@@ -3,12 +3,10 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>Runs transactions: commits each with its guards, and runs it again after a conflict.</summary>
+/// <summary>Runs transactions, and runs each again after a conflict: in a queue if others want its entries.</summary>
 internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions options)
 {
     private const int MaxBackoffMilliseconds = 256;
-    private const int MaxSmallCommitBytes = 512 << 10;
-    private const int MaxConcurrentGrants = 128;
 
     private static readonly TimeSpan MinPatience = TimeSpan.FromSeconds(30);
 
@@ -19,7 +17,6 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     private readonly ReadRoom _roomOfHandles = new(options.ReadRoomBytes, options.HeapHasSpace);
     private readonly ReadRoom _roomOfLargeBodies = new(1, options.HeapHasSpace);
     private readonly ValueForms _forms = new(database);
-    private readonly ExpiryLeases _leases = new(database, slack: 0.01);
     private volatile bool _areLinesDenied;
 
     public IHarmonyDb Database => database;
@@ -39,22 +36,12 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     public ReadConsistency Optimistic { get; } =
         database is IInPlaceDatabase ? ReadConsistency.Local : ReadConsistency.Linearizable;
 
-    /// <summary>Changes whenever the database has responded to a commit.</summary>
-    public int Progress { get; private set; }
-
     /// <summary>Whether it uses the stored lines. A short timeout could not outlast an abandoned ticket.</summary>
     public bool TakesTurns => options.TransactionTimeout > 2 * TurnPatience && !_areLinesDenied;
 
-    public LineGuards LineGuards { get; } = new(database, options.Scheduler.Clock);
+    public Committer Committer { get; } = new(database, new LineGuards(database, options.Scheduler.Clock));
 
     private CommitQueues Queues => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
-
-    // A gRPC server rejects a much larger message before it parses it, and with another status.
-    public static bool IsOverALimit(HarmonyException e) => e is InvalidRequestException invalid
-        ? invalid.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations
-        : e is TooManyRequestsException { IsTransient: false };
-
-    public void NoteProgress() => Progress++;
 
     /// <summary>Whether the database takes a <see cref="SharedCommit"/>. It never throws.</summary>
     public async ValueTask<bool> CanShareAsync()
@@ -124,63 +111,6 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     /// <inheritdoc cref="CommitQueues.CountWriters"/>
     public int CountWriters(Line line) => Queues.CountWriters(line);
 
-    /// <summary>Makes one attempt with a commit that was built without a transaction.</summary>
-    /// <returns>False after a conflict, or if it is over a limit or not permitted. Nothing was written then.</returns>
-    public async ValueTask<bool> TryCommitAsync(TxnRequest request, CancellationToken token)
-    {
-        token.ThrowIfCancellationRequested();
-        long started = Stopwatch.GetTimestamp();
-        string outcome = "failed";
-        try
-        {
-            bool isCommitted =
-                CommitRequest.HasCommitted(await database.TxnAsync(request, token).ConfigureAwait(false));
-            Progress++;
-            outcome = isCommitted ? "committed" : "conflict";
-            if (isCommitted)
-            {
-                CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(started));
-            }
-
-            return isCommitted;
-        }
-        catch (HarmonyException e) when (IsOverALimit(e) || e is AuthException { Reason: AuthRefusal.PermissionDenied })
-        {
-            return false;
-        }
-        finally
-        {
-            CollectionMetrics.Commit(outcome);
-        }
-    }
-
-    /// <summary>Returns a lease for each time to live of an attempt; null if nothing expires.</summary>
-    public async ValueTask<Dictionary<TimeSpan, long>?> LeasesForAsync(
-        Transaction tx, CancellationToken cancellationToken)
-    {
-        if (tx.Writes.MeasureExpiring() is not { } sizes)
-        {
-            return null;
-        }
-
-        // An entry, its deadline and its index entries have one time to live, and so get the same lease.
-        // Grants that are requested together share log entries.
-        Dictionary<TimeSpan, long> leases = [];
-        foreach (TimeSpan[] times in sizes.Keys.Chunk(MaxConcurrentGrants))
-        {
-            LeaseResult[] granted = await Task
-                .WhenAll(times.Select(
-                    time => _leases.GrantAsync(tx.LeaseTimeFor(time), sizes[time].Keys, sizes[time].Bytes)))
-                .WaitAsync(cancellationToken).ConfigureAwait(false);
-            for (int i = 0; i < times.Length; i++)
-            {
-                leases[times[i]] = granted[i].Id;
-            }
-        }
-
-        return leases;
-    }
-
     // The timeout is for conflicts, and so leaves out the waits in a burst.
     private static long TimeoutStart(AttemptPlan plan) =>
         plan.Started + (long)((plan.Admission?.Waited.TotalSeconds ?? 0) * Stopwatch.Frequency);
@@ -237,6 +167,12 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
             if (outcome == AttemptOutcome.Committed)
             {
+                // Only now is it clear that the denial was for the lines.
+                if (plan.SkipsLines)
+                {
+                    _areLinesDenied = true;
+                }
+
                 Finish(tx, plan);
             }
 
@@ -260,7 +196,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             }
 
             // What the attempt has read no longer counts, so it must not stay in memory.
-            plan = plan.After(tx);
+            plan = plan.After(tx) with { SkipsLines = plan.SkipsLines || outcome == AttemptOutcome.LinesDenied };
             tx = null;
             result = default;
 
@@ -346,7 +282,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
         // The last attempt of a call does not give way. Nor does one that a queue's running body waits for.
         bool givesWay = tx.Slot.Kind != SlotKind.Late && !QueuedCall.IsNested;
-        bool usesLines = (givesWay && TakesTurns) || tx.Slot.Turn is not null;
+        bool usesLines = !plan.SkipsLines && ((givesWay && TakesTurns) || tx.Slot.Turn is not null);
         try
         {
             token.ThrowIfCancellationRequested();
@@ -366,7 +302,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             snapshot.Admission?.SetBusy(true);
             if (!tx.HasWrites)
             {
-                bool isCurrent = await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
+                bool isCurrent = await Committer.ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
                 return (isCurrent ? AttemptOutcome.OnlyRead : AttemptOutcome.Conflict, result);
             }
 
@@ -375,7 +311,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                 return (AttemptOutcome.Deferred, default);
             }
 
-            bool isCommitted = await TryCommitAsync(tx, snapshot, usesLines, token).ConfigureAwait(false);
+            bool isCommitted = await Committer.TryCommitAsync(tx, snapshot, usesLines, token).ConfigureAwait(false);
             return (isCommitted ? AttemptOutcome.Committed : AttemptOutcome.Conflict, result);
         }
         catch (CompactedRevisionException) when (TimeLeft(TimeoutStart(plan)) > TimeSpan.Zero)
@@ -385,14 +321,12 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         catch (AuthException e) when (
             e.Reason == AuthRefusal.PermissionDenied && !isInBody && usesLines && !tx.Lines.IsEmpty)
         {
-            // A denial of anything else recurs without them.
-            _areLinesDenied = true;
             return (AttemptOutcome.LinesDenied, default);
         }
         catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
         {
             // The exception counts only if it follows from current data.
-            if (await ConfirmAsync(tx, snapshot, token).ConfigureAwait(false))
+            if (await Committer.ConfirmAsync(tx, snapshot, token).ConfigureAwait(false))
             {
                 throw;
             }
@@ -402,97 +336,6 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         finally
         {
             call?.EndBody();
-        }
-    }
-
-    // Whether an attempt without a commit has read current data. A request with only guards is a linearizable read.
-    private async ValueTask<bool> ConfirmAsync(Transaction tx, SnapshotReader snapshot, CancellationToken token)
-    {
-        tx.HasEndedAsReader = true;
-        if (tx.Journal is { } journal && (journal.Reader.Guards.All.Count > 0 || journal.Rules.Count > 0))
-        {
-            return await JournalCommits.ConfirmAsync(tx, snapshot, token).ConfigureAwait(false);
-        }
-
-        if (!tx.MayBeStale || snapshot.Revision == 0)
-        {
-            return true;
-        }
-
-        List<TxnCompare> guards = tx.Reads.ToGuards(snapshot.Revision);
-        return !tx.Reads.IsOverLimit && guards.Count <= CommitRequest.MaxPlainGuards
-            && (await (snapshot.Admission?.ReadAsync(ReadAsync, token) ?? ReadAsync()).ConfigureAwait(false)).Succeeded;
-
-        Task<TxnResult> ReadAsync() => database.TxnAsync(CommitRequest.Of(guards, []), token);
-    }
-
-    private TxnRequest ToRequest(
-        Transaction tx, SnapshotReader snapshot, Dictionary<TimeSpan, long>? leases, bool usesLines)
-    {
-        TxnOperation[] writes = tx.Writes.ToOperations(leases);
-        List<TxnCompare> guards = tx.Reads.ToGuards(snapshot.Revision);
-
-        // Turns must not push a commit over a limit.
-        bool hasRoom = usesLines && writes.Length < Transaction.MaxWrites && tx.WriteBytes <= MaxSmallCommitBytes;
-        if (hasRoom && tx is { Slot.Turn: { } ending, TurnUse: not TurnUse.Kept }
-            && guards.Count < CommitRequest.MaxPlainGuards)
-        {
-            tx.TurnUse = TurnUse.EndedByCommit;
-            writes = [.. writes, .. ending.Deletes];
-        }
-
-        if (hasRoom)
-        {
-            LineGuards.AddTo(guards, tx.Lines, tx.Slot.Turn, isQueued: tx.Slot.Kind == SlotKind.Alone);
-        }
-
-        TxnRequest request = CommitRequest.Of(guards, writes);
-        return request with
-        {
-            Ticket = snapshot.Admission?.TicketFor(tx.WriteBytes),
-            Class = CommitRequest.ClassOf(request, tx.Journal is { AddsEvents: true }),
-        };
-    }
-
-    private async ValueTask<bool> TryCommitAsync(
-        Transaction transaction, SnapshotReader snapshot, bool usesLines, CancellationToken token)
-    {
-        string outcome = "failed";
-        try
-        {
-            transaction.ThrowIfTooLarge();
-            Dictionary<TimeSpan, long>? leases = await LeasesForAsync(transaction, token).ConfigureAwait(false);
-            TxnRequest request = ToRequest(transaction, snapshot, leases, usesLines);
-            bool isCommitted = transaction.Journal is { } journal
-                ? await JournalCommits.TryCommitAsync(
-                    journal, request, onlyConfirms: false, token).ConfigureAwait(false)
-                : CommitRequest.HasCommitted(await database.TxnAsync(request, token).ConfigureAwait(false));
-            Progress++;
-            outcome = isCommitted ? "committed" : "conflict";
-            if (!isCommitted)
-            {
-                LineGuards.NoteLoss();
-            }
-
-            return isCommitted;
-        }
-        catch (LeaseException e) when (e.Reason == LeaseRefusal.NotFound)
-        {
-            _leases.Clear();
-            outcome = "conflict";
-            return false;
-        }
-        catch (HarmonyException e) when (IsOverALimit(e))
-        {
-            string events = transaction.Journal is { AddsEvents: true } ? " and its events" : "";
-            throw new TransactionTooLargeException(
-                $"The transaction writes {transaction.WriteBytes} bytes in {transaction.Writes.Count} keys{events}, "
-                + $"which is over harmony.limits.max-request-bytes or max-txn-operations: {e.Message.TrimEnd('.')}.",
-                e);
-        }
-        finally
-        {
-            CollectionMetrics.Commit(outcome);
         }
     }
 }

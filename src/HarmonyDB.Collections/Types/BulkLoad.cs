@@ -81,7 +81,7 @@ internal sealed class BulkLoad(
     private async ValueTask<bool> TryCommitAsync(TxnRequest insert, Task previous, CancellationToken token)
     {
         await previous.ConfigureAwait(false);
-        bool isCommitted = await runner.TryCommitAsync(insert, token).ConfigureAwait(false);
+        bool isCommitted = await runner.Committer.TryCommitAsync(insert, token).ConfigureAwait(false);
         _inserts.GuardsRanges &= isCommitted;
         _expectsNewKeys |= isCommitted;
         return isCommitted;

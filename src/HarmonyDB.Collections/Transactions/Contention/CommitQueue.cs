@@ -174,14 +174,14 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
         TimeSpan patience = (hadTurn ? 5 : 3) * runner.TurnPatience;
         while (!attempt.IsCompleted)
         {
-            int progress = runner.Progress;
+            int progress = runner.Committer.Progress;
             await runner.Scheduler.AfterAsync(attempt).WaitAsync(patience)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (call.Admission is { WaitsForRoom: true })
             {
                 HasWaitedForRoom = true;
             }
-            else if (!attempt.IsCompleted && (call.IsInBody || runner.Progress == progress))
+            else if (!attempt.IsCompleted && (call.IsInBody || runner.Committer.Progress == progress))
             {
                 // A commit only waits behind a burst for as long as others get through.
                 Settle(AttemptOutcome.Failed, default);

@@ -101,7 +101,7 @@ internal sealed class SharedCommit
         try
         {
             operations = writes
-                ? tx.Writes.ToOperations(await _runner.LeasesForAsync(tx, default).ConfigureAwait(false))
+                ? tx.Writes.ToOperations(await _runner.Committer.LeasesForAsync(tx, default).ConfigureAwait(false))
                 : [];
             if (tx.Journal is { } journal && !_appends.TryAdd(journal, writes, Reader.Journal))
             {
@@ -137,9 +137,9 @@ internal sealed class SharedCommit
         {
             IOwnStreams streams = _appends.Streams ?? _runner.Database.Streams().Own();
             outcome = Judge(await streams.CommitAsync(ToCommit(keepsTurn), default).ConfigureAwait(false));
-            _runner.NoteProgress();
+            _runner.Committer.NoteProgress();
         }
-        catch (HarmonyException e) when (TransactionRunner.IsOverALimit(e) || IsRefusal(e))
+        catch (HarmonyException e) when (Committer.IsOverALimit(e) || IsRefusal(e))
         {
             outcome = SharedOutcome.Refused;
         }
@@ -209,7 +209,7 @@ internal sealed class SharedCommit
         List<TxnCompare> guards = _reads.ToGuards(_revision);
         if (_runner.TakesTurns)
         {
-            _runner.LineGuards.AddTo(guards, _lines, _turn, isQueued: true);
+            _runner.Committer.LineGuards.AddTo(guards, _lines, _turn, isQueued: true);
         }
 
         TurnUse = keepsTurn ? TurnUse.Kept : TurnUse.EndedByCommit;
@@ -237,7 +237,7 @@ internal sealed class SharedCommit
                 _margin.Widen(result.Position + 1 - _appends.FirstPosition);
             }
 
-            _runner.LineGuards.NoteLoss();
+            _runner.Committer.LineGuards.NoteLoss();
             return isOutrun ? SharedOutcome.Outrun : SharedOutcome.Conflict;
         }
 
