@@ -28,19 +28,20 @@ public sealed class StarvationTests(SharedCluster shared)
         await victim.Open(_numbers).SetAsync(49, 0);
         await victim.Open(_counter).AddAsync();
         Task last = Task.CompletedTask;
-        int attempts = 0;
+        int attempts = 0, rivalRuns = 0;
 
         await victim.TransactAsync(async scope =>
         {
             Assert.InRange(++attempts, 1, 8);
             await RunVictimAsync(kind, scope);
-            await Concurrently(
-                () => Task.FromResult(last = rival.TransactAsync(other => RunRivalAsync(kind, other, attempts))));
+            await Concurrently(() => Task.FromResult(
+                last = rival.TransactAsync(other => RunRivalAsync(kind, other, ++rivalRuns))));
             await Poll.UntilAsync(
                 "the rival has won or waits", async () => last.IsCompleted || await CountTurnsAsync() == 2);
         });
 
         await last;
+        Assert.True(kind != "blind append" || rivalRuns == attempts, "An append that read nothing has run again.");
         await Poll.UntilAsync("no ticket is left", async () => await CountTurnsAsync() == 0);
     }
 
@@ -72,12 +73,12 @@ public sealed class StarvationTests(SharedCluster shared)
         }
     }
 
-    private Task RunRivalAsync(string kind, ICollectionScope scope, int attempt) => kind switch
+    private Task RunRivalAsync(string kind, ICollectionScope scope, int run) => kind switch
     {
         "blind append" => scope.Streams().AppendAsync(_stream, default).AsTask(),
         "counter" => scope.Open(_counter).AddAsync().AsTask(),
-        "blind set" => scope.Open(_numbers).SetAsync(49, attempt).AsTask(),
-        "scan" => scope.Open(_numbers).SetAsync(100 + attempt, 0).AsTask(),
+        "blind set" => scope.Open(_numbers).SetAsync(49, run).AsTask(),
+        "scan" => scope.Open(_numbers).SetAsync(100 + run, 0).AsTask(),
         _ => scope.Open(_numbers).AddOrUpdateAsync(49, 1, (_, old) => old + 1).AsTask(),
     };
 

@@ -170,6 +170,13 @@ internal sealed class JournalChanges
         }
     }
 
+    /// <summary>Makes the appends of this attempt in another one.</summary>
+    public void RepeatIn(Transaction next, IHarmonyDb database)
+    {
+        JournalChanges journal = next.In(database, Name);
+        _appended.ForEach(own => journal.Append(own.Stream, own.Data, own.Tags, hasPassedRules: false));
+    }
+
     /// <summary>Records that a rule runs in the rest of the calling async method.</summary>
     public void EnterRule() => RuleRunsIn.Value = this;
 

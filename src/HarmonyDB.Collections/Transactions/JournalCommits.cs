@@ -58,9 +58,8 @@ internal static class JournalCommits
         TxnRequest guards = CommitRequest.Of(tx.Reads.ToGuards(snapshot.Revision), []);
         try
         {
-            return await TryCommitAsync(
-                journal, guards with { Ticket = snapshot.Admission?.TicketFor(tx.WriteBytes) }, onlyConfirms: true, token)
-                .ConfigureAwait(false);
+            guards = guards with { Ticket = snapshot.Admission?.TicketFor(tx.WriteBytes) };
+            return await TryCommitAsync(journal, guards, onlyConfirms: true, token).ConfigureAwait(false);
         }
         catch (HarmonyException e) when (e.MayHaveHappened)
         {

@@ -70,6 +70,10 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
     public bool HasWrites => Writes.Count > 0 || Journal is { HasWrites: true };
 
+    /// <summary>Whether it appends events without a rule, and neither reads nor writes anything else.</summary>
+    public bool OnlyAppends => Reads.Count == 0 && Writes.Count == 0 && !HasEndedAsReader
+        && Journal is { StreamCount: > 0, Numbered: null, Recover: null, Reader.Guards.All.Count: 0 };
+
     /// <summary>The bytes of the keys, values and events that it writes.</summary>
     public long WriteBytes => Writes.Bytes + (Journal?.Bytes ?? 0);
 

@@ -186,6 +186,12 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                 throw new TransactionConflictException(attempt + (call?.Losses ?? 0), options.TransactionTimeout);
             }
 
+            // Appends that read nothing cannot be outdated, so their body runs only once.
+            if (call is null && tx.OnlyAppends && outcome != AttemptOutcome.Compacted)
+            {
+                body = Repeating(tx.Journal!, result!);
+            }
+
             // A reader usually succeeds with a barrier, or on one state of the journal.
             bool joins = call is not { IsQueued: true } && (!tx.HasEndedAsReader || attempt > 1) && !tx.Lines.IsEmpty
                 && !QueuedCall.IsNested && slot.Kind != SlotKind.Late;
@@ -212,6 +218,12 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             }
         }
     }
+
+    private Func<Transaction, ValueTask<T>> Repeating<T>(JournalChanges appends, T result) => next =>
+    {
+        appends.RepeatIn(next, database);
+        return new(result);
+    };
 
     private async ValueTask<Slot> WaitAsync(QueuedCall call, AttemptPlan plan)
     {
@@ -279,6 +291,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     {
         var snapshot = (SnapshotReader)tx.Reader;
         bool isInBody = true;
+        T? result = default;
 
         // The last attempt of a call does not give way. Nor does one that a queue's running body waits for.
         bool givesWay = tx.Slot.Kind != SlotKind.Late && !QueuedCall.IsNested;
@@ -296,7 +309,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                 call!.BeginBody();
             }
 
-            T result = await body(tx).ConfigureAwait(false);
+            result = await body(tx).ConfigureAwait(false);
             isInBody = false;
             call?.EndBody();
             snapshot.Admission?.SetBusy(true);
@@ -308,7 +321,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
             if (givesWay && tx.Slot.Kind == SlotKind.Outside && Queues.HasRivalOf(tx.Lines))
             {
-                return (AttemptOutcome.Deferred, default);
+                return (AttemptOutcome.Deferred, result);
             }
 
             bool isCommitted = await Committer.TryCommitAsync(tx, snapshot, usesLines, token).ConfigureAwait(false);
@@ -321,7 +334,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         catch (AuthException e) when (
             e.Reason == AuthRefusal.PermissionDenied && !isInBody && usesLines && !tx.Lines.IsEmpty)
         {
-            return (AttemptOutcome.LinesDenied, default);
+            return (AttemptOutcome.LinesDenied, result);
         }
         catch (Exception e) when (isInBody ? e != snapshot.Failure : e is TransactionTooLargeException)
         {

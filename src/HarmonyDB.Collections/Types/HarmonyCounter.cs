@@ -58,7 +58,9 @@ public sealed class HarmonyCounter
     /// <summary>Moves deltas into the state key. It conflicts only with another fold.</summary>
     internal async ValueTask<int> FoldAsync(Transaction tx)
     {
-        long sum = _stored.NumberOf(await _stored.GetStateAsync(tx, default).ConfigureAwait(false));
+        // It stands in no line, where adds would have to wait for it.
+        await _stored.OpenAsync(tx, null, default).ConfigureAwait(false);
+        long sum = _stored.NumberOf(await tx.GetAsync(_stored.Keys.State, default).ConfigureAwait(false));
         var deltas = new RangeCursor(tx, KeyRange.Of(_stored.Keys.Entries), guards: ScanGuards.None);
         List<byte[]> folded = [];
         while (folded.Count < MaxFoldDeltas && await deltas.NextAsync(default).ConfigureAwait(false) is { } delta)
@@ -75,7 +77,6 @@ public sealed class HarmonyCounter
 
         folded.ForEach(tx.Delete);
         tx.Put(_stored.Keys.State, StateCodec.Encode(sum));
-        tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines);
         return folded.Count;
     }
 
