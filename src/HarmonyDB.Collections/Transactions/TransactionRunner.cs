@@ -291,6 +291,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     {
         var snapshot = (SnapshotReader)tx.Reader;
         bool isInBody = true;
+        bool isInFlight = false;
         T? result = default;
 
         // The last attempt of a call does not give way. Nor does one that a queue's running body waits for.
@@ -319,9 +320,13 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
                 return (isCurrent ? AttemptOutcome.OnlyRead : AttemptOutcome.Conflict, result);
             }
 
-            if (givesWay && tx.Slot.Kind == SlotKind.Outside && Queues.HasRivalOf(tx.Lines))
+            if (givesWay && tx.Slot.Kind == SlotKind.Outside)
             {
-                return (AttemptOutcome.Deferred, result);
+                isInFlight = !Queues.HasRivalOf(tx.Lines) && Queues.InFlight.TryAdd(tx.Lines);
+                if (!isInFlight)
+                {
+                    return (AttemptOutcome.Deferred, result);
+                }
             }
 
             bool isCommitted = await Committer.TryCommitAsync(tx, snapshot, usesLines, token).ConfigureAwait(false);
@@ -349,6 +354,10 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         finally
         {
             call?.EndBody();
+            if (isInFlight)
+            {
+                Queues.InFlight.Remove(tx.Lines);
+            }
         }
     }
 }

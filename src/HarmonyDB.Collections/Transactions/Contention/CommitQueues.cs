@@ -20,6 +20,8 @@ internal sealed class CommitQueues(TransactionRunner runner)
     /// <summary>Guards all queues, and the places of their calls.</summary>
     public Lock Gate { get; } = new();
 
+    public UpdatesInFlight InFlight { get; } = new();
+
     private TimeProvider Clock => runner.Scheduler.Clock;
 
     /// <summary>Whether a commit would conflict with a queued call, and so is not worth sending.</summary>

@@ -75,7 +75,7 @@ internal sealed class SharedCommit
 
     /// <summary>Whether an attempt is of a kind and a size that may share a commit.</summary>
     public static bool CanHold(Transaction tx) =>
-        tx is { CommitsAlone: false, IsReplay: false, WriteBytes: <= MaxBytes, Reads.IsOverLimit: false }
+        tx is { IsReplay: false, WriteBytes: <= MaxBytes, Reads.IsOverLimit: false }
         && Math.Max(tx.Writes.Count, tx.Reads.Count) <= MaxKeys
         && (tx.Journal is null || SharedAppends.CanHold(tx.Journal));
 
@@ -91,7 +91,7 @@ internal sealed class SharedCommit
     /// <returns>False if the call must commit alone, where it also meets its own failures. Nothing is added.</returns>
     public async ValueTask<bool> TryAddAsync(QueuedCall call, Transaction tx)
     {
-        if (((SnapshotReader)tx.Reader).Failure is not null || !CanHold(tx))
+        if (((SnapshotReader)tx.Reader).Failure is not null || tx.CommitsAlone || !CanHold(tx))
         {
             return false;
         }

@@ -51,11 +51,15 @@ internal sealed class TouchedLines
 
     private Dictionary<(byte[] Prefix, uint Hash), LineUse>? _uses;
     private byte[][] _written = [];
+    private List<uint>? _updated;
 
     public bool IsEmpty => _uses is null;
 
     /// <summary>The prefixes under which it writes a line.</summary>
     public IReadOnlyList<byte[]> WrittenPrefixes => _written;
+
+    /// <summary>The hashes of the entries, streams and tags that it both reads and writes.</summary>
+    public ReadOnlySpan<uint> Updated => CollectionsMarshal.AsSpan(_updated);
 
     public IEnumerable<Line> All => _uses?.Select(use => Line.Of(use.Key.Hash, use.Key.Prefix, use.Value)) ?? [];
 
@@ -73,7 +77,13 @@ internal sealed class TouchedLines
     {
         if ((_uses ??= []).Count < MaxLines)
         {
-            CollectionsMarshal.GetValueRefOrAddDefault(_uses, (prefix, hash), out _) |= use;
+            ref LineUse known = ref CollectionsMarshal.GetValueRefOrAddDefault(_uses, (prefix, hash), out _);
+            if (known != LineUse.Updates && (known | use) == LineUse.Updates)
+            {
+                (_updated ??= []).Add(hash);
+            }
+
+            known |= use;
         }
 
         if ((use & LineUse.Writes) != 0 && Array.IndexOf(_written, prefix) < 0)
