@@ -186,6 +186,33 @@ public sealed class SharedCommitTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task IndependentCalls_ThatOnlyReadTheEntry_RunAtTheSameTime()
+    {
+        const int Readers = 20;
+        var allRun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int running = 0;
+        await HoldAsync();
+        Task readers = Task.WhenAll(Enumerable.Range(1, Readers).Select(own => Collections.TransactAsync(async _ =>
+        {
+            int seen = (await Numbers.TryGetAsync(Hot)).Value;
+            if (seen == 1 && Interlocked.Increment(ref running) == Readers)
+            {
+                allRun.SetResult();
+            }
+
+            await (seen == 1 ? allRun.Task : Task.CompletedTask);
+            await Numbers.SetAsync(own, seen);
+        })));
+        await Poll.UntilAsync(
+            "all are queued", () => Enumerable.Range(1, Readers).All(own => CountQueued(own) == 1));
+
+        _gate.SetResult();
+
+        await readers.WaitAsync(_patience / 8);
+        Assert.Equal(Readers + 1, await Numbers.ScanAsync().CountAsync(entry => entry.Value == 1));
+    }
+
+    [Fact]
     public async Task BodyThatAwaitsAnotherTransaction_DoesNotWaitForItself()
     {
         await Numbers.SetAsync(7, 0);
@@ -232,6 +259,9 @@ public sealed class SharedCommitTests(SharedCluster shared)
         }
     }
 
+    private int CountQueued(int key) =>
+        Collections.Runner.CountWriters(Line.Of(Stored.Entry(KeyEncoding.Encode(key)), Stored.Lines));
+
     private async Task<int> ReadHotAsync() =>
         (await new HarmonyCollections(shared.Database).Open(_numbers).TryGetAsync(Hot)).Value;
 
@@ -255,10 +285,8 @@ public sealed class SharedCommitTests(SharedCluster shared)
             await IncrementAsync(Hot);
             return await body(scope);
         }));
-        var line = Line.Of(Stored.Entry(KeyEncoding.Encode(Hot)), Stored.Lines);
         _queued++;
-        await Poll.UntilAsync(
-            "it is queued", () => call.IsCompleted || Collections.Runner.CountWriters(line) == _queued);
+        await Poll.UntilAsync("it is queued", () => call.IsCompleted || CountQueued(Hot) == _queued);
         Assert.False(call.IsCompleted, $"{call.Exception}");
         return call;
     }

@@ -11,17 +11,12 @@ internal sealed class Committer(IHarmonyDb database, LineGuards lineGuards)
 
     private readonly ExpiryLeases _leases = new(database, slack: 0.01);
 
-    /// <summary>Changes whenever the database has responded to a commit.</summary>
-    public int Progress { get; private set; }
-
     public LineGuards LineGuards => lineGuards;
 
     // A gRPC server rejects a much larger message before it parses it, and with another status.
     public static bool IsOverALimit(HarmonyException e) => e is InvalidRequestException invalid
         ? invalid.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations
         : e is TooManyRequestsException { IsTransient: false };
-
-    public void NoteProgress() => Progress++;
 
     /// <summary>Makes one attempt with a commit that was built without a transaction.</summary>
     /// <returns>False after a conflict, or if it is over a limit or not permitted. Nothing was written then.</returns>
@@ -34,7 +29,6 @@ internal sealed class Committer(IHarmonyDb database, LineGuards lineGuards)
         {
             bool isCommitted =
                 CommitRequest.HasCommitted(await database.TxnAsync(request, token).ConfigureAwait(false));
-            Progress++;
             outcome = isCommitted ? "committed" : "conflict";
             if (isCommitted)
             {
@@ -116,7 +110,6 @@ internal sealed class Committer(IHarmonyDb database, LineGuards lineGuards)
                 ? await JournalCommits.TryCommitAsync(
                     journal, request, onlyConfirms: false, token).ConfigureAwait(false)
                 : CommitRequest.HasCommitted(await database.TxnAsync(request, token).ConfigureAwait(false));
-            Progress++;
             outcome = isCommitted ? "committed" : "conflict";
             if (!isCommitted)
             {

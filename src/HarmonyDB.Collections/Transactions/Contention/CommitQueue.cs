@@ -2,7 +2,7 @@ namespace HarmonyDB.Collections;
 
 /// <summary>
 /// The transactions of one process that want the same entries. It has one commit under way, which the calls at its head
-/// share, and takes a <see cref="Turn"/> for that while other processes compete.
+/// share, or else several that do not conflict. It takes a <see cref="Turn"/> for them while other processes compete.
 /// </summary>
 /// <remarks>Only <see cref="Start"/> may be called without holding <see cref="CommitQueues.Gate"/>.</remarks>
 internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
@@ -14,14 +14,17 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
     private bool _hasMerged;
     private bool _isRunning;
     private bool _hasCommitted;
-    private bool _hasWaitedForTurn;
     private Line[][] _lastLines = [];
-    private Task<(AttemptOutcome Outcome, TurnUse Use)>? _alone;
+
+    // How many bodies the last shared commit had time for.
+    private int _sharedAtOnce = SharedCommit.MaxCalls;
 
     public int Count => _waiting.Count;
 
-    /// <summary>Whether calls wait, or another process was ahead at its last turn.</summary>
-    public bool IsContended => Count > 0 || _hasWaitedForTurn;
+    /// <summary>Whether another process was ahead at its last turn.</summary>
+    public bool HasWaitedForTurn { get; private set; }
+
+    public bool IsIdle => !_isRunning && Count == 0;
 
     /// <summary>This queue, or the one that has taken over its calls.</summary>
     public CommitQueue Current => _hasMerged ? _successor = _successor!.Current : this;
@@ -47,7 +50,7 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
     public void MergeInto(CommitQueue other)
     {
         _successor = other;
-        _hasMerged = !_isRunning && Count == 0;
+        _hasMerged = IsIdle;
     }
 
     /// <summary>Serves the calls that wait, unless it does so already. A first call gets its slot at once.</summary>
@@ -76,15 +79,15 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
             if (LinesForTurn() is [_, ..] lines)
             {
                 await _turns.TakeAsync(lines, runner.Timeout, default).ConfigureAwait(false);
-                _hasWaitedForTurn = _turns.Current!.HasWaited;
+                HasWaitedForTurn = _turns.Current!.HasWaited;
             }
 
             bool shares = Count > 1 && await runner.CanShareAsync().ConfigureAwait(false);
             await (Take(shares) switch
             {
-                [] => Task.CompletedTask,
-                [var only] => AwaitAloneAsync(only),
-                var calls => ShareAsync(calls),
+                ([], _) => Task.CompletedTask,
+                (var calls, null) => ShareAsync(calls),
+                var (calls, attempts) => AwaitAloneAsync(calls, attempts),
             }).ConfigureAwait(false);
         }
     }
@@ -125,7 +128,7 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
         lock (all.Gate)
         {
             if (_waiting.First?.Value is not { } head || _turns.Current is not null || !runner.TakesTurns
-                || !(_hasWaitedForTurn || head.Losses > 0))
+                || !(HasWaitedForTurn || head.Losses > 0))
             {
                 return [];
             }
@@ -138,24 +141,36 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
         return TurnLines.Choose(lines, lossesInTurn);
     }
 
-    // Calls join a commit only before its first read, which must not precede them.
-    private QueuedCall[] Take(bool shares)
+    // Calls join a commit only before its first read, which must not precede them. Those that run alone have attempts.
+    private (QueuedCall[] Calls, Task<AttemptEnd>[]? Attempts) Take(bool shares)
     {
         lock (all.Gate)
         {
             int limit = shares ? _waiting.First?.Value.MaxCalls ?? 0 : 1;
             QueuedCall[] calls = [.. _waiting.TakeWhile((call, i) => i < Math.Min(limit, call.MaxCalls))];
-            Array.ForEach(calls, call => _waiting.Remove(call.Place));
-            _lastLines = Array.ConvertAll(calls, call => call.Lines);
-            if (calls is [var only])
+
+            // The bodies of a shared commit run one at a time, which independent ones need not.
+            bool runAlone = calls.Length == 1;
+            if (Count > 1 && IndependentCalls.Among(_waiting) is { Count: > 1 } independent
+                && 4 * independent.Count >= 3 * Math.Min(calls.Length, _sharedAtOnce))
             {
-                only.Attempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                _alone = only.Attempt.Task;
-                only.Next.SetResult(new Slot(SlotKind.Alone, _turns.Current, KeepsTurn(), ReadsLocally(only)));
+                calls = [.. independent];
+                runAlone = true;
             }
 
-            return calls;
+            Array.ForEach(calls, call => _waiting.Remove(call.Place));
+            _lastLines = Array.ConvertAll(calls, call => call.Lines);
+            bool keepsTurn = calls.Length > 1 || KeepsTurn();
+            return (calls, runAlone ? Array.ConvertAll(calls, call => Admit(call, keepsTurn)) : null);
         }
+    }
+
+    private Task<AttemptEnd> Admit(QueuedCall call, bool keepsTurn)
+    {
+        call.Attempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task<AttemptEnd> attempt = call.Attempt.Task;
+        call.Next.SetResult(new Slot(SlotKind.Alone, _turns.Current, keepsTurn, ReadsLocally(call)));
+        return attempt;
     }
 
     // Passing a turn to another process takes a round trip, so the calls that have waited for this one all use it.
@@ -165,36 +180,36 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
     private bool ReadsLocally(QueuedCall head) =>
         _turns.Current is not null || (head.Losses == 0 && (_hasCommitted || head.KeepsOrder));
 
-    private async Task AwaitAloneAsync(QueuedCall call)
+    private async Task AwaitAloneAsync(QueuedCall[] calls, Task<AttemptEnd>[] attempts)
     {
-        Task<(AttemptOutcome Outcome, TurnUse Use)> attempt = _alone!;
         bool hadTurn = _turns.Current is not null;
+        Task ended = attempts is [var only] ? only : Task.WhenAll(attempts);
 
         // Longer than an attempt waits behind an abandoned ticket, and as long as a turn can last.
         TimeSpan patience = (hadTurn ? 5 : 3) * runner.TurnPatience;
-        while (!attempt.IsCompleted)
+        while (!ended.IsCompleted)
         {
-            int progress = runner.Committer.Progress;
-            await runner.Scheduler.AfterAsync(attempt).WaitAsync(patience)
+            await runner.Scheduler.AfterAsync(ended).WaitAsync(patience)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (call.Admission is { WaitsForRoom: true })
+            if (Array.Exists(calls, call => call.Admission is { WaitsForRoom: true }))
             {
                 HasWaitedForRoom = true;
             }
-            else if (!attempt.IsCompleted && (call.IsInBody || runner.Committer.Progress == progress))
+            else if (!ended.IsCompleted && calls.Index().All(c => attempts[c.Index].IsCompleted || c.Item.IsInBody))
             {
-                // A commit only waits behind a burst for as long as others get through.
+                // A commit ends by its own timeout, while a body may never end.
                 Settle(AttemptOutcome.Failed, default);
                 return;
             }
         }
 
-        (AttemptOutcome outcome, TurnUse use) = await attempt.ConfigureAwait(false);
-        Settle(outcome, use);
-        if (outcome == AttemptOutcome.Conflict && call.KeepsOrder && (hadTurn || !runner.TakesTurns))
+        // Several attempts leave it to the queue to end their turn.
+        (AttemptOutcome outcome, TurnUse use) = await attempts[0].ConfigureAwait(false);
+        Settle(outcome, calls.Length == 1 ? use : TurnUse.EndedAfterwards);
+        if (outcome == AttemptOutcome.Conflict && calls[0].KeepsOrder && (hadTurn || !runner.TakesTurns))
         {
             // Its rival takes no turns.
-            await runner.BackOffAsync(call.Losses, default).ConfigureAwait(false);
+            await runner.BackOffAsync(calls[0].Losses, default).ConfigureAwait(false);
         }
     }
 
@@ -203,6 +218,7 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
         Turn? turn = _turns.Current;
         var commit = new SharedCommit(runner, turn, ReadsLocally(calls[0]), _margin);
         (int count, bool isNextSlow) = await new SharedBodies(runner, commit, calls).RunAsync().ConfigureAwait(false);
+        _sharedAtOnce = count < calls.Length ? count : Math.Max(count, _sharedAtOnce);
         bool keepsTurn;
         lock (all.Gate)
         {
@@ -221,7 +237,6 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
         Settle(outcome == SharedOutcome.Committed ? AttemptOutcome.Committed : AttemptOutcome.Failed, commit.TurnUse);
         foreach (QueuedCall call in calls.AsSpan(0, count))
         {
-            call.HasRivals = true;
             Prepare(call, outcome, count, hadTurn: turn is not null);
         }
 
@@ -234,6 +249,11 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
             else
             {
                 AddFirst(calls.AsSpan(0, count));
+            }
+
+            if (outcome == SharedOutcome.Outrun)
+            {
+                all.NoteOutrun(this);
             }
         }
     }
@@ -254,7 +274,7 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
         call.MaxCalls = outcome switch
         {
             SharedOutcome.Refused => 1,
-            SharedOutcome.Outrun => Math.Max(1, call.MaxCalls / 2),
+            SharedOutcome.Outrun => Math.Max(1, call.MaxCalls / 4),
             SharedOutcome.Conflict when !hadTurn && runner.TakesTurns => call.MaxCalls,
             _ => Math.Max(1, count / 2),
         };

@@ -16,6 +16,7 @@ internal sealed class CommitQueues(TransactionRunner runner)
 
     private readonly Dictionary<byte[], Claim> _claims = new(ByteOrder.Instance);
     private long _sweptAt;
+    private CommitQueue? _outrun;
 
     /// <summary>Guards all queues, and the places of their calls.</summary>
     public Lock Gate { get; } = new();
@@ -66,6 +67,7 @@ internal sealed class CommitQueues(TransactionRunner runner)
             {
                 Claim claim = _claims.GetValueOrDefault(line.Tickets.Start) ?? (_claims[line.Tickets.Start] = new());
                 claim.Queue = IsUnused(claim) ? queue : claim.Queue;
+                claim.HasHadRivals |= line.ConflictsWith(claim.Use);
                 claim.Count(line, 1);
             }
 
@@ -102,7 +104,7 @@ internal sealed class CommitQueues(TransactionRunner runner)
     /// <summary>Ends the attempt that a call has made alone. It either keeps its place, or leaves.</summary>
     public void EndAttempt(QueuedCall call, AttemptOutcome outcome, TurnUse use, bool keepsPlace)
     {
-        TaskCompletionSource<(AttemptOutcome, TurnUse)> attempt = call.Attempt;
+        TaskCompletionSource<AttemptEnd> attempt = call.Attempt;
         call.IsQueued = keepsPlace;
         CommitQueue queue;
         lock (Gate)
@@ -119,7 +121,7 @@ internal sealed class CommitQueues(TransactionRunner runner)
             }
         }
 
-        attempt.SetResult((outcome, use));
+        attempt.SetResult(new(outcome, use));
         queue.Start();
     }
 
@@ -137,15 +139,31 @@ internal sealed class CommitQueues(TransactionRunner runner)
         {
             Claim claim = _claims[line.Tickets.Start];
             claim.Count(line, -1);
-            if (line is { IsRead: true, IsWritten: true } && (call.HasRivals || queue.IsContended))
+            if (line.Use == LineUse.Updates && (claim.HasHadRivals || queue.HasWaitedForTurn))
             {
                 claim.ContendedAt = Clock.GetTimestamp();
             }
 
+            claim.HasHadRivals &= claim.Use != LineUse.None;
             if (IsUnused(claim))
             {
                 _claims.Remove(line.Tickets.Start);
             }
+        }
+    }
+
+    /// <summary>
+    /// Merges the queues whose commits fix positions, since those would outrun each other. Hold <see cref="Gate"/>.
+    /// </summary>
+    public void NoteOutrun(CommitQueue queue)
+    {
+        if (_outrun?.Current is { IsIdle: false } other && other != queue)
+        {
+            queue.MergeInto(other);
+        }
+        else
+        {
+            _outrun = queue;
         }
     }
 
@@ -174,12 +192,13 @@ internal sealed class CommitQueues(TransactionRunner runner)
         CommitQueue? chosen = null;
         foreach (Line line in call.Claimed)
         {
-            if (RivalIn(line) is not { } rival || rival == chosen)
+            // Readers that keep losing to another process wait for one turn together.
+            Line wanted = call.LossesInTurn > 0 && line.IsRead ? line with { Use = LineUse.Updates } : line;
+            if (RivalIn(wanted) is not { } rival || rival == chosen)
             {
                 continue;
             }
 
-            call.HasRivals |= _claims[line.Tickets.Start].Writers > 0;
             (CommitQueue? shorter, chosen) = chosen?.Count >= rival.Count ? (rival, chosen) : (chosen, rival);
             shorter?.MergeInto(chosen);
         }
@@ -188,14 +207,13 @@ internal sealed class CommitQueues(TransactionRunner runner)
     }
 
     private CommitQueue? RivalIn(Line line) =>
-        _claims.GetValueOrDefault(line.Tickets.Start) is { } claim
-        && ((line.IsWritten && claim.Readers > 0) || (line.IsRead && claim.Writers > 0) || Lingers(claim))
+        _claims.GetValueOrDefault(line.Tickets.Start) is { } claim && (line.ConflictsWith(claim.Use) || Lingers(claim))
             ? claim.Queue.Current
             : null;
 
     private bool Lingers(Claim claim) => claim.ContendedAt is { } then && Clock.GetElapsedTime(then) < Linger;
 
-    private bool IsUnused(Claim claim) => claim is { Readers: 0, Writers: 0 } && !Lingers(claim);
+    private bool IsUnused(Claim claim) => claim.Use == LineUse.None && !Lingers(claim);
 
     private void Sweep()
     {
@@ -222,6 +240,11 @@ internal sealed class CommitQueues(TransactionRunner runner)
         public int Readers { get; private set; }
 
         public int Writers { get; private set; }
+
+        public LineUse Use => (Readers > 0 ? LineUse.Reads : default) | (Writers > 0 ? LineUse.Writes : default);
+
+        /// <summary>Whether two calls have conflicted over it since it was last free.</summary>
+        public bool HasHadRivals { get; set; }
 
         public long? ContendedAt { get; set; }
 

@@ -1,5 +1,3 @@
-using HarmonyDB.Client;
-
 namespace HarmonyDB.Collections;
 
 /// <summary>
@@ -8,11 +6,13 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class PositionMargin
 {
+    // The commits of two processes take each other's margins for events, and would drive them up without end.
+    private const int MaxPositions = 256;
+
     public long Positions { get; private set; }
 
     /// <param name="lacking">How many more positions the last commit would have needed.</param>
-    public void Widen(long lacking) =>
-        Positions = Math.Min((2 * (Positions + lacking)) + 8, JournalCommit.MaxSkippedPositions);
+    public void Widen(long lacking) => Positions = Math.Min((2 * (Positions + lacking)) + 8, MaxPositions);
 
-    public void Narrow() => Positions = Positions * 127 / 128;
+    public void Narrow() => Positions = Positions * 63 / 64;
 }

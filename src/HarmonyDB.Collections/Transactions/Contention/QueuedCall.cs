@@ -29,6 +29,9 @@ internal enum SlotKind
 internal readonly record struct Slot(
     SlotKind Kind, Turn? Turn = null, bool KeepsTurn = false, bool ReadsLocally = false);
 
+/// <summary>How an attempt has ended that a call has made alone, and what it has done with its turn.</summary>
+internal readonly record struct AttemptEnd(AttemptOutcome Outcome, TurnUse Use);
+
 /// <summary>A transaction in a <see cref="CommitQueue"/>. Its caller and its queue use it in turns.</summary>
 internal abstract class QueuedCall
 {
@@ -68,9 +71,6 @@ internal abstract class QueuedCall
     /// <summary>How many of those had a turn.</summary>
     public int LossesInTurn { get; private set; }
 
-    /// <summary>Whether it has met another call in a queue, so that more will probably follow.</summary>
-    public bool HasRivals { get; set; }
-
     public bool IsInBody => _isInBody;
 
     /// <summary>Whether its caller has yet to wait for <see cref="Next"/>. Only the caller uses it.</summary>
@@ -92,7 +92,7 @@ internal abstract class QueuedCall
     public TaskCompletionSource<Slot> Next { get; set; } = null!;
 
     /// <summary>Ends the queue's wait for an attempt that it makes alone.</summary>
-    public TaskCompletionSource<(AttemptOutcome Outcome, TurnUse Use)> Attempt { get; set; } = null!;
+    public TaskCompletionSource<AttemptEnd> Attempt { get; set; } = null!;
 
     /// <summary>Completes when its body no longer runs for a shared commit. It never fails.</summary>
     public Task SharedRun => Volatile.Read(ref _sharedRun);

@@ -137,7 +137,6 @@ internal sealed class SharedCommit
         {
             IOwnStreams streams = _appends.Streams ?? _runner.Database.Streams().Own();
             outcome = Judge(await streams.CommitAsync(ToCommit(keepsTurn), default).ConfigureAwait(false));
-            _runner.Committer.NoteProgress();
         }
         catch (HarmonyException e) when (Committer.IsOverALimit(e) || IsRefusal(e))
         {

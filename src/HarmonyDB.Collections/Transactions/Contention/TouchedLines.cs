@@ -42,6 +42,10 @@ internal readonly record struct Line(KeyRange Tickets, LineUse Use)
 
         return hash;
     }
+
+    /// <summary>Whether another transaction's use of the line may outdate this one's reads, or the reverse.</summary>
+    public bool ConflictsWith(LineUse other) =>
+        (IsWritten && (other & LineUse.Reads) != 0) || (IsRead && (other & LineUse.Writes) != 0);
 }
 
 /// <summary>The lines of what an attempt has read and written. Their keys are built only under contention.</summary>
