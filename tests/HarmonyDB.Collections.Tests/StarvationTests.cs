@@ -45,6 +45,30 @@ public sealed class StarvationTests(SharedCluster shared)
         await Poll.UntilAsync("no ticket is left", async () => await CountTurnsAsync() == 0);
     }
 
+    [Fact]
+    public async Task TurnThatIsKeptForTheNextCall_EndsWhenNoneComes()
+    {
+        HarmonyDictionary<int, int>[] processes =
+        [
+            .. shared.Cluster.Members.Select(member => new HarmonyCollections(member.Database, Patient).Open(_numbers)),
+        ];
+
+        for (int round = 0; round < 20; round++)
+        {
+            Task updates = Task.WhenAll(processes.Select(async (numbers, index) =>
+            {
+                for (int i = 0; i < 5 + index; i++)
+                {
+                    await numbers.AddOrUpdateAsync(0, 1, (_, old) => old + 1);
+                }
+            }));
+            await Poll.UntilAsync("no ticket is left", async () => updates.IsCompleted && await CountTurnsAsync() == 0);
+            await updates;
+        }
+
+        Assert.Equal(20 * (5 + 6 + 7), (await processes[0].TryGetAsync(0)).Value);
+    }
+
     private async Task RunVictimAsync(string kind, ICollectionScope scope)
     {
         HarmonyDictionary<int, int> numbers = scope.Open(_numbers);

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace HarmonyDB.Collections;
 
 /// <summary>
@@ -7,6 +9,9 @@ namespace HarmonyDB.Collections;
 /// <remarks>Only <see cref="Start"/> may be called without holding <see cref="CommitQueues.Gate"/>.</remarks>
 internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
 {
+    // A caller in a loop is back within this time after its commit.
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(5);
+
     private readonly LinkedList<QueuedCall> _waiting = [];
     private readonly TurnOwner _turns = runner.NewTurnOwner();
     private readonly PositionMargin _margin = new();
@@ -14,6 +19,9 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
     private bool _hasMerged;
     private bool _isRunning;
     private bool _hasCommitted;
+    private bool _hasWaitedForTurn;
+    private bool _expectsCalls;
+    private long _idleSince;
     private Line[][] _lastLines = [];
 
     // How many bodies the last shared commit had time for.
@@ -21,8 +29,8 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
 
     public int Count => _waiting.Count;
 
-    /// <summary>Whether another process was ahead at its last turn.</summary>
-    public bool HasWaitedForTurn { get; private set; }
+    /// <summary>Whether it has a turn, or another process was ahead at its last one.</summary>
+    public bool IsContended => _hasWaitedForTurn || _turns.Current is not null;
 
     public bool IsIdle => !_isRunning && Count == 0;
 
@@ -64,6 +72,7 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
             }
 
             _isRunning = true;
+            _expectsCalls = Stopwatch.GetElapsedTime(_idleSince) < MaxPause;
         }
 
         using (ExecutionContext.SuppressFlow())
@@ -79,7 +88,7 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
             if (LinesForTurn() is [_, ..] lines)
             {
                 await _turns.TakeAsync(lines, runner.Timeout, default).ConfigureAwait(false);
-                HasWaitedForTurn = _turns.Current!.HasWaited;
+                _hasWaitedForTurn = _turns.Current!.HasWaited;
             }
 
             bool shares = Count > 1 && await runner.CanShareAsync().ConfigureAwait(false);
@@ -113,11 +122,31 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
 
             _isRunning = false;
             HasWaitedForRoom = false;
-            _turns.Release();
+            _idleSince = Stopwatch.GetTimestamp();
+            if (successor is null && _turns.Current is not null && _expectsCalls)
+            {
+                _ = ReleaseAfterPauseAsync(_idleSince);
+            }
+            else
+            {
+                _turns.Release();
+            }
         }
 
         successor?.Start();
         return false;
+    }
+
+    private async Task ReleaseAfterPauseAsync(long idleSince)
+    {
+        await Task.Delay(MaxPause).ConfigureAwait(false);
+        lock (all.Gate)
+        {
+            if (!_isRunning && _idleSince == idleSince)
+            {
+                _turns.Release();
+            }
+        }
     }
 
     // The last commit's lines count too, since its callers will be back before the turn comes.
@@ -128,7 +157,7 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
         lock (all.Gate)
         {
             if (_waiting.First?.Value is not { } head || _turns.Current is not null || !runner.TakesTurns
-                || !(HasWaitedForTurn || head.Losses > 0))
+                || !(_hasWaitedForTurn || head.Losses > 0))
             {
                 return [];
             }
@@ -174,7 +203,10 @@ internal sealed class CommitQueue(TransactionRunner runner, CommitQueues all)
     }
 
     // Passing a turn to another process takes a round trip, so the calls that have waited for this one all use it.
-    private bool KeepsTurn() => _waiting.First?.Value is { } next && _turns.Current?.Covers(next.Joined) == true;
+    // So do those that follow without a pause, for a short time.
+    private bool KeepsTurn() => _turns.Current is { } turn
+        && ((_waiting.First?.Value is { } next && turn.Covers(next.Joined))
+            || ((_expectsCalls || Count > 0) && turn.IsInSlice));
 
     // A turn begins with a write or a watch event, after which the local store is recent enough. So does a commit.
     private bool ReadsLocally(QueuedCall head) =>

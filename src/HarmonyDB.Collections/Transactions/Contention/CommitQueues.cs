@@ -139,7 +139,7 @@ internal sealed class CommitQueues(TransactionRunner runner)
         {
             Claim claim = _claims[line.Tickets.Start];
             claim.Count(line, -1);
-            if (line.Use == LineUse.Updates && (claim.HasHadRivals || queue.HasWaitedForTurn))
+            if (line.Use == LineUse.Updates && (claim.HasHadRivals || queue.IsContended))
             {
                 claim.ContendedAt = Clock.GetTimestamp();
             }

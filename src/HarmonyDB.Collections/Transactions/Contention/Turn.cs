@@ -21,6 +21,8 @@ internal sealed class Turn
 
     private const int MaxEvictedTickets = 1024;
 
+    private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(20);
+
     private readonly IHarmonyDb _database;
     private readonly TimeSpan _patience;
     private readonly Line[] _lines;
@@ -49,6 +51,9 @@ internal sealed class Turn
 
     /// <summary>Whether another ticket was ahead of it.</summary>
     public bool HasWaited { get; private set; }
+
+    /// <summary>Whether it began so recently that calls which came later may use it too.</summary>
+    public bool IsInSlice => Stopwatch.GetElapsedTime(_began) < Slice;
 
     // Both are well within the patience of those who wait.
     private TimeSpan MaxSharing => _patience / 4;
