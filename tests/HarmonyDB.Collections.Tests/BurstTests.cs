@@ -112,7 +112,8 @@ public sealed class BurstTests(SharedCluster shared)
     [Fact]
     public async Task Updates_ThatWaitForRoom_KeepTheirOrder_AndSmallerOnesPass()
     {
-        CollectionOptions options = Tight with { TurnPatience = TimeSpan.FromSeconds(1) };
+        CollectionOptions options =
+            Tight with { TurnPatience = TimeSpan.FromSeconds(1), TransactionTimeout = TimeSpan.FromSeconds(8) };
         HarmonyDictionary<int, string> pages = await FillAsync(new(_link.Database, options), 1);
         await pages.LoadAsync(Enumerable.Range(1, 6).Select(i => KeyValuePair.Create(i, Page + Page)));
         var commits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -125,8 +126,8 @@ public sealed class BurstTests(SharedCluster shared)
         Task smaller = EditAsync(0);
         await Poll.UntilAsync("the smaller entry was read", () => edits == 6);
 
-        // A call leaves a stalled lane after three times that patience, on the real clock.
-        await Task.Delay(4 * options.TurnPatience);
+        // A queue gives up on a body after three times that patience, and a call on its queue after the timeout.
+        await Task.Delay(options.TransactionTimeout + options.TurnPatience);
         commits.SetResult();
         await Task.WhenAll([smaller, .. holders, .. appends]);
         Assert.Equal("0123456789", (await pages.ScanAsync().LastAsync()).Value[^10..]);
