@@ -127,6 +127,7 @@ public sealed class BurstTests(SharedCluster shared)
         await Poll.UntilAsync("the smaller entry was read", () => edits == 6);
 
         // A queue gives up on a body after three times that patience, and a call on its queue after the timeout.
+        // Both run on the real clock, and nothing shows that they have passed without effect.
         await Task.Delay(options.TransactionTimeout + options.TurnPatience);
         commits.SetResult();
         await Task.WhenAll([smaller, .. holders, .. appends]);

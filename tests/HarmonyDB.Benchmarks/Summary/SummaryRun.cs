@@ -32,7 +32,7 @@ internal sealed record SummaryRun(string Name, string Command)
         new("failover", "read-leases --warm-up 1 --only fault-killed,fault-leader"),
         new("collections", "collections --only update,queue,counter"),
         new("bulk", "collections --rounds 3 --only bulk"),
-        new("commits", "commits --seconds 1 --rounds 3 --warm-up 15"),
+        new("commits", "commits --seconds 1 --rounds 3 --warm-up 90"),
         new("rewrite", "journal --only rewrite"),
         new("move", "tests/scripts/samples/migration-benchmark.sh 1000000"),
         new("ordered", "ordered-queues"),
