@@ -126,6 +126,12 @@ public sealed partial class RaftNode
     /// </summary>
     internal bool MayClaimReads => _behavior is Leader { KnowsAllCommits: true };
 
+    /// <summary>
+    /// Whether a read that has everything up to <see cref="Commit"/> is linearizable without any message, because this
+    /// leader is a quorum by itself. A host shows this before any message too.
+    /// </summary>
+    internal bool ReadsAlone => MayClaimReads && Quorum.IsAlone(Configuration, Id);
+
     /// <summary>Whether it may give a <see cref="Testimony"/>. A host shows this before any message too.</summary>
     internal bool IsWitness => Role == Role.Follower && !Leader.IsNone && Configuration.IsVoter(Id) && !HasLostEntries;
 

@@ -136,6 +136,7 @@ internal sealed partial class Replica
         LeaseUntil = _node?.LeaseUntil,
         ReadLease = ReadLease,
         ClaimsReadsIn = _node is { MayClaimReads: true } && !IsHeld ? _node.Configuration : null,
+        ReadsAlone = _node is { ReadsAlone: true } && !IsHeld,
         IsWitness = _node is { IsWitness: true } && !IsHeld,
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
         SupportedVersions = _versions.Supported,

@@ -49,6 +49,9 @@ internal sealed record ReplicaView(
     /// <summary>The configuration in force, if <see cref="RaftNode.MayClaimReads"/>; otherwise null.</summary>
     public Raft.Configuration? ClaimsReadsIn { get; init; }
 
+    /// <inheritdoc cref="RaftNode.ReadsAlone"/>
+    public bool ReadsAlone { get; init; }
+
     /// <inheritdoc cref="RaftNode.IsWitness"/>
     public bool IsWitness { get; init; }
 
@@ -108,6 +111,9 @@ internal sealed record ReplicaView(
         ClaimsReadsIn is { } configuration && applied >= Commit.Value
             ? LeaderClaim.Of(configuration, Leader, Term)
             : null;
+
+    /// <summary>Whether a read of a store that has applied an index is linearizable without any message.</summary>
+    public bool MayReadAlone(ulong applied) => ReadsAlone && applied >= Commit.Value;
 
     /// <summary>Where a member may be contacted; null if that is not known.</summary>
     public string? AddressOf(MemberId member) =>

@@ -19,6 +19,9 @@ internal static class Quorum
             : incoming;
     }
 
+    /// <summary>Whether one member is a quorum.</summary>
+    public static bool IsAlone(Configuration configuration, MemberId member) => IsPair(configuration, member, member);
+
     /// <summary>Whether two members are a quorum.</summary>
     public static bool IsPair(Configuration configuration, MemberId one, MemberId other) =>
         Reached(configuration, (one, other), static (two, id) => id == two.one || id == two.other ? 1u : 0u) == 1;

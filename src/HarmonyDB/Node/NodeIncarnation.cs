@@ -35,7 +35,7 @@ internal sealed class NodeIncarnation
     private readonly bool _restoresIfEmpty;
     private volatile ServingState _serving = new(ServingMode.Empty);
     private volatile CancellationTokenSource _stalled = new();
-    private ReplicaView? _view;
+    private volatile ReplicaView? _view;
     private volatile bool _lacksData;
     private bool _isCorrupt;
 
@@ -104,6 +104,12 @@ internal sealed class NodeIncarnation
 
     /// <summary>How it serves now.</summary>
     public ServingState Serving => _serving;
+
+    /// <summary>Whether a read of its store that begins now is linearizable, because it is the only voter.</summary>
+    /// <remarks>A member publishes its view before it sends any message, so no other member is ahead of it.</remarks>
+    public bool MayReadAlone =>
+        _view is { ReadsAlone: true } view && _serving.Mode == ServingMode.Current && !_stopping.IsCancellationRequested
+        && OpenFiles is { } files && view.MayReadAlone(files.Keyspace.AppliedIndex);
 
     /// <summary>Updates <see cref="Serving"/> from the replica's latest view.</summary>
     public void Follow(ReplicaView view)

@@ -28,6 +28,8 @@ internal sealed class ReadBarrier(LocalNode node)
                     && (!mayDivert || CoversRemoteResponses);
             case ReadConsistency.Local:
                 return node.Freshness.IsCurrent && MayContinue(token);
+            case var _ when MayReadAlone(scope):
+                return MayContinue(token);
             case var _ when node.LeaseReads.Judge(consistency, scope) == LeaseVerdict.Local && MayContinue(token):
                 node.LeaseReads.Count(LeaseVerdict.Local);
                 return true;
@@ -55,6 +57,7 @@ internal sealed class ReadBarrier(LocalNode node)
             ReadConsistency.Serializable => SerializableAsync(terms, token),
             ReadConsistency.Local when node.Freshness.IsCurrent => AfterAsync(TimeSlice.YieldAsync(token)),
             ReadConsistency.Local => node.Freshness.ConfirmAsync(terms.Timeout, terms.MayDivert, token),
+            _ when MayReadAlone(terms.Scope) => PassAsync(token),
             _ when TryUseLease(terms) => UnderLeaseAsync(token),
             _ when terms.Patience is { } patience => TryReadIndexAsync(terms, patience, token),
             _ => ReadIndexAsync(terms, token),
@@ -114,12 +117,16 @@ internal sealed class ReadBarrier(LocalNode node)
     private static bool MayContinue(CancellationToken token) =>
         !token.IsCancellationRequested && TimeSlice.TryContinue();
 
+    private static Task<ReadOutcome> PassAsync(CancellationToken token) =>
+        MayContinue(token) ? Passed : AfterAsync(TimeSlice.YieldAsync(token));
+
+    // Only a ReadIndex request shows that the actors respond, or covers the responses of other members.
+    private bool MayReadAlone(in ReadScope scope) =>
+        scope.Extent != ReadExtent.Quorum && node.Incarnation.MayReadAlone && CoversRemoteResponses;
+
     // A read under the leader lease ignores its token. One under a read lease replaces a wait, which would not.
-    private Task<ReadOutcome> UnderLeaseAsync(CancellationToken token)
-    {
-        token = node.Settings.Raft.LeaseReads == Configuration.LeaseReadMode.Everywhere ? token : default;
-        return MayContinue(token) ? Passed : AfterAsync(TimeSlice.YieldAsync(token));
-    }
+    private Task<ReadOutcome> UnderLeaseAsync(CancellationToken token) =>
+        PassAsync(node.Settings.Raft.LeaseReads == Configuration.LeaseReadMode.Everywhere ? token : default);
 
     private bool TryUseLease(in ReadTerms terms)
     {
